@@ -109,6 +109,7 @@ class Outcome:
     commit_started: float | None
     ended: float
     ended_wall: float
+    unread: float = 0.0
 
     def moment(self) -> dict[str, Any]:
         """How the output names one acknowledgement."""
@@ -182,6 +183,7 @@ def _outcome(line: dict[str, Any]) -> Outcome | None:
             commit_started=None if line["commit_started"] is None else float(line["commit_started"]),
             ended=float(line["ended"]),
             ended_wall=float(line["ended_wall"]),
+            unread=float(line.get("unread", 0.0)),
         )
     except (KeyError, TypeError, ValueError):
         return None
@@ -260,7 +262,8 @@ def deposed(
 
     `started_after_new_primary` compares two moments of one clock: COMMIT was sent to the old primary after the new
     one had acknowledged. `acknowledged_after_promotion` compares this host's wall clock with the one that took
-    `promoted_at`. Each is null when it could not be observed.
+    `promoted_at`, and counts when the OK came, not when a busy writer read it. Each is null when it could not be
+    observed.
     """
     old = [a for a in acknowledgements if old_uuid is not None and a.server_uuid == old_uuid]
     first_new = next((a for a in acknowledgements if new_uuid is not None and a.server_uuid == new_uuid), None)
@@ -268,7 +271,7 @@ def deposed(
     if old_uuid is not None and first_new is not None:
         later = capped([a.identifier for a in old if (a.commit_started or a.started) > first_new.ended], limit)
     if old_uuid is not None and promoted_at is not None:
-        late = capped([a.identifier for a in old if a.ended_wall > promoted_at + tolerance_ms / 1000], limit)
+        late = capped([a.identifier for a in old if a.ended_wall - a.unread > promoted_at + tolerance_ms / 1000], limit)
     return {
         "old_primary_uuid": old_uuid,
         "acknowledged": len(old),

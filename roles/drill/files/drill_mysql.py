@@ -11,6 +11,7 @@ from __future__ import annotations
 import contextlib
 import socket
 import ssl
+import struct
 from dataclasses import dataclass
 from typing import Any
 
@@ -119,6 +120,23 @@ def _socket(address: str, port: int, access: Access) -> socket.socket:
         if hasattr(socket, option):
             connection.setsockopt(socket.IPPROTO_TCP, getattr(socket, option), value)
     return connection
+
+
+_LAST_DATA_RECEIVED = struct.Struct("52xI")
+"""tcpi_last_data_recv of Linux's struct tcp_info: milliseconds ago, counted in the kernel's ticks."""
+_LONGEST_TICK = 0.01
+
+
+def unread_for(session: Any) -> float:
+    """Seconds that the last answer has been on this host at least, by the kernel, which no busy process delays.
+
+    0 where the kernel does not say.
+    """
+    try:
+        info = session._sock.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, _LAST_DATA_RECEIVED.size)
+        return max(0.0, float(_LAST_DATA_RECEIVED.unpack(info)[0]) / 1000 - _LONGEST_TICK)
+    except (AttributeError, OSError, struct.error):
+        return 0.0
 
 
 def discard(session: Connection[Any] | None) -> None:

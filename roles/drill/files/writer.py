@@ -25,7 +25,8 @@ Output: JSON lines. `monotonic` times are CLOCK_MONOTONIC of this host, `wall` t
 
     {"type": "start", "run", "accounts", "connections", "fresh_connections", "monotonic", "wall"}
     {"type": "outcome", "id", "writer", "started", "started_wall", "commit_started", "ended", "ended_wall",
-     "outcome", "server_uuid", "error"}         started, commit_started (null: COMMIT was not sent), ended: monotonic
+     "unread", "outcome", "server_uuid", "error"}   started, commit_started (null: COMMIT was not sent), ended:
+                                                monotonic; unread: how long before its end the OK was on this host
     {"type": "connected", "writer", "server_uuid", "monotonic", "wall"}      when a thread's server changed or is back
     {"type": "no_connection", "writer", "attempts", "monotonic", "wall", "error"}    at most ten a second and thread
     {"type": "summary", "acknowledged", "failed", "unknown", "slowest_flush_ms", "monotonic", "wall"}  ended cleanly
@@ -71,7 +72,16 @@ from drill_common import (
     row_id,
     run_of,
 )
-from drill_mysql import CONNECTION_KEYS, Access, access_from, discard, error_document, error_number, open_session
+from drill_mysql import (
+    CONNECTION_KEYS,
+    Access,
+    access_from,
+    discard,
+    error_document,
+    error_number,
+    open_session,
+    unread_for,
+)
 
 ACKNOWLEDGED, FAILED, UNKNOWN = "acknowledged", "failed", "unknown"
 
@@ -179,6 +189,7 @@ class Attempt:
     started_wall: float
     server_uuid: str | None = None
     commit_started: float | None = None
+    unread: float = 0.0
     _settled: bool = field(default=False, repr=False)
     _lock: threading.Lock = field(default_factory=threading.Lock, repr=False)
 
@@ -199,6 +210,7 @@ class Attempt:
             "commit_started": self.commit_started,
             "ended": time.monotonic(),
             "ended_wall": time.time(),
+            "unread": self.unread,
             "outcome": outcome,
             "server_uuid": self.server_uuid,
             "error": error,
@@ -369,6 +381,7 @@ class Writer:
             self._move_money(attempt, sequence)
             attempt.commit_started = time.monotonic()
             self._session.commit()  # type: ignore[union-attr]
+            attempt.unread = unread_for(self._session)
         except DATABASE_ERRORS as caught:
             error = caught
         outcome = self._settle(attempt, error)

@@ -176,6 +176,11 @@ def test_an_acknowledgement_after_the_promotion_is_found_beyond_the_clocks_toler
     assert tolerant["ids"] == [identifier(2)]
 
 
+def test_an_ok_that_a_busy_writer_read_after_the_promotion_counts_from_when_it_came() -> None:
+    log = [outcome(0, ended=2.5, unread=0.6), outcome(1, ended=2.5, unread=0.4)]
+    assert checker.deposed(log, OLD, NEW, 1002.0, 0, 9)["acknowledged_after_promotion"]["ids"] == [identifier(1)]
+
+
 def test_what_could_not_be_observed_of_a_deposed_server_is_null() -> None:
     assert checker.deposed(ALONG, None, NEW, 1003.0, 0, 9)["started_after_new_primary"] is None
     assert checker.deposed(ALONG, OLD, OTHER, 1003.0, 0, 9)["started_after_new_primary"] is None

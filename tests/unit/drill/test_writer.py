@@ -6,10 +6,12 @@ from __future__ import annotations
 import io
 import json
 import os
+import socket
 import stat
 import threading
 import time
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import drill_common
@@ -60,6 +62,17 @@ def test_classification_of_errors(commit_sent: bool, failure: BaseException, aft
 def test_only_an_answered_commit_is_acknowledged() -> None:
     assert writer.classify(True, None) == "acknowledged"
     assert writer.classify(False, None) == "failed"
+
+
+def test_the_kernel_says_how_long_an_answer_lay_unread_and_never_too_much() -> None:
+    with socket.create_server(("127.0.0.1", 0)) as server, socket.create_connection(server.getsockname()) as client:
+        time.sleep(0.1)
+        with server.accept()[0] as accepted:
+            sent = time.monotonic()
+            accepted.sendall(b"OK")
+            time.sleep(0.2)
+            client.recv(2)
+            assert 0.1 < drill_mysql.unread_for(SimpleNamespace(_sock=client)) <= time.monotonic() - sent
 
 
 class FakeSession:
