@@ -81,3 +81,9 @@ def pytest_runtest_protocol(item: pytest.Item, nextitem: Optional[pytest.Item]) 
 def pytest_xdist_auto_num_workers() -> int:
     """One more than there are cores: tests that wait for servers leave room."""
     return len(os.sched_getaffinity(0)) + 1
+
+
+@pytest.fixture(autouse=True, scope="session")
+def modules_packed_once(tmp_path_factory: pytest.TempPathFactory) -> None:
+    os.environ["PACKED_ONCE"] = str(tmp_path_factory.mktemp("packed"))
+    os.environ["ANSIBLE_CALLBACK_PLUGINS"] = str(_TESTS / "callback_plugins")

@@ -15,7 +15,9 @@ import os
 import sys
 import zipimport
 
-_compile = zipimport._compile_source
+_SELDOM = (200_000, 50, 100)
+_compile, _get = zipimport._compile_source, zipimport._get_module_code
+_gotten = {}
 
 
 def _once(pathname, source, *more):
@@ -34,6 +36,15 @@ def _once(pathname, source, *more):
     return code
 
 
-zipimport._compile_source = _once
+def _asked_twice(importer, name):
+    """Python gets the code once for the name of its file, and once to run it."""
+    gc.set_threshold(*_SELDOM)
+    key = (importer.archive, importer.prefix, name)
+    if key not in _gotten:
+        _gotten[key] = _get(importer, name)
+    return _gotten[key]
+
+
+zipimport._compile_source, zipimport._get_module_code = _once, _asked_twice
 if any(name in word for word in sys.orig_argv[:3] for name in ("bin/ansible", "ansible_test", "pylint", "molecule")):
-    gc.set_threshold(200_000, 50, 100)
+    gc.set_threshold(*_SELDOM)

@@ -10,7 +10,6 @@ from __future__ import annotations
 import datetime
 import ipaddress
 import re
-import subprocess
 import time
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -22,6 +21,7 @@ import pymysql
 import pymysql.cursors
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import accounts
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.dialect import Dialect
+from containers import WITHOUT_SYNC, docker, image
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
@@ -54,6 +54,15 @@ character_set_server=utf8mb4
 mysqlx=OFF
 innodb_buffer_pool_size=32M
 loose_innodb_redo_log_capacity=32M
+innodb_log_buffer_size=4M
+innodb_flush_method=fsync
+innodb_use_native_aio=OFF
+performance_schema_digests_size=100
+performance_schema_error_size=0
+performance_schema_events_statements_history_long_size=100
+performance_schema_events_stages_history_long_size=100
+performance_schema_events_transactions_history_long_size=100
+performance_schema_events_waits_history_long_size=100
 gtid_mode=ON
 enforce_gtid_consistency=ON
 binlog_row_image=FULL
@@ -85,29 +94,25 @@ ssl_key=/scratch/key-{number}.pem
 OWN_FIRST = f"PATH={installation.HERE}/bin:$PATH;"
 """The user's own MySQL before the image's, where there is one."""
 
-PREPARED = OWN_FIRST + (
+PREPARED = (
     " cp /scratch/my-{n}.cnf /tmp/my.cnf; chmod 0644 /tmp/my.cnf; rm -f /tmp/mysqld.sock*; cd /var/lib/mysql;"
     " [ -e mysql.ibd ] || cp -a /template/. .;"
 )
 """A new server begins with a copy of the template."""
 
-SUPERVISOR = PREPARED + " while MYSQLD_PARENT_PID=$$ mysqld --defaults-file=/tmp/my.cnf; [ $? = 16 ]; do :; done"
+SUPERVISOR = (
+    OWN_FIRST
+    + " while :; do"
+    + PREPARED
+    + " while MYSQLD_PARENT_PID=$$ mysqld --defaults-file=/tmp/my.cnf; [ $? = 16 ];"
+    " do :; done; [ -e /tmp/anew ] || exit; find /var/lib/mysql /srv /dev/shm -mindepth 1 -delete; rm /tmp/anew; done"
+)
 
+ANEW = "touch /tmp/anew; kill -9 $(pgrep -P 1); while [ -e /tmp/anew ]; do sleep .05; done; echo done"
+"""The supervisor begins again with the template: a new container costs as much as the start of mysqld."""
 
-UNSUPERVISED = PREPARED + " unset MYSQLD_PARENT_PID; mysqld --defaults-file=/tmp/my.cnf"
+UNSUPERVISED = OWN_FIRST + PREPARED + " unset MYSQLD_PARENT_PID; mysqld --defaults-file=/tmp/my.cnf"
 """Nobody starts it again; its container stops with it, and ``Server.start`` is a person who starts it."""
-
-
-def docker(*arguments: str, check: bool = True) -> str:
-    done = subprocess.run(["docker", *arguments], capture_output=True, text=True, check=False)
-    if check and done.returncode:
-        raise AssertionError(f"docker {' '.join(arguments)[:200]}: {done.stderr[-400:]}")
-    return done.stdout.strip()
-
-
-def image() -> str:
-    found = docker("images", "mysql-ha-lab", "--format", "{{.Repository}}:{{.Tag}}", check=False).split()
-    return found[0] if found else ""
 
 
 def of_installation() -> list[str]:
@@ -125,6 +130,8 @@ class Server:
         self.container = f"{farm.name}-{number}"
         self.volume = f"{farm.name}-data-{number}"
         self.address = farm.address(number)
+        self._script = ""
+        """What its container runs; empty while there is none."""
 
     @contextmanager
     def connected(self, user: str = "root", password: str = "", port: int = 33062) -> Iterator[Any]:
@@ -185,17 +192,26 @@ class Server:
 
     def create(self, *, extra: str = "", supervised: bool = True) -> None:
         """An empty server with the collection's accounts."""
-        docker("rm", "-f", self.container, check=False)
-        docker("volume", "rm", "-f", self.volume, check=False)
         config = CONFIG.format(number=self.number, address=self.address, extra=extra)
         (self.farm.files / f"my-{self.number}.cnf").write_text(config)
         script = (SUPERVISOR if supervised else UNSUPERVISED).format(n=self.number)
+        anew = ("exec", self.container, "timeout", "10", "sh", "-c", ANEW)
+        if supervised and script == self._script and docker(*anew, check=False):
+            return
+        self.remove()
+        self._script = script
         docker(
             *("run", "-d", "--name", self.container, "--network", self.farm.name, "--ip", self.address),
             *("--cap-add", "SYS_NICE", "-v", f"{self.volume}:/var/lib/mysql", "-v", f"{self.farm.files}:/scratch:ro"),
-            *("-v", f"{self.farm.template}:/template:ro", *of_installation()),
+            *("-v", f"{self.farm.template}:/template:ro", *WITHOUT_SYNC, *of_installation()),
             *("--entrypoint", "bash", image(), "-c", script),
         )
+
+    def remove(self) -> None:
+        if self._script:
+            docker("rm", "-f", self.container, check=False)
+            docker("volume", "rm", "-f", self.volume, check=False)
+            self._script = ""
 
     def wait(self, seconds: float = 40) -> None:
         ends = time.monotonic() + seconds
@@ -363,7 +379,7 @@ class Farm:
         docker("volume", "rm", "-f", self.template, check=False)
         script = (
             f"{OWN_FIRST} chown mysql:mysql /var/lib/mysql && mysqld --no-defaults --user=mysql --initialize-insecure"
-            " --datadir=/var/lib/mysql --loose-innodb-redo-log-capacity=8M 2>/tmp/log"
+            " --datadir=/var/lib/mysql --loose-innodb-redo-log-capacity=8M --innodb-flush-method=fsync 2>/tmp/log"
             " && mysqld --no-defaults --user=mysql --datadir=/var/lib/mysql --loose-innodb-redo-log-capacity=8M"
             " --skip-networking --socket=/tmp/s --mysqlx=OFF --init-file=/scratch/init.sql --pid-file=/tmp/p"
             " 2>>/tmp/log"
@@ -371,7 +387,7 @@ class Farm:
         )
         docker(
             *("run", "--rm", "--entrypoint", "bash", "-v", f"{self.template}:/var/lib/mysql"),
-            *("-v", f"{self.files}:/scratch:ro", *of_installation(), image(), "-c", script),
+            *("-v", f"{self.files}:/scratch:ro", *WITHOUT_SYNC, *of_installation(), image(), "-c", script),
         )
 
     def fresh(self, count: int, *, extra: dict[int, str] | None = None) -> list[Server]:
@@ -380,7 +396,7 @@ class Farm:
 
         def renew(server: Server) -> None:
             if server.number > count:
-                docker("rm", "-f", server.container, check=False)
+                server.remove()
             else:
                 server.create(extra=(extra or {}).get(server.number, ""))
 
@@ -394,8 +410,7 @@ class Farm:
     def empty(self) -> None:
         self.layout += 1
         for server in self.servers.values():
-            docker("rm", "-f", server.container, check=False)
-            docker("volume", "rm", "-f", server.volume, check=False)
+            server.remove()
 
     def close(self) -> None:
         self.empty()

@@ -14,21 +14,37 @@ from lab.names import own
 from . import playbooks
 from .playbooks import HOSTS, secrets
 
+OVER = "/run/process-lists-are-over"
+WATCHER = f"""
+import os, sys, time
+said = set()
+while not os.path.exists({OVER!r}):
+    for number in filter(str.isdigit, os.listdir("/proc")):
+        for what in ("cmdline", "environ"):
+            try:
+                with open("/proc/" + number + "/" + what, "rb", 0) as file:
+                    said.add(file.read())
+            except OSError:
+                pass
+    print("looked")
+    time.sleep(0.5)
+print(b"\\n".join(said).decode(errors="replace"))
+"""
+"""What ``ps axwwe`` shows, without a new process for each look."""
+
 
 @pytest.fixture
 def process_lists(tmp_path: Path) -> Iterator[Callable[[], list[str]]]:
     """The process lists of all hosts, taken twice a second while the test runs; asked for, they are all there are."""
-    over = "/run/process-lists-are-over"
-    look = f"rm -f {over}; while [ ! -e {over} ]; do ps axwwe -o args; sleep 0.5; done"
+    look = ("sh", "-c", f'rm -f {OVER}; exec python3 -c "$0"', WATCHER)
     files = {host: tmp_path / host for host in HOSTS}
     watchers = [
-        playbooks.start("python", "-m", "lab", "exec", host, "--", "sh", "-c", look, into=file)
-        for host, file in files.items()
+        playbooks.start("python", "-m", "lab", "exec", host, "--", *look, into=file) for host, file in files.items()
     ]
 
     def end() -> list[str]:
         for host in HOSTS:
-            playbooks.on_host(host, "touch", over)
+            playbooks.on_host(host, "touch", OVER)
         assert not any(watcher.wait(timeout=60) for watcher in watchers)
         return [file.read_text(errors="replace") for file in files.values()]
 
@@ -72,7 +88,9 @@ def test_a_second_run_changes_nothing_and_no_password_shows_while_the_primary_ch
     changes = {own(name): count for name, count in playbooks.changed(recap).items()}
     assert set(changes) == set(HOSTS) and not any(changes.values()), changes
     listings = process_lists()
-    assert all(listing.count("COMMAND\n") >= 20 for listing in listings), "the process lists were not watched"
+    for listing in listings:
+        assert listing.count("looked\n") >= 20, "the process lists were not watched"
+        assert "sshd" in listing and "PATH=" in listing, "arguments or environments were not seen"
     for secret in secrets():
         assert secret not in done.stdout, "a password is in the output of -vvv"
         assert not any(secret in listing for listing in listings), "a password is in a process list"

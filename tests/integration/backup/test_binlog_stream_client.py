@@ -11,6 +11,7 @@ from typing import IO, Any
 
 import pytest
 import scratch
+from containers import WITHOUT_SYNC
 from test_binlog_stream import ACCOUNT, PASSWORD, USER, assert_the_same, until_has, writing
 from waiting import eventually
 
@@ -47,7 +48,7 @@ def host(farm: scratch.Farm, tmp_path: Path) -> Iterator[str]:
     scratch.docker(
         *("run", "-d", "--init", "--name", name, "--network", farm.name, "-v", f"{farm.files}:/scratch:ro"),
         *("-v", f"{CHECKOUT}:{CHECKOUT}:ro", "-v", f"{tmp_path}:{tmp_path}", *scratch.of_installation()),
-        *("--entrypoint", "sleep", scratch.image(), "infinity"),
+        *(*WITHOUT_SYNC, "--entrypoint", "sleep", scratch.image(), "infinity"),
     )
     yield name
     scratch.docker("rm", "-f", name)

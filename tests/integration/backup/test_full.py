@@ -29,6 +29,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import Gtid
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.table import names
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import accounts, schema
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login, Session
+from containers import WITHOUT_SYNC
 from pair import Pair
 from playing import ROOT, Call, play
 from waiting import eventually
@@ -84,7 +85,7 @@ class House:
         self.host = f"{farm.name}-backup"
         scratch.docker(
             *("run", "-d", "--name", self.host, "--network", farm.name, "-v", f"{farm.files}:/scratch:ro"),
-            *("-v", f"{ROOT}:{ROOT}:ro", "-v", f"{self.host}:/srv", *scratch.of_installation()),
+            *("-v", f"{ROOT}:{ROOT}:ro", "-v", f"{self.host}:/srv", *WITHOUT_SYNC, *scratch.of_installation()),
             *("--entrypoint", "bash", scratch.image(), "-c", f"{scratch.OWN_FIRST} exec sleep infinity"),
         )
         # Whoever types there has a login for the live primary, as people have: no program of ours may take it.
@@ -99,8 +100,8 @@ class House:
         with self.s1.connected() as connection, connection.cursor() as cursor:
             while not self._ends.is_set():
                 cursor.execute("INSERT INTO app.written (v) VALUES (UUID())")
-                # A replica on the same disk, which syncs more for each transaction, has to keep up.
-                time.sleep(0.01)
+                # Every restore that follows replays them.
+                time.sleep(0.04)
 
     def close(self) -> None:
         self._ends.set()

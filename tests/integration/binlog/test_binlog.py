@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 import re
-import subprocess
+import shutil
 import time
 import uuid
 from collections.abc import Iterator
@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from containers import WITHOUT_SYNC, docker, image
 from playing import run_module
 
 CHECKOUT = Path(__file__).resolve().parents[3]
@@ -30,6 +31,7 @@ skip_networking=ON
 mysqlx=OFF
 innodb_buffer_pool_size=32M
 innodb_redo_log_capacity=32M
+innodb_flush_method=fsync
 gtid_mode=ON
 enforce_gtid_consistency=ON
 log_bin=binlog
@@ -56,13 +58,6 @@ while os.stat(path).st_size == before and time.monotonic() < until:
     pass
 os.kill(server, signal.SIGKILL)
 """
-
-
-def docker(*arguments: str, given: str = "", check: bool = True) -> str:
-    done = subprocess.run(["docker", *arguments], input=given, capture_output=True, text=True, check=False)
-    if check and done.returncode:
-        raise AssertionError(f"docker {' '.join(arguments)[:200]}: {done.stderr[-600:]}")
-    return done.stdout
 
 
 class Host:
@@ -98,7 +93,7 @@ class Host:
         return self.sh("cd /data/mysql; cat binlog.index").split()
 
     def read(self, name: str) -> Any:
-        return json.loads(self.sh(f"cd /data/mysql; python3 -B /tmp/read.py {name}"))
+        return json.loads(self.sh(f"cd /data/mysql; python3 /tmp/read.py {name}"))
 
     def size(self, name: str) -> int:
         return int(self.sh(f"stat -c %s /data/mysql/{name}"))
@@ -106,14 +101,12 @@ class Host:
 
 @pytest.fixture(scope="module")
 def host() -> Iterator[Host]:
-    try:
-        images = docker("images", "mysql-ha-lab", "--format", "{{.Repository}}:{{.Tag}}", check=False).split()
-    except FileNotFoundError:
-        images = []
-    if not images:
+    if not shutil.which("docker") or not image():
         pytest.skip("needs Docker and the lab's image: make lab-up")
     name = f"binlog-{uuid.uuid4().hex[:8]}"
-    docker("run", "-d", "--init", "--name", name, "-v", "/data", "--entrypoint", "sleep", images[0], "3600")
+    docker(
+        "run", "-d", "--init", "--name", name, "-v", "/data", *WITHOUT_SYNC, "--entrypoint", "sleep", image(), "3600"
+    )
     try:
         server = Host(name)
         room = "/tmp/collections/ansible_collections/lossless/mysql_ha/plugins/module_utils"

@@ -95,7 +95,7 @@ class Writer:
                     return
                 self.longest = max(self.longest, time.monotonic() - started)
                 self.acknowledged.append(number)
-                time.sleep(0.002)
+                time.sleep(0.02)
 
     def __enter__(self) -> Writer:
         self._thread.start()

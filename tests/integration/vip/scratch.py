@@ -19,6 +19,7 @@ from pathlib import Path
 from typing import Any
 
 import waiting
+from containers import docker, image
 
 from .commands import Commands
 
@@ -110,18 +111,6 @@ while not select.select([sys.stdin], [], [], 0.02)[0]:
         connection = None
 """
 """An application that writes through one server's own address, one transaction after the other."""
-
-
-def docker(*arguments: str, check: bool = True) -> str:
-    done = subprocess.run(["docker", *arguments], capture_output=True, text=True, check=False)
-    if check and done.returncode:
-        raise AssertionError(f"docker {' '.join(arguments)[:300]}: {(done.stderr or done.stdout)[-600:]}")
-    return done.stdout.strip()
-
-
-def image() -> str:
-    found = docker("images", "mysql-ha-lab", "--format", "{{.Repository}}:{{.Tag}}", check=False).split()
-    return found[0] if found else ""
 
 
 def eventually(what: str, holds: Callable[[], Any], within: float = 30.0) -> None:

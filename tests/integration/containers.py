@@ -1,0 +1,28 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Containers of the lab's image that tests make for themselves."""
+
+from __future__ import annotations
+
+import functools
+import subprocess
+from pathlib import Path
+
+WITHOUT_SYNC = ("--security-opt", f"seccomp={Path(__file__).with_name('without_sync.json')}")
+"""Options of ``docker run`` with which fsync returns at once.
+
+A process that is killed leaves the page cache behind, so no test here could tell. The lab's hosts do sync.
+"""
+
+
+def docker(*arguments: str, given: str | None = None, check: bool = True) -> str:
+    done = subprocess.run(["docker", *arguments], input=given, capture_output=True, text=True, check=False)
+    if check and done.returncode:
+        raise AssertionError(f"docker {' '.join(arguments)[:300]}: {(done.stderr or done.stdout)[-3000:]}")
+    return done.stdout.strip()
+
+
+@functools.cache
+def image() -> str:
+    """Empty where there is none."""
+    found = docker("images", "mysql-ha-lab", "--format", "{{.Repository}}:{{.Tag}}", check=False).split()
+    return found[0] if found else ""
