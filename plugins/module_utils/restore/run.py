@@ -31,8 +31,8 @@ def plan(request: Request) -> Restore:
     return Making(request).plan
 
 
-def there(request: Request) -> Optional[dict[str, Any]]:
-    """The copy that was asked for, if it is there already; it runs afterwards.
+def there(request: Request, *, check_only: bool = False) -> Optional[dict[str, Any]]:
+    """The copy that was asked for, if it is there already; it runs afterwards, unless it is only looked for.
 
     :raises HaError: ``restore_place_taken``: another one is.
     """
@@ -42,7 +42,8 @@ def there(request: Request) -> Optional[dict[str, Any]]:
         return None
     if not _serves(about, request) or isinstance(request.wanted.target, Newest):
         raise _taken(request, about)
-    copy.start(programs.find(request.program or "mysqld"), about["options"], within=request.patience.start)
+    if not check_only:
+        copy.start(programs.find(request.program or "mysqld"), about["options"], within=request.patience.start)
     return about
 
 
@@ -115,12 +116,13 @@ def report(
 
     :raises HaError: as ``restore``.
     """
-    known = None if under_way or check_only else there(request)
-    if known is not None:
-        return Report(False, {"restored": known, **_ended("")})
+    known = None if under_way else there(request, check_only=check_only)
     if check_only:
         with _in_its_place(request):
-            return Report(True, {"plan": Making(request).foretold(), "restored": {}, **_ended("")})
+            words = [f"{request.into} holds this copy already"] if known else Making(request).foretold()
+        return Report(known is None, {"plan": words, "restored": {}, **_ended("")})
+    if known is not None:
+        return Report(False, {"restored": known, **_ended("")})
     if not pause_after:
         return Report(True, {"restored": restore(request, lambda _line: None), **_ended("")})
     with _in_its_place(request):

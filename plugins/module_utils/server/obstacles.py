@@ -33,6 +33,15 @@ _NO_DATA = re.compile(r"(mysql|sys|performance_schema|lost\+found|[#.].*)$")
 # The data dictionary notes it among its own properties, which lie in the first megabytes of its file.
 _MADE_WITH = re.compile(rb"LCTN=([012]);")
 _DICTIONARY_HEAD = 32 * 2**20
+_FLAGS_AT = 54
+"""In the first page of a tablespace: four bytes, of which the bits 6 to 9 say how large its pages are."""
+_USUAL_PAGE = "16384"
+_WRITTEN = ("log_error", "pid_file")
+_FOUND_IN = {
+    "innodb_log_group_home_dir": ("#innodb_redo", "ib_logfile0"),
+    "innodb_undo_directory": ("undo_001",),
+}
+"""Options that name a directory of InnoDB's, and what shows that its files are there."""
 _WITHIN = 30.0
 
 
@@ -54,7 +63,9 @@ class Found:
     relay_log: Optional[Change] = None
     socket: Optional[Change] = None
     table_names: Optional[Change] = None
-    unwritable_log: str = ""
+    page_size: Optional[Change] = None
+    not_moved: Mapping[str, Change] = dataclasses.field(default_factory=dict)
+    unwritable: Mapping[str, str] = dataclasses.field(default_factory=dict)
     unknown_zone: str = ""
 
 
@@ -80,14 +91,20 @@ def obstacles(found: Found) -> Iterator[str]:
             f"It listens at {found.socket.has}, not at {found.socket.told}. Set server_socket to {found.socket.has} for"
             " this host, or stop mysqld first."
         )
-    if found.table_names:
+    for change, option in ((found.table_names, "lower_case_table_names"), (found.page_size, "innodb_page_size")):
+        if change:
+            yield (
+                f"Its data directory was made with {option}={change.has}, and mysqld does not start on it with"
+                f" {change.told} (server_settings). Where it holds nothing of yours, as when a package has just made"
+                " it: stop mysqld and empty it."
+            )
+    for option, change in found.not_moved.items():
         yield (
-            f"Its data directory was made with lower_case_table_names={found.table_names.has}, and mysqld does not"
-            f" start on it with {found.table_names.told} (server_settings). Where it holds nothing of yours, as when"
-            " a package has just made it: stop mysqld and empty it."
+            f"Its files of {option} are in {change.has}, not in {change.told} (server_settings): it would not start, or"
+            " without them. Stop mysqld and move them first."
         )
-    if found.unwritable_log:
-        yield f"The user mysql cannot write {found.unwritable_log} (log_error in server_settings): it would not start."
+    for option, path in found.unwritable.items():
+        yield f"The user mysql cannot write {path} ({option} in server_settings): it would not start."
     if found.unknown_zone:
         yield (
             f"It does not know the time zone {found.unknown_zone} (default_time_zone in server_settings), and would not"
@@ -113,7 +130,8 @@ def look(config: str, draft: str, first_files: Sequence[str], *, included: bool)
     stays = holds_data and not moves
     listens = has.get("socket", ours["socket"])
     made_with, names = _made_with(ours["datadir"]), told.get("lower_case_table_names", "0")
-    log, zone = changed.get("log_error", ""), changed.get("default_time_zone", "")
+    pages, told_pages = _page_size(ours["datadir"]), _in_bytes(told.get("innodb_page_size", _USUAL_PAGE))
+    zone = changed.get("default_time_zone", "")
     return Found(
         unread="" if included or is_read else config,
         data=Change(datadir, ours["datadir"]) if holds_data and moves else None,
@@ -122,7 +140,9 @@ def look(config: str, draft: str, first_files: Sequence[str], *, included: bool)
         socket=Change(listens, ours["socket"]) if not _same(listens, ours["socket"]) and _listens(listens) else None,
         # 2 is 0 where the file system tells upper from lower case.
         table_names=Change(made_with, names) if {made_with, names} == {"0", "1"} else None,
-        unwritable_log=log if _unwritable(log, ours["datadir"]) else "",
+        page_size=Change(pages, told_pages) if pages and pages != told_pages else None,
+        not_moved=dict(_not_moved(datadir, has, told)) if _initialized(datadir) and not moves else {},
+        unwritable={name: changed[name] for name in _WRITTEN if _unwritable(changed.get(name, ""), ours["datadir"])},
         unknown_zone=zone if _unknown(zone, ours["datadir"], ours["socket"]) else "",
     )
 
@@ -173,10 +193,34 @@ def _made_with(datadir: str) -> str:
     return ""
 
 
-def _unwritable(log: str, datadir: str) -> bool:
-    if not os.path.isabs(log) or _same(os.path.dirname(log), datadir):
+def _page_size(datadir: str) -> str:
+    """In bytes. Empty where there is no dictionary yet."""
+    with contextlib.suppress(OSError), open(os.path.join(datadir, "mysql.ibd"), "rb") as file:
+        file.seek(_FLAGS_AT)
+        shift = int.from_bytes(file.read(4), "big") >> 6 & 15
+        return str(512 << shift) if shift else _USUAL_PAGE
+    return ""
+
+
+def _in_bytes(size: str) -> str:
+    kilobytes = re.match(r"(\d+)k", size, re.IGNORECASE)
+    return str(int(kilobytes[1]) << 10) if kilobytes else size
+
+
+def _not_moved(datadir: str, has: Mapping[str, str], told: Mapping[str, str]) -> Iterator[tuple[str, Change]]:
+    system = re.split("[:;]", told.get("innodb_data_file_path", "ibdata1"))[0]
+    for option, signs in {"innodb_data_home_dir": (system,), **_FOUND_IN}.items():
+        was, then = (os.path.normpath(os.path.join(datadir, each.get(option, ""))) for each in (has, told))
+        there = [any(os.path.exists(os.path.join(place, sign)) for sign in signs) for place in (was, then)]
+        if there == [True, False]:
+            yield option, Change(was, then)
+
+
+def _unwritable(path: str, datadir: str) -> bool:
+    # The unit makes /run/mysqld when it starts.
+    if not os.path.isabs(path) or any(_same(os.path.dirname(path), made) for made in (datadir, "/run/mysqld")):
         return False
-    command = ["runuser", "-u", "mysql", "--", "test", "-w", log if os.path.exists(log) else os.path.dirname(log)]
+    command = ["runuser", "-u", "mysql", "--", "test", "-w", path if os.path.exists(path) else os.path.dirname(path)]
     return subprocess.run(command, cwd="/", capture_output=True, check=False, timeout=_WITHIN).returncode != 0
 
 

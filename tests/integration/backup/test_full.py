@@ -364,7 +364,10 @@ def test_a_table_that_was_dropped_is_back_as_it_was(past: House) -> None:
         if each["what"] == "DROP TABLE"
     )
     copy = {"into": "/srv/restored/copy", "directory": REPOSITORY, "before": dropped["gtid"], "workers": 2}
-    (restored, again), printed = play(*[Call("mysql_restore", copy, host=house.host)] * 2)
+    (planned, restored, again, unchanged), printed = play(
+        *(Call("mysql_restore", copy, check, house.host) for check in (True, False, False, True))
+    )
+    assert planned["changed"] and not unchanged["changed"] and not unchanged["failed"], (planned, unchanged)
     about = restored["restored"]
     assert "restore: [" in printed and restored["changed"] and not again["changed"]
     held = GtidSet.parse(about["gtid_executed"])

@@ -115,12 +115,41 @@ def test_the_case_of_table_names_is_that_of_the_data_directory(host: Host) -> No
     assert "made with lower_case_table_names=1" in host.said()
 
 
-def test_an_error_log_that_cannot_be_written(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_size_of_pages_is_that_of_the_data_directory(host: Host) -> None:
+    assert "made with innodb_page_size=16384" in host.said(ours="innodb_page_size = 32K")
+    assert host.said(ours="innodb_page_size = 16k") == host.said(ours="innodb_page_size = 8k\ndatadir = @/new") == ""
+    (host.root / "lib" / "mysql.ibd").write_bytes(bytes(54) + bytes.fromhex("00004900"))
+    assert "made with innodb_page_size=8192" in host.said()
+    assert host.said(owner="innodb-page-size = 8192") == ""
+
+
+@pytest.mark.parametrize(
+    ("option", "file"),
+    [
+        ("innodb_data_home_dir", "ibdata1"),
+        ("innodb_log_group_home_dir", "#innodb_redo"),
+        ("innodb_undo_directory", "undo_001"),
+    ],
+)
+def test_files_of_innodb_are_moved_before_their_option_changes(host: Host, option: str, file: str) -> None:
+    host.server("lib", "ibdata1", "undo_001")
+    host.put("fast/other")
+    assert host.said(ours=f"{option} = ./") == ""
+    assert f"files of {option} are in @/lib, not in @/fast " in host.said(ours=f"{option} = @/fast")
+    (host.root / "lib" / file).rename(host.root / "fast" / file)
+    assert host.said(ours=f"{option} = @/fast") == ""
+    host.put("conf.d/zz.cnf", f"[mysqld]\n{option} = @/fast")
+    assert "are in @/fast, not in @/lib " in host.said()
+
+
+def test_a_file_that_mysqld_cannot_write(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
     def run(command: list[str], **_how: Any) -> Any:
         return subprocess.CompletedProcess(command, int(not Path(command[-1]).exists()))
 
     monkeypatch.setattr(obstacles.subprocess, "run", run)
     assert "cannot write @/nowhere/e.log" in host.said(ours="log_error = @/nowhere/e.log")
+    assert "@/nowhere/p (pid_file " in host.said(ours="pid-file = @/nowhere/p")
+    assert host.said(ours="pid_file = /run/mysqld/other.pid") == ""
     for log in ("@/e.log", "stderr", "@/new/e.log\ndatadir = @/new"):
         assert host.said(ours=f"log_error = {log}") == ""
 
