@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tasks cost less on the lab's hosts while these tests run; drills and benchmarks find the hosts as they were."""
+"""The lab's hosts cost less while these tests run; drills and benchmarks find them as they were."""
 
 from __future__ import annotations
 
@@ -8,9 +8,11 @@ from pathlib import Path
 
 import pytest
 
+from harness import keeper
 from harness.hosts import Hosts
 
 _PLACE = "/usr/lib/python3/dist-packages/quick_python"
+_RESTS = "/run/keeper-rests"
 
 
 @pytest.fixture(autouse=True, scope="module")
@@ -22,3 +24,17 @@ def quick_python() -> Iterator[None]:
     yield
     for name in hosts.names:
         hosts.run(name, "rm", "-f", f"{_PLACE}.pth")
+
+
+@pytest.fixture(scope="module", autouse=True)
+def keepers_rest(request: pytest.FixtureRequest) -> Iterator[None]:
+    """From the deployment to the drills, which come last: with their questions they take a third of a slow core."""
+    hosts = Hosts()
+    servers = [name for name in hosts.names if name.startswith("db")]
+    for name in servers:
+        hosts.run(name, "sh", "-c", f"[ ! -e {_RESTS} ] || {{ rm {_RESTS}; systemctl start {keeper.UNIT}; }}")
+    yield
+    drills_follow = any(item.path.name == "test_drill.py" for item in request.session.items)
+    if request.path.name == "test_own_playbook.py" and drills_follow:
+        for name in servers:
+            hosts.run(name, "sh", "-c", f"touch {_RESTS}; systemctl stop {keeper.UNIT}")
