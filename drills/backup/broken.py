@@ -7,7 +7,13 @@ from collections.abc import Callable, Iterable
 from typing import Any
 from unittest import mock
 
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream import contents, copier, part, service
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream import (
+    contents,
+    copier,
+    part,
+    service,
+    source,
+)
 
 
 def _never_cut() -> Any:
@@ -28,7 +34,16 @@ def _never_synced() -> Any:
     return mock.patch.object(copier.Copier, "flush", lambda _self: None)
 
 
-MUTANTS: dict[str, Callable[[], Any]] = {"never_cut": _never_cut, "never_synced": _never_synced}
+def _never_gives_up() -> Any:
+    """A source that says nothing is taken for one that has nothing to say."""
+    return mock.patch.object(source.Connection, "silence", 86400.0)
+
+
+MUTANTS: dict[str, Callable[[], Any]] = {
+    "never_cut": _never_cut,
+    "never_synced": _never_synced,
+    "never_gives_up": _never_gives_up,
+}
 """By name: what is patched. Each has to be noticed by the drill."""
 
 

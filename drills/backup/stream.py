@@ -1,7 +1,7 @@
 """The stream of the binary log, torn, or without what its source has purged.
 
-A proxy cuts it at random byte offsets, the service is killed in between, under load, and the archive is still the
-source's. Or the source purges what was not received yet, and that is said.
+A proxy cuts it at random byte offsets and falls silent at the end, the service is killed in between, under load, and
+the archive is still the source's. Or the source purges what was not received yet, and that is said.
 """
 
 from __future__ import annotations
@@ -111,10 +111,14 @@ def torn(stage: Stage, cuts: int, chance: random.Random) -> list[Check]:
         missing = said - service.durable
         lost += [str(missing)] if missing else []
         lost += [each.why for each in there.problems]
+    missing_before = stage.caught_up()
+    stage.broken.die()
+    # The writer goes on, and what was under way has arrived.
+    time.sleep(1.0)
     return [
         judge.broke(cuts, cuts - max(stage.broken.left, 0), f"cuts, and {killed} times killed"),
         judge.kept_word(lost, killed),
-        judge.complete(stage.caught_up()),
+        judge.complete(missing_before or stage.caught_up()),
     ]
 
 

@@ -6,6 +6,7 @@ from __future__ import annotations
 import signal
 import subprocess
 import threading
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -13,6 +14,7 @@ from typing import Any
 
 import scratch
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository import Repository
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.source import Connection
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.verify import verify
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from waiting import eventually
@@ -64,8 +66,8 @@ def writing(server: scratch.Server) -> Iterator[None]:
                 cursor.execute("INSERT INTO app.t (text) VALUES (REPEAT('x', %s))", (number % 900,))
                 if number % 200 == 0:
                     cursor.execute("INSERT INTO app.t (text) SELECT text FROM app.t LIMIT 2000")
-                if number % 500 == 0:
                     cursor.execute("FLUSH BINARY LOGS")
+                time.sleep(0.003)
 
     server.sql("CREATE DATABASE IF NOT EXISTS app")
     server.sql("CREATE TABLE IF NOT EXISTS app.t (id BIGINT AUTO_INCREMENT PRIMARY KEY, text LONGTEXT)")
@@ -107,6 +109,22 @@ def test_cut_and_killed_it_keeps_what_the_source_wrote(lossless: Any, tmp_path: 
     assert broken.left <= 0
     assert assert_the_same(service, primary) >= 2
     assert [each["reason"] for each in service.entries("epoch")] == ["start"]
+
+
+def test_a_stream_that_bears_any_silence_stays_behind_a_dead_link(lossless: Any, tmp_path: Path) -> None:
+    """The mutant of the test above."""
+    primary = lossless.servers[0]
+    primary.sql(*ACCOUNT)
+    mutant = ("drills.backup.broken", "never_gives_up")
+    with (
+        wire(primary.address, 3306, 7, 0) as broken,
+        Service(tmp_path, [("s1", "127.0.0.1", broken.port)], USER, PASSWORD, mutant) as service,
+    ):
+        until_has(service, primary)
+        broken.die()
+        primary.sql("CREATE DATABASE behind_it", "DROP DATABASE behind_it")
+        time.sleep(2 * Connection.silence)
+        assert not service.has(executed(primary))
 
 
 def test_whatever_a_server_can_log_is_kept(lossless: Any, tmp_path: Path) -> None:
