@@ -66,7 +66,21 @@
   any_errors_fatal: true
   vars_files: [vars/connection.yml]
   module_defaults: *connection
+  vars: &without_the_old
+    replace_members: >-
+      {{ query('lossless.mysql_ha.members')
+         | rejectattr('name', 'equalto', lookup('lossless.mysql_ha.value', 'mysql_ha_old')) | list }}
   tasks:
+    # A wrong name must not cost a member. What speaks against a donor is asked when the accounts are there.
+    - name: The new one may be overwritten
+      run_once: true
+      ansible.builtin.include_tasks: {file: tasks/seed_clone.yml, apply: {check_mode: true}}
+      vars:
+        seed_new: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_new') }}"
+        seed_members: "{{ replace_members }}"
+        seed_looks: true
+        seed_minds: [member_is_primary, server_is_writable, is_a_source, recipient_has_data]
+
     - name: From now on nobody counts on it
       run_once: true
       ansible.builtin.include_tasks: tasks/replace_take_out.yml
@@ -92,10 +106,7 @@
   any_errors_fatal: true
   vars_files: [vars/connection.yml]
   module_defaults: *connection
-  vars: &without_the_old
-    replace_members: >-
-      {{ query('lossless.mysql_ha.members')
-         | rejectattr('name', 'equalto', lookup('lossless.mysql_ha.value', 'mysql_ha_old')) | list }}
+  vars: *without_the_old
   tasks:
     - name: Seed the new member
       run_once: true

@@ -1,6 +1,7 @@
 ---
 # New servers become copies of the best donor and follow the primary, one after the other; nobody counts on them yet.
-# Variables: seed_new (list), seed_members (list of members); seed_restored (instead of a member), seed_looks (only look).
+# Variables: seed_new (list), seed_members (list of members); seed_restored (instead of a member), seed_looks (only look),
+# seed_minds (the codes of those refusals that count already).
 # The loop's items are names, and the module keeps its passwords to itself, so its lines and its result can be shown.
 - name: Clone, and let it follow # noqa: no-log-password
   lossless.mysql_ha.mysql_clone:
@@ -22,6 +23,10 @@
     loop_var: seed_name
   register: seed_cloned
   changed_when: seed_cloned is changed and seed_looks is not defined
+  failed_when:
+    - seed_cloned is failed
+    - seed_minds is not defined
+      or seed_cloned.evidence.reasons | default([]) | map(attribute='code') | intersect(seed_minds) | length > 0
 
 - name: What was done
   ansible.builtin.debug:

@@ -82,8 +82,13 @@ def test_upkeep(tower):
 def test_members(tower):
     if len(tower.names) < 4:
         pytest.skip("it takes a fourth server: LAB_DB_HOSTS=4")
-    tower.launch("replace_server", mysql_ha_old=tower.names[2], mysql_ha_new=tower.names[3])
-    tower.launch("add_replica", mysql_ha_new=tower.names[2])
+    primary = tower.cluster.primary().name
+    *_others, old, new = (name for name in tower.names if name != primary)
+    with pytest.raises(AssertionError, match="member_is_primary"):
+        tower.launch("replace_server", mysql_ha_old=old, mysql_ha_new=primary)
+    assert not tower.cluster.not_acknowledging(tower.cluster.look()[0]), "a wrong name has cost a member"
+    tower.launch("replace_server", mysql_ha_old=old, mysql_ha_new=new)
+    tower.launch("add_replica", mysql_ha_new=old)
 
 
 def test_innodb_cluster(tower):
