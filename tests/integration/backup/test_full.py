@@ -168,7 +168,7 @@ def _result(process: subprocess.Popen[str]) -> dict[str, Any]:
 
 def _killed(process: subprocess.Popen[str]) -> None:
     out, errors = process.communicate(timeout=300)
-    assert process.returncode == 137, out + errors
+    assert process.returncode in (137, -9), out + errors  # in a container, and here
 
 
 def _held(tables: Any) -> set[tuple[str, str, int, str]]:
