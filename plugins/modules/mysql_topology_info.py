@@ -128,6 +128,10 @@ summary:
   returned: always
   type: list
   elements: str
+msg:
+  description: The verdict and its reasons in one line, which Ansible shows when a task has waited for another in vain.
+  returned: always
+  type: str
 observed_at:
   description: When the members were asked, in seconds since the epoch.
   returned: always
@@ -169,7 +173,7 @@ def look(params, check_mode, warn):
     if in_a_group(observation):
         cluster = group.Cluster(params["cluster"], pool.members, pool.login, params["connect_timeout"])
         found.update(status.as_result(group.look(cluster, within=params["deadline"])))
-    return glue.Outcome(False, found)
+    return glue.Outcome(False, {**found, "msg": "; ".join([found["verdict"], *found["reasons"]])})
 
 
 def main():

@@ -118,6 +118,7 @@ def test_a_filter_is_named_as_long_as_it_is_there(lossless: Any) -> None:
 def whole(cluster: Any, result: dict[str, Any], number: int) -> None:
     s1, s2, s3 = cluster.servers
     assert (result["verdict"], result["reasons"], result["errant"]) == ("lossless", [], {})
+    assert result["msg"] == "lossless"
     assert (result["primary"], result["primary_uuid"]) == ("s1", s1.uuid())
     assert (result["term"]["term"], result["term"]["n"], result["term"]["k"]) == (number, 2, 1)
     durability = result["durability"]
