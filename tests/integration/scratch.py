@@ -100,13 +100,11 @@ PREPARED = (
 )
 """A new server begins with a copy of the template."""
 
-SUPERVISOR = (
-    OWN_FIRST
-    + " while :; do"
-    + PREPARED
-    + " while MYSQLD_PARENT_PID=$$ mysqld --defaults-file=/tmp/my.cnf; [ $? = 16 ];"
-    " do :; done; [ -e /tmp/anew ] || exit; find /var/lib/mysql /srv /dev/shm -mindepth 1 -delete; rm /tmp/anew; done"
-)
+SUPERVISOR = f"""{OWN_FIRST} while :; do {PREPARED}
+    while MYSQLD_PARENT_PID=$$ mysqld --defaults-file=/tmp/my.cnf; [ $? = 16 ]; do :; done
+    [ -e /tmp/anew ] || exit
+    find /var/lib/mysql /srv /dev/shm -mindepth 1 -delete; rm /tmp/anew
+done"""
 
 ANEW = "touch /tmp/anew; kill -9 $(pgrep -P 1); while [ -e /tmp/anew ]; do sleep .05; done; echo done"
 """The supervisor begins again with the template: a new container costs as much as the start of mysqld."""

@@ -195,7 +195,7 @@ def _made_with(datadir: str) -> str:
 
 def _page_size(datadir: str) -> str:
     """In bytes. Empty where there is no dictionary yet."""
-    with contextlib.suppress(OSError), open(os.path.join(datadir, "mysql.ibd"), "rb") as file:
+    with contextlib.suppress(FileNotFoundError), open(os.path.join(datadir, "mysql.ibd"), "rb") as file:
         file.seek(_FLAGS_AT)
         shift = int.from_bytes(file.read(4), "big") >> 6 & 15
         return str(512 << shift) if shift else _USUAL_PAGE
