@@ -31,6 +31,8 @@ _GOING_DOWN = frozenset({1053, 3169})
 POLL_EVERY = 0.2
 GRACE = 10.0
 """Seconds for a statement to show up in ``clone_status``, and for a clone that has lost its thread to be marked so."""
+_JOINS_BY_DEFAULT = """SELECT 1 FROM performance_schema.variables_info
+    WHERE VARIABLE_NAME = 'group_replication_start_on_boot' AND VARIABLE_SOURCE = 'COMPILED'"""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -536,6 +538,9 @@ def finish(session: Session, begun: Begun, *, within: float) -> Cloned:
         )
     # The donor's replication settings came along, with its account. No relay log did: nothing can be lost here.
     session.execute("RESET REPLICA ALL FOR CHANNEL ''", within=within)
+    if session.query(_JOINS_BY_DEFAULT, within=within):
+        # The plugin came along, its settings did not: each start would log that it finds no group.
+        session.execute("SET PERSIST group_replication_start_on_boot = OFF", within=within)
     return Cloned(session, begun.donor, copied, seen.binlog_file, seen.binlog_position, seen.data, seen.network)
 
 

@@ -24,6 +24,7 @@ _VARIABLES = (
     " WHERE VARIABLE_NAME IN ({names})"
 )
 _PLUGINS = "SELECT PLUGIN_NAME AS name FROM information_schema.PLUGINS WHERE PLUGIN_STATUS = 'ACTIVE'"
+_INSTALLED = "SELECT LOWER(name) AS name FROM mysql.plugin"
 _SIZE = """SELECT COALESCE(SUM(ALLOCATED_SIZE), 0) AS data, COALESCE(SUM(ENCRYPTION = 'Y'), 0) AS encrypted
     FROM information_schema.INNODB_TABLESPACES"""
 _TABLES = f"""SELECT
@@ -111,6 +112,7 @@ def read_clone_facts(
     return CloneFacts(
         variables=variables,
         plugins=plugins,
+        installed=frozenset(str(row["name"]) for row in session.query(_INSTALLED, within=deadline.left)),
         data=int(size["data"]),
         user_tables=int(tables["user_tables"]),
         not_innodb=tuple(str(row["name"]) for row in session.query(_NOT_INNODB, within=deadline.left)),

@@ -45,6 +45,7 @@ class CloneFacts:
     """What is asked of one server besides its state.
 
     ``variables``: those of ``EQUAL``, and max_allowed_packet, mysqlx_port, datadir. ``plugins``: the active ones.
+    ``installed``: those that its data name (INSTALL PLUGIN), in lower case; a copy of the data loads them, too.
     ``data``: bytes of its tablespaces. ``user_tables``: how many tables are not the system's and not ours.
     ``not_innodb``: tables that come empty. ``encrypted``: how many tablespaces. ``keyring``: one is at work.
     ``lends``: a clone for somebody else reads from it now. ``backup_locks``: who holds or waits for the backup lock.
@@ -57,6 +58,7 @@ class CloneFacts:
 
     variables: Mapping[str, str] = dataclasses.field(default_factory=dict)
     plugins: frozenset[str] = frozenset()
+    installed: frozenset[str] = frozenset()
     data: int = 0
     user_tables: int = 0
     not_innodb: tuple[str, ...] = ()
@@ -644,7 +646,8 @@ class _Look:
                 else "Install the donor's release on the recipient, and upgrade it afterwards.",
                 versions={name: self.recipient.version, donor.name: donor.version},
             )
-        missing = sorted(its.plugins - own.plugins)
+        # Where the library of an installed one is not there, CLONE refuses before it drops anything.
+        missing = sorted(each for each in its.plugins - own.plugins if each.lower() not in its.installed)
         if missing and own.plugins:
             yield _reason(
                 "plugins_missing",

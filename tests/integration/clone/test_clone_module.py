@@ -155,6 +155,18 @@ def test_without_following_it_is_a_clone_all_the_same_and_convergence_registers_
     seeded.cluster.converge(seeded.cluster.servers[:3])
 
 
+def test_a_plugin_that_a_dissolved_group_has_left_comes_along_and_keeps_still(seeded: Seeded) -> None:
+    install = "INSTALL PLUGIN group_replication SONAME 'group_replication.so'"
+    seeded.s1.sql(install, "SET PERSIST group_replication_start_on_boot = OFF")
+    try:
+        done, _printed = seeded.clone(donor="s1", replicate=True)
+    finally:
+        seeded.s1.sql("RESET PERSIST group_replication_start_on_boot", "UNINSTALL PLUGIN group_replication")
+    assert done["following"] and seeded.holds_everything()
+    assert seeded.s4.variable("offline_mode") == "OFF"
+    assert seeded.s4.variable("group_replication_start_on_boot") == "OFF"
+
+
 # --- refusals --------------------------------------------------------------------------------------------------------
 def test_data_are_refused_unless_named_and_all_reasons_come_at_once(seeded: Seeded) -> None:
     seeded.s4.sql(

@@ -47,6 +47,9 @@ class Session:
     def one(self, sql: str, values: Any = (), *, within: float) -> dict[str, Any]:
         return {"gtids": self.executed}
 
+    def query(self, sql: str, values: Any = (), *, within: float) -> list[dict[str, Any]]:
+        return []
+
     def close(self) -> None:
         self.usable = False
 

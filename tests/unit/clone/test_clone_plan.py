@@ -246,6 +246,14 @@ def test_each_reason_alone(code: str) -> None:
     assert codes(world.decide(Wanted("db4", "db1"))) == {code}
 
 
+def test_a_plugin_that_comes_with_the_data_is_not_missing() -> None:
+    world = World().fact("db1", plugins=FACTS.plugins | {"group_replication", "CONNECTION_CONTROL"})
+    world.fact("db1", installed=frozenset({"group_replication"}))
+    assert codes(world.decide(Wanted("db4", "db1"))) == {"plugins_missing"}
+    world.fact("db1", installed=frozenset({"group_replication", "connection_control"}))
+    assert isinstance(world.decide(Wanted("db4", "db1")), Ready)
+
+
 def test_all_reasons_at_once() -> None:
     world = World()
     for name, state, facts in AGAINST.values():
