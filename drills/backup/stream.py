@@ -25,6 +25,7 @@ from drills.comeback.judge import Check
 from harness import access
 from harness.cluster import Cluster
 from harness.streaming import SERVICE, Service, wire
+from lab.process import wait_until
 
 USER = "lossless_drill_stream"
 _KILLED_EVERY = 40
@@ -113,8 +114,9 @@ def torn(stage: Stage, cuts: int, chance: random.Random) -> list[Check]:
         lost += [each.why for each in there.problems]
     missing_before = stage.caught_up()
     stage.broken.die()
-    # The writer goes on, and what was under way has arrived.
-    time.sleep(1.0)
+    # What was under way still arrives; what the writer commits from now on needs a new link.
+    before = stage.executed()
+    wait_until(lambda: stage.executed() != before, deadline=_WITHIN, what="a commit", hint="see the writer's log")
     return [
         judge.broke(cuts, cuts - max(stage.broken.left, 0), f"cuts, and {killed} times killed"),
         judge.kept_word(lost, killed),
