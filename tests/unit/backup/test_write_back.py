@@ -1,0 +1,69 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A copy goes to the disk while it is made, and no error of the disk is lost by that."""
+
+from __future__ import annotations
+
+import errno
+import os
+import queue
+import threading
+
+import pytest
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full import write_back
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stored import Sealing
+
+
+def grow(path, megabytes):
+    path.touch()
+    os.truncate(path, megabytes << 20)
+    os.utime(path, (megabytes, megabytes))
+
+
+def test_large_files_are_synced_whenever_they_have_changed(tmp_path, monkeypatch):
+    synced = queue.SimpleQueue()
+    monkeypatch.setattr(os, "fdatasync", lambda handle: synced.put(os.fstat(handle).st_size >> 20))
+    (tmp_path / "bank").mkdir()
+    grow(tmp_path / "small.ibd", 1)
+    grow(tmp_path / "bank" / "entry.ibd", 10)
+    with write_back.meanwhile(str(tmp_path), Sealing()):
+        assert synced.get(timeout=30) == 10
+        grow(tmp_path / "later.ibd", 30)
+        assert synced.get(timeout=30) == 30
+
+
+def test_a_write_that_failed_ends_the_backup(tmp_path, monkeypatch):
+    asked = threading.Event()
+
+    def fails(_handle):
+        asked.set()
+        raise OSError(errno.EIO, "Input/output error")
+
+    monkeypatch.setattr(os, "fdatasync", fails)
+    grow(tmp_path / "entry.ibd", 10)
+    with pytest.raises(OSError, match="Input/output"), write_back.meanwhile(str(tmp_path), Sealing()):
+        assert asked.wait(30)
+
+
+def test_a_file_that_is_renamed_meanwhile_is_no_error(tmp_path, monkeypatch):
+    synced = queue.SimpleQueue()
+
+    def renames(handle):
+        for path in tmp_path.glob("*.clone"):
+            path.rename(path.with_suffix(""))
+        synced.put(os.fstat(handle).st_size >> 20)
+
+    monkeypatch.setattr(os, "fdatasync", renames)
+    grow(tmp_path / "a.clone", 10)
+    grow(tmp_path / "b.clone", 20)
+    with write_back.meanwhile(str(tmp_path), Sealing()):
+        assert {synced.get(timeout=30) for _time in range(3)} == {10, 20}
+
+
+@pytest.mark.parametrize("sealing", [Sealing(compress=True), Sealing(key=b"k" * 32)])
+def test_what_is_sealed_afterwards_is_not_pushed_onto_the_disk(tmp_path, monkeypatch, sealing):
+    synced = threading.Event()
+    monkeypatch.setattr(os, "fdatasync", lambda _handle: synced.set())
+    monkeypatch.setattr(write_back, "_EVERY", 0.001)
+    grow(tmp_path / "entry.ibd", 10)
+    with write_back.meanwhile(str(tmp_path), sealing):
+        assert not synced.wait(0.2)
