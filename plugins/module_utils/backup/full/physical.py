@@ -6,6 +6,7 @@ series starts on.
 
 from __future__ import annotations
 
+import dataclasses
 import os
 import shutil
 import subprocess
@@ -26,6 +27,9 @@ from .copied import Copied, Job
 from .running import Running
 
 DATA = "data"
+_PLUGIN = "--plugin-load-add=mysql_clone.so"
+_KERNEL_READS_AHEAD = "--innodb-read-ahead-threshold=0"
+"""This server reads through the page cache. InnoDB's own reading ahead would add a third to the time for each table."""
 _WRONG_PATH = 1525
 _ITS_OWN = ("auto.cnf", "#innodb_temp")
 """Of the server that took the copy, and made again by any other. So are keys and certificates (.pem), relay logs."""
@@ -43,7 +47,9 @@ def take(job: Job) -> Copied:
         with OwnServer(job.program, data, {name: variables[name] for name in SETTINGS}) as server:
             job.say("making a data directory for the copy")
             server.initialise()
-            server.start("--plugin-load-add=mysql_clone.so")
+            # Left to itself it begins with one thread, and adds others over many seconds.
+            threads = f"--clone-max-concurrency={job.throttle.threads or job.readers}"
+            server.start(_PLUGIN, threads, "--clone-autotune-concurrency=OFF")
             _clone(job, source, server)
             reach("backup:cloned")
             copied = _check(job, server)
@@ -60,13 +66,14 @@ def _clone(job: Job, source: Session, server: OwnServer) -> None:
     uuid = str(session.one("SELECT @@GLOBAL.server_uuid AS uuid", within=within)["uuid"]).lower()
     address = (job.source.host, job.source.replication_port)
     login = CloneLogin(job.login.user, job.login.password, job.login.ca)
-    begun = prepare(session, uuid, source, address, login, throttle=job.throttle, within=within)
+    bandwidth = dataclasses.replace(job.throttle, threads=None)
+    begun = prepare(session, uuid, source, address, login, throttle=bandwidth, within=within)
     statement = from_donor(session, address, login, within=job.patience.copy).start()
 
     def connect() -> Session:
         if server.ended == RESTART:
             # Nobody of the source's accounts is asked who we are; and nothing that came along may begin by itself.
-            server.start("--plugin-load-add=mysql_clone.so", "--skip-grant-tables")
+            server.start(_PLUGIN, "--skip-grant-tables", _KERNEL_READS_AHEAD)
         return server.connect(within=within)
 
     def say(line: str, seen: Progress) -> None:
