@@ -22,7 +22,7 @@ from ...server.session import Session
 from ..manifest import SETTINGS
 from ..own_server import RESTART, OwnServer
 from ..programs import find
-from . import content
+from . import content, write_back
 from .copied import Copied, Job
 from .running import Running
 
@@ -50,7 +50,8 @@ def take(job: Job) -> Copied:
             # Left to itself it begins with one thread, and adds others over many seconds.
             threads = f"--clone-max-concurrency={job.throttle.threads or job.readers}"
             server.start(_PLUGIN, threads, "--clone-autotune-concurrency=OFF")
-            _clone(job, source, server)
+            with write_back.meanwhile(data, job.sealing):
+                _clone(job, source, server)
             reach("backup:cloned")
             copied = _check(job, server)
             server.stop(within=job.patience.start)

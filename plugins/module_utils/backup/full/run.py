@@ -24,7 +24,7 @@ from .. import background, manifest
 from ..manifest import CLONE, MYDUMPER, MYSQLDUMP, XTRABACKUP, Manifest
 from ..repository import FULL, Repository, make_directory
 from ..stored import Sealing
-from . import keep, logical, look, physical, write_back
+from . import keep, logical, look, physical
 from .copied import Copied, Job, Patience
 from .plan import MYSQLPUMP, PROGRAMS, Here, Program, Take, Wanted, decide
 
@@ -124,25 +124,25 @@ def _take(
         within = request.patience.statement
         return Session.connect(source.name, source.host, source.port, members.login, within=within)
 
-    job = Job(
-        source=source,
-        login=members.login,
-        connect=connect,
-        program=decided.program.path,
-        directory=directory,
-        sealing=sealing,
-        throttle=request.throttle,
-        checksums=request.checksums,
-        readers=request.threads,
-        patience=request.patience,
-        data=decided.data,
-        say=say,
-    )
     make_directory(directory)
     try:
         reach("backup:begun")
-        with write_back.meanwhile(directory, sealing):
-            copied = _TAKE[decided.method](job)
+        copied = _TAKE[decided.method](
+            Job(
+                source=source,
+                login=members.login,
+                connect=connect,
+                program=decided.program.path,
+                directory=directory,
+                sealing=sealing,
+                throttle=request.throttle,
+                checksums=request.checksums,
+                readers=request.threads,
+                patience=request.patience,
+                data=decided.data,
+                say=say,
+            )
+        )
         reach("backup:checked")
         files, data = keep.put_away(
             directory,

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Getting a copy onto the disk while it is still being made, so that little is left to wait for at its end.
+"""Getting a clone onto the disk while it is still being made: CLONE waits for the disk at its end.
 
 Nothing counts for that: ``keep`` syncs every file once more. But the kernel tells of a failed write only once, so what
 it tells here ends the backup.
