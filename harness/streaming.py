@@ -122,12 +122,16 @@ class Service:
 
 
 class Wire:
-    """A way to a server that breaks after some bytes, as often as was asked: mostly few, at most some 200 KB."""
+    """A way to a server that breaks after some bytes, as often as was asked: mostly few, at most some 200 KB.
+
+    ``spares``: while it is true, what passes does not count.
+    """
 
     def __init__(self, host: str, port: int, seed: int, cuts: int) -> None:
         self._to = (host, port)
         self._chance = random.Random(seed)
         self.left = cuts
+        self.spares = False
         self._dead = 0
         self._closed = threading.Event()
         self._listener = socket.create_server(("127.0.0.1", 0))
@@ -151,12 +155,12 @@ class Wire:
         room = _LOGIN + int(10 ** self._chance.uniform(1, 5.3)) if self.left > 0 else 1 << 60
         with suppress(OSError), client, socket.create_connection(self._to) as server:
             threading.Thread(target=self._up, args=(client, server), daemon=True).start()
-            while room > 0 and (data := server.recv(min(1 << 16, room))):
+            while room > 0 and (data := server.recv(1 << 16 if self.spares else min(1 << 16, room))):
                 if dead != self._dead:
                     self._closed.wait()
                     return
                 client.sendall(data)
-                room -= len(data)
+                room -= 0 if self.spares else len(data)
             self.left -= room <= 0
             for end in (client, server):
                 # Who waits for the other end is not woken by a close.

@@ -31,6 +31,8 @@ USER = "lossless_drill_stream"
 _KILLED_EVERY = 40
 _A_CUT = 3.0
 """Seconds for one, at most, with all that comes after it; on a quiet machine it takes about one."""
+_STUCK = 10.0
+"""Seconds in which no transaction gets through."""
 _WITHIN = 120.0
 _IN_USE = 22
 """The first bytes of a file say whether its server has it open; what comes after them is compared of the last one."""
@@ -89,19 +91,30 @@ class Stage:
         return ours, theirs
 
 
-def _cut(stage: Stage, left: int) -> bool:
-    return stage.broken.left <= left
+def _cut(stage: Stage, cuts: int, ends: float) -> None:
+    """Let so many happen. An event that is larger than what passes between two would take all: it is let through."""
+    left = max(stage.broken.left - cuts, 0)
+    while stage.broken.left > left and time.monotonic() < ends:
+        moved = functools.partial(_moved, stage, stage.service.durable)
+        if not until(moved, _STUCK):
+            stage.broken.spares = True
+            until(moved, _WITHIN)
+            stage.broken.spares = False
+
+
+def _moved(stage: Stage, since: GtidSet) -> bool:
+    return stage.service.durable != since
 
 
 def torn(stage: Stage, cuts: int, chance: random.Random) -> list[Check]:
     lost, killed = [], 0
     service = stage.service
-    # An earlier event that is larger than what passes between two cuts would take all of them.
+    # What was written before is not what this is about.
     stage.sql("FLUSH BINARY LOGS")
     service.start()
     ends = time.monotonic() + 60.0 + cuts * _A_CUT
     while stage.broken.left > 0 and time.monotonic() < ends:
-        until(functools.partial(_cut, stage, max(stage.broken.left - _KILLED_EVERY, 0)), 60.0)
+        _cut(stage, _KILLED_EVERY, min(ends, time.monotonic() + 60.0))
         time.sleep(chance.uniform(0.0, 0.5))
         said = service.durable
         service.end(signal.SIGKILL)
