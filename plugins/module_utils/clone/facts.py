@@ -16,7 +16,7 @@ from ..server.state import Member
 from .plan import EQUAL, CloneFacts
 from .progress import LOCAL, RUNNING, Progress, from_rows
 
-_NO_SUCH_TABLE = 1146
+_TABLE_DENIED, _NO_SUCH_TABLE = 1142, 1146
 _SYSTEM = "('mysql', 'sys', 'information_schema', 'performance_schema')"
 
 _VARIABLES = (
@@ -112,7 +112,7 @@ def read_clone_facts(
     return CloneFacts(
         variables=variables,
         plugins=plugins,
-        installed=frozenset(str(row["name"]) for row in session.query(_INSTALLED, within=deadline.left)),
+        installed=_installed(session, deadline.left),
         data=int(size["data"]),
         user_tables=int(tables["user_tables"]),
         not_innodb=tuple(str(row["name"]) for row in session.query(_NOT_INNODB, within=deadline.left)),
@@ -132,6 +132,16 @@ def read_clone_facts(
         account=_account(session, clone_user, deadline.left, password_works),
         free=free if free is not None else free_here(variables),
     )
+
+
+def _installed(session: Session, within: float) -> frozenset[str]:
+    """Empty for an account that may not see them: then the recipient has to have every plugin."""
+    try:
+        return frozenset(str(row["name"]) for row in session.query(_INSTALLED, within=within))
+    except StatementFailed as error:
+        if error.errno == _TABLE_DENIED:
+            return frozenset()
+        raise
 
 
 def _account(session: Session, user: str, within: float, password_works: Optional[Callable[[], bool]]) -> str:

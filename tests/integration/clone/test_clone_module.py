@@ -11,13 +11,15 @@ import re
 import threading
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from typing import Any
 
 import pymysql
 import pytest
 import scratch
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.facts import read_clone_facts
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.progress import STANDS_STILL
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login, Session
 from playing import run_module
 from waiting import eventually
 
@@ -165,6 +167,21 @@ def test_a_plugin_that_a_dissolved_group_has_left_comes_along_and_keeps_still(se
     assert done["following"] and seeded.holds_everything()
     assert seeded.s4.variable("offline_mode") == "OFF"
     assert seeded.s4.variable("group_replication_start_on_boot") == "OFF"
+
+
+def test_an_account_of_ones_own_need_not_see_which_plugins_are_installed(seeded: Seeded) -> None:
+    s4 = seeded.s4
+    grants = (
+        "PROCESS ON *.*",
+        "SELECT ON performance_schema.*",
+        "SELECT ON mysql.user",
+        "SELECT ON mysql.global_grants",
+    )
+    s4.sql("SET GLOBAL super_read_only = OFF")
+    s4.sql("SET sql_log_bin = 0", "CREATE USER own IDENTIFIED BY 'own'", *(f"GRANT {each} TO own" for each in grants))
+    s4.sql("SET GLOBAL super_read_only = ON")
+    with closing(Session.connect("s4", s4.address, 3306, Login("own", "own"), within=30)) as session:
+        assert read_clone_facts(session, scratch.CLONE, within=30).plugin_active
 
 
 # --- refusals --------------------------------------------------------------------------------------------------------
