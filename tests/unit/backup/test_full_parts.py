@@ -155,7 +155,7 @@ def test_a_tablespace_that_no_clone_can_hold_is_named(monkeypatch: pytest.Monkey
         monkeypatch.setattr(physical, name, mock.Mock())
     monkeypatch.setattr(physical, "follow", mock.Mock(side_effect=HaError("clone_failed", "", evidence=evidence)))
     with pytest.raises(HaError) as caught:
-        physical._clone(mock.Mock(), mock.Mock(), mock.MagicMock())
+        physical._clone(mock.Mock(throttle=Throttle()), mock.Mock(), mock.MagicMock())
     assert caught.value.code == code and ("/fast/app/t.ibd" in caught.value.message) == (errno == 1525)
 
 
