@@ -159,6 +159,20 @@ def test_a_tablespace_that_no_clone_can_hold_is_named(monkeypatch: pytest.Monkey
     assert caught.value.code == code and ("/fast/app/t.ibd" in caught.value.message) == (errno == 1525)
 
 
+def test_a_clone_has_all_of_its_threads_from_the_start(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    own, prepare = mock.MagicMock(), mock.Mock(side_effect=HaError("clone_failed", ""))
+    monkeypatch.setattr(physical, "OwnServer", own)
+    monkeypatch.setattr(physical, "prepare", prepare)
+    monkeypatch.setattr(physical, "read_clone_facts", mock.MagicMock())
+    own.return_value.__exit__.return_value = None
+    job = mock.Mock(directory=str(tmp_path), sealing=stored.Sealing(), throttle=Throttle(data=50, threads=3))
+    with pytest.raises(HaError):
+        physical.take(job)
+    options = own.return_value.__enter__.return_value.start.call_args.args
+    assert {"--clone-max-concurrency=3", "--clone-autotune-concurrency=OFF"} <= set(options)
+    assert prepare.call_args.kwargs["throttle"] == Throttle(data=50)
+
+
 def test_a_program_that_neither_works_nor_ends_is_given_up(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """As mydumper 0.10 hangs now and then, after its last row."""
     monkeypatch.setattr(logical, "_EVERY", 0.05)

@@ -67,6 +67,7 @@ def _clone(job: Job, source: Session, server: OwnServer) -> None:
     uuid = str(session.one("SELECT @@GLOBAL.server_uuid AS uuid", within=within)["uuid"]).lower()
     address = (job.source.host, job.source.replication_port)
     login = CloneLogin(job.login.user, job.login.password, job.login.ca)
+    # The threads were given at its start; a limit on them here would have it begin with one again.
     bandwidth = dataclasses.replace(job.throttle, threads=None)
     begun = prepare(session, uuid, source, address, login, throttle=bandwidth, within=within)
     statement = from_donor(session, address, login, within=job.patience.copy).start()
