@@ -11,16 +11,16 @@ version_added: 0.1.0
 short_description: The hosts with a part in the cluster, by the inventory's own names
 description:
   - Returns the names of the hosts that play a part in the cluster, for the line C(hosts) of a play.
-  - The groups are C(mysql), C(mysql_control), C(mysql_app), C(mysql_manager) and C(mysql_backup), or what
-    C(mysql_ha_hosts), C(mysql_ha_control_hosts), C(mysql_ha_app_hosts), C(mysql_ha_manager_hosts) and
-    C(mysql_ha_backup_hosts) say, given with C(-e) or in the inventory.
+  - The groups are C(mysql), C(mysql_control), C(mysql_app), C(mysql_manager), C(mysql_backup) and C(mysql_haproxy),
+    or what C(mysql_ha_hosts), C(mysql_ha_control_hosts), C(mysql_ha_app_hosts), C(mysql_ha_manager_hosts),
+    C(mysql_ha_backup_hosts) and C(mysql_ha_haproxy_hosts) say, given with C(-e) or in the inventory.
   - Ansible knows the variables of an inventory from its first play on. So a playbook whose groups are named in the
     inventory begins with a play for all hosts, which may be empty.
   - The names of groups are for all hosts. Among more than 500 one host of each combination of groups is asked for them.
   - Fails when there is no such host, so that a playbook that did nothing does not look like one that did.
 options:
   _terms:
-    description: The parts, V(database), V(control), V(application), V(manager) or V(backup).
+    description: The parts, V(database), V(control), V(application), V(manager), V(backup) or V(haproxy).
     type: list
     elements: str
     required: true
@@ -77,6 +77,7 @@ PARTS = {
     "application": "mysql_ha_app_hosts",
     "manager": "mysql_ha_manager_hosts",
     "backup": "mysql_ha_backup_hosts",
+    "haproxy": "mysql_ha_haproxy_hosts",
 }
 MANY = 500
 _ONLY_LISTED = ("syntax", "listhosts", "listtasks", "listtags")
@@ -102,7 +103,7 @@ class LookupModule(LookupBase):
         for part in terms:
             variable = PARTS[part]
             pattern = self._said(variable, variables, reached)
-            optional = self.get_option("optional") and not (pattern and part == "manager")
+            optional = self.get_option("optional") and not (pattern and part in ("manager", "haproxy"))
             unnamed = not pattern and not variables["groups"].get(VARIABLES[variable].default)
             if part == "manager" and unnamed and self.get_option("stand_in"):
                 variable = PARTS["control"]

@@ -33,7 +33,10 @@ Read = Callable[[str], Any]
 
 @dataclasses.dataclass(frozen=True)
 class Variable:
-    """``instead``: variables that are asked when this one is not given, before ``default``. ``secret``: never shown."""
+    """``instead``: variables that are asked when this one is not given, before ``default``. ``secret``: never shown.
+
+    A ``default`` that depends on other variables is a function of ``Read``.
+    """
 
     kind: Kind
     default: Any = ""
@@ -86,6 +89,16 @@ _MEMBERS = values.mappings(
     acknowledges=values.yes_no,
 )
 
+WRITE_PORT = 3307
+
+
+def _default_write_port(read: Read) -> int:
+    """Enable the write port where clients need it: without a VIP, or behind HAProxy."""
+    named = not values.not_set(read("mysql_ha_haproxy_hosts"))
+    haproxy = named or (read("groups") or {}).get(VARIABLES["mysql_ha_haproxy_hosts"].default)
+    return WRITE_PORT if haproxy or not value_of("mysql_ha_vip_addresses", read) else 0
+
+
 VARIABLES: Mapping[str, Variable] = {
     # who takes part
     "mysql_ha_cluster": Variable(values.text, "mysql"),
@@ -131,7 +144,13 @@ VARIABLES: Mapping[str, Variable] = {
     "mysql_ha_group_mode": Variable(values.one_of("single_primary", "multi_primary")),
     "mysql_ha_migrate": Variable(values.yes_no, False),
     "mysql_ha_remove": Variable(values.names(), []),
-    # virtual address
+    # client routing
+    "mysql_ha_write_port": Variable(values.number(0, 65535), _default_write_port),
+    "mysql_ha_health_port": Variable(values.number(0, 65535), 8008),
+    "mysql_ha_haproxy_hosts": Variable(values.joined, "mysql_haproxy"),
+    "mysql_ha_haproxy_writer_port": Variable(values.number(1, 65535), 5000),
+    "mysql_ha_haproxy_reader_port": Variable(values.number(1, 65535), 5001),
+    "mysql_ha_vip_mode": Variable(values.one_of("layer2", "routed"), "layer2"),
     "mysql_ha_vip_addresses": Variable(values.names(values.virtual_address), []),
     "mysql_ha_vip_interface": Variable(values.text),
     "mysql_ha_address_bound_ms": Variable(values.number(1), 3500),
@@ -241,7 +260,7 @@ def value_of(name: str, read: Read, host: str = "", optional: bool = False) -> A
             raise AnsibleLookupError(_misread(source, variable, found, host, wanted)) from None
     else:
         if variable.default is not _NOTHING:
-            return variable.default
+            return variable.default(read) if callable(variable.default) else variable.default
     if name not in VARIABLES:
         raise AnsibleLookupError(f"{name} is empty. Leave it out, and its default holds.")
     if not optional:
