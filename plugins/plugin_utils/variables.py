@@ -77,6 +77,8 @@ _RUNS = values.mappings(
     limits=LIMITS,
     keep=values.number(0),
 )
+_DELAY = values.number(0, 2**31 - 1)
+"""Whole seconds, in the range of SOURCE_DELAY."""
 _MEMBERS = values.mappings(
     *("name", "host"),
     name=values.text,
@@ -99,6 +101,11 @@ def _default_write_port(read: Read) -> int:
     return WRITE_PORT if haproxy or not value_of("mysql_ha_vip_addresses", read) else 0
 
 
+def _default_acknowledges(read: Read) -> bool:
+    """A delayed replica is asynchronous; every other member is semi-synchronous."""
+    return not value_of("mysql_ha_replication_delay", read)
+
+
 VARIABLES: Mapping[str, Variable] = {
     # who takes part
     "mysql_ha_cluster": Variable(values.text, "mysql"),
@@ -115,7 +122,9 @@ VARIABLES: Mapping[str, Variable] = {
     "mysql_ha_zone": Variable(values.label, instead=("zone",)),
     "mysql_ha_city": Variable(values.label, instead=("city",)),
     "mysql_ha_priority": Variable(values.number(), 100),
-    "mysql_ha_acknowledges": Variable(values.yes_no, True),
+    "mysql_ha_acknowledges": Variable(values.yes_no, _default_acknowledges),
+    "mysql_ha_replication_delay": Variable(_DELAY, 0),
+    "mysql_ha_never_promote": Variable(values.yes_no, False),
     "mysql_ha_tls_names": Variable(values.names(values.address), []),
     # safety
     "mysql_ha_wait_for_replica_count": Variable(values.number(1), 1),
