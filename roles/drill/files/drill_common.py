@@ -118,6 +118,14 @@ def positive(config: dict[str, Any], key: str, default: float) -> float:
     return float(value)
 
 
+def tcp_port(config: dict[str, Any], key: str, default: Any = None) -> int:
+    """A TCP port, given as a number or as its text, or ConfigError."""
+    value = str(config.get(key, default))
+    if not value.isdecimal() or not 0 < int(value) <= 65535:
+        raise ConfigError(f"{key} must be a TCP port from 1 to 65535")
+    return int(value)
+
+
 def moment(value: Any) -> float | None:
     """Wall-clock seconds from a number or its text; None, not observed, for what is no moment (null, "", 0, words)."""
     try:

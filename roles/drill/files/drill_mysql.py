@@ -12,12 +12,15 @@ import contextlib
 import socket
 import ssl
 import struct
+from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Callable
 
 import pymysql
 from drill_common import positive, required
 from pymysql.connections import Connection
+
+Endpoint = tuple[str, int]
 
 CONNECTION_KEYS = (
     "user",
@@ -104,6 +107,32 @@ def open_session(address: str, port: int, access: Access, autocommit: bool = Fal
     # commit that waits for its acknowledgement may take the long one. PyMySQL has one setting for both.
     session._read_timeout = access.read_timeout  # type: ignore[attr-defined]
     return session
+
+
+class HostList:
+    """Connects as a driver with a host list does: to the first endpoint that accepts. Shared by all threads.
+
+    It does not ask for a server's role. An endpoint that leads to a replica shows as failed transactions.
+    """
+
+    def __init__(self, endpoints: Sequence[Endpoint], opens: Callable[[str, int, Access], Any] = open_session) -> None:
+        self._endpoints = tuple(endpoints)
+        self._opens = opens
+        self._last_good = 0
+
+    def connect(self, access: Access) -> Any:
+        """Try each endpoint once, beginning with the last one that worked. Raises the last error if none accepts."""
+        first, count = self._last_good, len(self._endpoints)
+        *earlier, last = ((first + step) % count for step in range(count))
+        for index in earlier:
+            with contextlib.suppress(pymysql.err.Error, OSError):
+                return self._connect_to(index, access)
+        return self._connect_to(last, access)
+
+    def _connect_to(self, index: int, access: Access) -> Any:
+        session = self._opens(*self._endpoints[index], access)
+        self._last_good = index
+        return session
 
 
 def _socket(address: str, port: int, access: Access) -> socket.socket:

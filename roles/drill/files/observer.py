@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The drill's observer: several times a second, who is reachable and writable, and who answers for the address.
+"""The drill's observer: several times a second, who is reachable and writable, and who holds the VIP or write port.
 
 It runs on the application host, apart from the writer, and needs CAP_NET_RAW for the addresses.
 
 Input: `--config FILE`, a JSON object (mode 0600; times in seconds unless the key says otherwise):
 
-    hosts                   [{"name", "address", "port"=3306}, ...]   the database hosts by their own addresses
-    addresses=[]            ["192.0.2.10", "2001:db8::10", ...]       the virtual addresses
+    hosts                   [{"name", "address", "port"=3306, "write_port"=0}, ...]   the database hosts by their own
+                            addresses; a write port other than 0 is probed in every sample
+    addresses=[]            ["192.0.2.10", "2001:db8::10", ...]       the VIPs (layer 2)
     interface               the interface that shares a link with them; required when addresses are given
     output                  path of the JSON lines that are written; must not exist yet
     user, password          an account that may connect; it needs no privilege
@@ -21,14 +22,16 @@ Output: JSON lines; `monotonic` is CLOCK_MONOTONIC of this host, `wall` is Unix 
     {"type": "sample", "tick", "monotonic", "wall",
      "hosts": {name: {"reachable", "writable", "server_uuid", "read_only", "super_read_only", "offline_mode",
                       "error", "latency_ms"}},
-     "addresses": {address: {"macs": [sorted, lower case], "error"}}}
+     "addresses": {address: {"macs": [sorted, lower case], "error"}},
+     "write_port": {"open": [names, sorted], "errors": {name: text}}}      only where a host has a write port
     {"type": "summary", "samples", "skipped", "monotonic", "wall"}
 
 `reachable`: answered within the deadline. `writable`: applications can write there: reachable, not read_only
 (super_read_only says ON while it still waits), and not in offline mode, which lets in administrators alone. A fenced
 primary is kept so, rather than read-only, while commits wait on it: to become read-only it would have to release them.
 Everything but `reachable` is null when unknown. `macs` holds every answer within the deadline, so two owners are seen
-as two. `skipped` are ticks that this host was too busy to sample.
+as two. `open` names every host that accepted a TCP connection on its write port within the deadline.
+`skipped` are ticks that this host was too busy to sample.
 
 Exit status: 0 after SIGTERM or `duration`; 1 when it could not write or not open its sockets; 2 for a bad
 configuration.
@@ -37,8 +40,10 @@ configuration.
 from __future__ import annotations
 
 import ctypes
+import errno
 import fcntl
 import ipaddress
+import os
 import random
 import select
 import signal
@@ -47,6 +52,7 @@ import struct
 import sys
 import threading
 import time
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, Callable, TextIO, Union
 
@@ -62,6 +68,7 @@ from drill_common import (
     positive,
     reject_unknown,
     required,
+    tcp_port,
 )
 from drill_mysql import CONNECTION_KEYS, Access, access_from, discard, error_document, open_session
 
@@ -269,6 +276,57 @@ def _ipv6_source(interface: str) -> ipaddress.IPv6Address:
     return ipaddress.IPv6Address(0)
 
 
+# --- which write ports are open -------------------------------------------------------------------------------
+
+
+class WritePorts:
+    """Probes the write ports of all hosts at once, by TCP handshakes that are never completed.
+
+    As in HAProxy's TCP check, the last ACK is delayed and the socket is closed with a reset first. So mysqld never
+    accepts the connection, and counts no aborted connect against this host. It also works while mysqld hangs.
+    """
+
+    def __init__(self, ports: Sequence[tuple[str, str, int]] = ()) -> None:
+        """`ports`: (name, address, write port). Raises OSError when an address does not resolve."""
+        self._targets = {
+            name: socket.getaddrinfo(address, port, type=socket.SOCK_STREAM)[0] for name, address, port in ports
+        }
+        self._pending: dict[str, tuple[socket.socket, int]] = {}
+
+    def ask(self) -> None:
+        """Begin one connection to each write port, without waiting."""
+        for name, (family, kind, _protocol, _canonical, target) in self._targets.items():
+            connection = socket.socket(family, kind)
+            connection.setblocking(False)
+            connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_QUICKACK, 0)
+            connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+            self._pending[name] = (connection, connection.connect_ex(target))
+
+    def answers(self) -> dict[str, Any]:
+        """End the connections; {"write_port": ...} for the sample, or nothing where no host has a write port."""
+        errors = {name: _connect_error(*pending) for name, pending in self._pending.items()}
+        for connection, _begun in self._pending.values():
+            connection.close()
+        self._pending = {}
+        found = {
+            "open": sorted(name for name, error in errors.items() if not error),
+            "errors": {name: error for name, error in errors.items() if error},
+        }
+        return {"write_port": found} if errors else {}
+
+
+def _connect_error(connection: socket.socket, begun: int) -> str:
+    """Why a non-blocking connect, which returned the errno `begun`, has not succeeded; empty when it has."""
+    failure = connection.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR) if begun == errno.EINPROGRESS else begun
+    if failure:
+        return os.strerror(failure)
+    try:
+        connection.getpeername()
+    except OSError:
+        return "no answer within the deadline"
+    return ""
+
+
 # --- what a database host says --------------------------------------------------------------------------------
 
 
@@ -383,6 +441,7 @@ class Settings:
     """The configuration, checked. Times in seconds."""
 
     hosts: list[tuple[str, str, int]]
+    write_ports: list[tuple[str, str, int]]
     addresses: list[Address]
     interface: str
     output: str
@@ -396,10 +455,12 @@ def settings_from(config: dict[str, Any]) -> Settings:
     """Check a configuration. Raises ConfigError, or OSError when the CA cannot be read."""
     reject_unknown(config, KNOWN_KEYS)
     required(config, "hosts", "output")
-    hosts = []
+    hosts, write_ports = [], []
     for host in config["hosts"]:
         required(host, "name", "address")
         hosts.append((str(host["name"]), str(host["address"]), int(host.get("port", 3306))))
+        if host.get("write_port"):
+            write_ports.append((str(host["name"]), str(host["address"]), tcp_port(host, "write_port")))
     if len({name for name, _address, _port in hosts}) != len(hosts):
         raise ConfigError("two hosts have the same name")
     try:
@@ -413,6 +474,7 @@ def settings_from(config: dict[str, Any]) -> Settings:
         raise ConfigError("deadline_ms has to be less than interval_ms")
     return Settings(
         hosts=hosts,
+        write_ports=write_ports,
         addresses=addresses,
         interface=str(config.get("interface", "")),
         output=str(config["output"]),
@@ -424,12 +486,13 @@ def settings_from(config: dict[str, Any]) -> Settings:
 
 
 def take_sample(
-    tick: int, probes: list[HostProbe], link: Link, deadline: float, stop: threading.Event
+    tick: int, probes: list[HostProbe], link: Link, ports: WritePorts, deadline: float, stop: threading.Event
 ) -> dict[str, Any]:
     """Ask everybody, wait until `deadline` seconds from now, and write down who answered."""
     monotonic, wall = time.monotonic(), time.time()
     for probe in probes:
         probe.ask(tick)
+    ports.ask()
     answers = link.ask()
     link.collect(answers, monotonic + deadline)
     stop.wait(max(0.0, monotonic + deadline - time.monotonic()))
@@ -442,6 +505,7 @@ def take_sample(
         "addresses": {
             address: {"macs": sorted(_macs(answer)), "error": answer["error"]} for address, answer in answers.items()
         },
+        **ports.answers(),
     }
 
 
@@ -452,6 +516,7 @@ def _macs(answer: dict[str, Any]) -> set[str]:
 
 def observe(settings: Settings, file: TextIO, stop: threading.Event, probes: list[HostProbe], link: Link) -> None:
     """One sample for each interval until `stop` or the duration's end. Raises OSError when it cannot write."""
+    ports = WritePorts(settings.write_ports)
     origin = time.monotonic()
     samples = skipped = tick = 0
     file.write(
@@ -468,7 +533,7 @@ def observe(settings: Settings, file: TextIO, stop: threading.Event, probes: lis
         )
     )
     while not stop.is_set():
-        sample = take_sample(tick, probes, link, settings.deadline, stop)
+        sample = take_sample(tick, probes, link, ports, settings.deadline, stop)
         if stop.is_set():
             break  # cut short: silence in it would mean nothing
         file.write(json_line(sample))

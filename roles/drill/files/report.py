@@ -26,7 +26,10 @@ The drill's document, a JSON object; a key that is absent is an observation that
     observer_file           path of the observer's JSON lines
     rejoin                  {"how", "errant" (GTID set, "" for none), "archive" {"path", "manifest" {"found", ...}}}
                              found: GTID set that the archive's own manifest names
-    address_lease_ms        the stated bound for two holders of one address
+    address_lease_ms        the stated bound for two holders of one VIP, or of the write port
+    endpoint                {"kind" ("vip", "haproxy", "write_ports", "custom"), "addresses" ["host:port"]}
+    performed_by            {"kind" ("manager", "playbook"), "host", "recovery" (the id in the manager's history)}
+    notes                   [text]: what a reader should know, such as a manager that was paused
 
 Output: report.json (and report.html, made from it alone). Times end in _ms; those of `timeline` and `observation`
 count from the writer's start.
@@ -37,7 +40,9 @@ count from the writer's start.
     phases, invariants and conditions [{name, holds true|false|null (not observed), evidence}],
     refusal {refused, reasons},
     archive {path, manifest, how}, topology {before, after, final}, timeline {...},
-    observation {samples, hosts, addresses, two_writable}
+    observation {samples, hosts, addresses, two_writable}, endpoint, performed_by, notes
+
+The write port is judged like a VIP: it is the address "write port", held by the hosts on which it is open.
 
 The verdict is `pass` when every invariant and every condition holds. One that was not observed fails: a check that
 saw nothing proves nothing. Where nothing is wrong and the machine was too busy to see all of it, the verdict is
@@ -72,6 +77,7 @@ from drill_common import (
 from report_findings import (
     CONDITIONS,
     INVARIANTS,
+    WRITE_PORT,
     Drill,
     Limits,
     Sample,
@@ -112,6 +118,9 @@ def assemble(drill: Drill) -> dict[str, Any]:
         "expectation": drill.expectation,
         "mode": result.get("mode"),
         "server_version": drill.document.get("server_version") or drill.primary.get("version"),
+        "endpoint": drill.document.get("endpoint"),
+        "performed_by": drill.document.get("performed_by"),
+        "notes": drill.document.get("notes") or [],
         "acknowledged": dig(drill.checker, "counts", "acknowledged"),
         "unknown": dig(drill.checker, "counts", "unknown"),
         "failed": dig(drill.checker, "counts", "failed"),
@@ -227,12 +236,20 @@ def read_samples(lines: Iterable[dict[str, Any]]) -> tuple[Sample, ...]:
                     float(line["monotonic"]),
                     float(line["wall"]),
                     dict(line["hosts"]),
-                    {address: tuple(answer["macs"]) for address, answer in line["addresses"].items()},
+                    _holders(line),
                 )
             )
         except (KeyError, TypeError, ValueError, AttributeError):
             continue
     return tuple(samples)
+
+
+def _holders(line: dict[str, Any]) -> dict[str, tuple[str, ...]]:
+    """The holders in one sample: of each VIP by MAC, of the write port by host name."""
+    holders = {address: tuple(answer["macs"]) for address, answer in line["addresses"].items()}
+    if "write_port" in line:
+        holders[WRITE_PORT] = tuple(line["write_port"]["open"])
+    return holders
 
 
 def read_drill(config: dict[str, Any]) -> Drill:

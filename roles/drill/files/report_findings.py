@@ -19,6 +19,9 @@ FAILOVER, REFUSE, UNPROVEN = EXPECTATIONS = ("failover", "refuse", "unproven")
 CLAIMS = ("registered", "frozen", "kept", "testified", "contains", "applied")
 """What a proof consists of; take the evidence of any one away and nothing is proven."""
 
+WRITE_PORT = "write port"
+"""The key of the write port among the addresses of a sample."""
+
 
 @dataclass(frozen=True)
 class Finding:
@@ -240,12 +243,12 @@ def errant_found_archived_named(drill: Drill) -> Finding:
 
 
 def one_holder_of_the_address(drill: Drill) -> Finding:
-    """5. Two hosts never hold an address beyond the stated bound. A span counts to the samples around it."""
+    """5. Two hosts never hold a VIP or the write port beyond the bound. A span counts to the samples around it."""
     name = "one_holder_of_the_address"
     bound = drill.document.get("address_lease_ms")
     addresses = sorted({address for sample in drill.samples for address in sample.addresses})
     if bound is None or not addresses:
-        return Finding(name, None, "no address was observed" if bound is not None else "no bound is stated")
+        return Finding(name, None, "no VIP or write port was observed" if bound is not None else "no bound is stated")
     longest, told = 0.0, []
     for address in addresses:
         worst = max(spans_of(drill.samples, _two_hold(address)), default=0.0)
@@ -555,7 +558,7 @@ def acknowledged_once(drill: Drill) -> Finding:
 
 
 def writes_resumed(drill: Drill) -> Finding:
-    """After a promotion the application wrote again, through the address, on the new primary."""
+    """After a promotion the application wrote again, through its endpoint, on the new primary."""
     if drill.expectation == REFUSE:
         return Finding("writes_resumed", True, "not expected: nothing was to be promoted")
     gap = dig(drill.checker, "outage", "write_outage_ms")

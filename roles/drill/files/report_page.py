@@ -32,12 +32,14 @@ PLANNED = (
     "acknowledged, and nobody had to be frozen."
 )
 
+ENDPOINTS = {"vip": "VIP", "haproxy": "HAProxy", "write_ports": "write ports"}
+
 TITLES = {
     "no_acknowledged_transaction_lost": "No acknowledged transaction is missing on the surviving primary",
     "deposed_primary_never_acknowledges": "A deposed primary never acknowledges another commit",
     "at_most_one_reachable_writable": "At most one reachable server is writable",
     "errant_found_archived_named": "What only the old primary has is found, archived and named",
-    "one_holder_of_the_address": "Two hosts never hold the address beyond its bound",
+    "one_holder_of_the_address": "Two hosts never hold the VIP or the write port beyond the bound",
     "nothing_promoted_unproven": "Nothing is promoted without proof, or without a person who says so",
     "result_as_expected": "The failover did what this drill expects",
     "zero_loss_as_expected": "The claim about loss is the expected one, and the rows bear it out",
@@ -83,9 +85,23 @@ def _header(report: dict[str, Any]) -> str:
         "<header><div>"
         f'<div class="kicker">Failover drill, MySQL {text(report.get("server_version"))}, {text(when)}</div>'
         f"<h1>{text(report.get('scenario'))}</h1>{about}"
-        f'<p class="soft">Expected: {_expectation(report.get("expectation"))}</p></div>'
+        f'<p class="soft">Expected: {_expectation(report.get("expectation"))}</p>{_setup(report)}</div>'
         f"{verdict(report.get('verdict') == 'pass', f'{held} of {len(checks)} checks hold')}</header>"
     )
+
+
+def _setup(report: dict[str, Any]) -> str:
+    """The endpoint that was written through, who performed the failover, and the drill's notes."""
+    endpoint, actor = report.get("endpoint") or {}, report.get("performed_by") or {}
+    lines = []
+    if endpoint:
+        kind = ENDPOINTS.get(endpoint.get("kind", ""), "custom")
+        lines.append(f"Endpoint: {kind}, {', '.join(endpoint.get('addresses') or [])}")
+    if actor:
+        recovery = f", recovery {actor['recovery']}" if actor.get("recovery") else ""
+        verb = "Refused" if (report.get("refusal") or {}).get("refused") else "Performed"
+        lines.append(f"{verb} by: the {actor.get('kind')} on {actor.get('host')}{recovery}")
+    return "".join(f'<p class="soft">{text(line)}</p>' for line in (*lines, *(report.get("notes") or [])))
 
 
 def _expectation(expectation: Any) -> str:
@@ -426,7 +442,7 @@ LEGEND = (
         "Hosts",
         (("writable", "writable"), ("readonly", "read-only"), ("offline", "offline mode"), ("absent", "no answer")),
     ),
-    ("Address", (("readonly", "one holder"), ("two", "two holders"), ("absent", "nobody answers"))),
+    ("VIP, write port", (("readonly", "one holder"), ("two", "two holders"), ("absent", "nobody answers"))),
 )
 
 

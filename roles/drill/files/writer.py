@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The drill's writer: an application that moves money through the virtual address and remembers every answer.
+"""The drill's writer: an application that moves money through the applications' endpoint and logs every answer.
 
 Input: `--config FILE`, a JSON object (mode 0600; times in seconds unless the key says otherwise):
 
-    address, port=3306      the virtual address that applications use
+    address, port=3306      the endpoint that applications use: a VIP, or HAProxy's writer port
+    endpoints               instead of `address`, a driver's host list: [{"address", "port"=`port`}, ...], such as
+                            the write ports of all hosts; tried in order, beginning with the last one that worked
     user, password          an account with SELECT, INSERT, UPDATE (and CREATE) on lossless_drill.*
     log                     path of the JSON lines that are written; must not exist yet
     connections=8           threads that keep their connection
@@ -71,15 +73,17 @@ from drill_common import (
     required,
     row_id,
     run_of,
+    tcp_port,
 )
 from drill_mysql import (
     CONNECTION_KEYS,
     Access,
+    Endpoint,
+    HostList,
     access_from,
     discard,
     error_document,
     error_number,
-    open_session,
     unread_for,
 )
 
@@ -108,6 +112,7 @@ LONGEST_FLUSH_INTERVAL_MS = 20.0
 KNOWN_KEYS = CONNECTION_KEYS + (
     "address",
     "port",
+    "endpoints",
     "log",
     "connections",
     "fresh_connections",
@@ -161,8 +166,7 @@ UPDATE_BALANCE = "UPDATE lossless_drill.account SET balance = balance + %s, move
 class Settings:
     """The configuration, checked. Times in seconds."""
 
-    address: str
-    port: int
+    endpoints: tuple[Endpoint, ...]
     log: str
     access: Access
     connections: int
@@ -500,10 +504,23 @@ def stop_writers(writers: list[Writer], threads: list[threading.Thread], timeout
             log.put(attempt.line(UNKNOWN, {"number": None, "text": "still in flight when the writer had to end"}))
 
 
+def endpoints_from(config: dict[str, Any]) -> tuple[Endpoint, ...]:
+    """The endpoints of a configuration, in the order in which they are tried. Raises ConfigError."""
+    listed = config.get("endpoints")
+    if listed and config.get("address"):
+        raise ConfigError("address and endpoints are mutually exclusive")
+    entries = listed or [config]
+    if not isinstance(entries, list) or not all(isinstance(entry, dict) for entry in entries):
+        raise ConfigError("endpoints must be a list of objects with address and port")
+    for entry in entries:
+        required(entry, "address")
+    return tuple((str(entry["address"]), tcp_port(entry, "port", config.get("port", 3306))) for entry in entries)
+
+
 def settings_from(config: dict[str, Any]) -> Settings:
     """Check a configuration. Raises ConfigError, or OSError when the CA cannot be read."""
     reject_unknown(config, KNOWN_KEYS)
-    required(config, "address", "log")
+    required(config, "log")
     access = access_from(config)
     connections, fresh = int(config.get("connections", 8)), int(config.get("fresh_connections", 2))
     large = heavy.large_from(config)
@@ -517,8 +534,7 @@ def settings_from(config: dict[str, Any]) -> Settings:
     if flush_ms > LONGEST_FLUSH_INTERVAL_MS:
         raise ConfigError(f"flush_interval_ms may be {LONGEST_FLUSH_INTERVAL_MS:.0f} at most")
     return Settings(
-        address=str(config["address"]),
-        port=int(config.get("port", 3306)),
+        endpoints=endpoints_from(config),
         log=str(config["log"]),
         access=access,
         connections=connections,
@@ -596,11 +612,10 @@ def _run_writers(
     stop_writers(writers, threads, settings.stop_timeout, log)
 
 
-def _open(settings: Settings, read_timeout: float | None) -> Any:
-    access = settings.access
+def _open(hosts: HostList, access: Access, read_timeout: float | None) -> Any:
     if read_timeout:
         access = dataclasses.replace(access, read_timeout=read_timeout)
-    return open_session(settings.address, settings.port, access)
+    return hosts.connect(access)
 
 
 def main() -> int:
@@ -608,12 +623,15 @@ def main() -> int:
     for number in (signal.SIGTERM, signal.SIGINT):
         signal.signal(number, lambda _number, _frame: stop.set())
     try:
-        settings = settings_from(load_config(config_path("Write through the virtual address; log every outcome.")))
+        settings = settings_from(
+            load_config(config_path("Write through the applications' endpoint; log every outcome."))
+        )
     except (ConfigError, OSError) as error:
         print(f"writer: {error}", file=sys.stderr)
         return EXIT_BAD_CONFIG
+    hosts = HostList(settings.endpoints)
     try:
-        write(settings, stop, lambda read_timeout=None: _open(settings, read_timeout))
+        write(settings, stop, lambda read_timeout=None: _open(hosts, settings.access, read_timeout))
     except DATABASE_ERRORS as error:
         print(f"writer: {error_document(error, settings.access)['text']}", file=sys.stderr)
         return EXIT_COULD_NOT

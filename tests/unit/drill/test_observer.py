@@ -6,6 +6,7 @@ from __future__ import annotations
 import io
 import ipaddress
 import json
+import socket
 import struct
 import threading
 import time
@@ -138,13 +139,14 @@ def test_a_hanging_host_delays_nobody_and_its_late_answer_counts_for_no_other_sa
     link = observer.Link("none", [])
     try:
         begun = time.monotonic()
-        first = observer.take_sample(0, probes, link, 0.1, stop)
+        first = observer.take_sample(0, probes, link, observer.WritePorts(), 0.1, stop)
         assert time.monotonic() - begun < 0.5
         assert first["hosts"]["hanging"]["reachable"] is False and first["hosts"]["well"]["writable"] is True
         hanging.may_answer.set()
         assert eventually(lambda: probes[0].answer(0)["reachable"])
         assert probes[0].answer(1)["reachable"] is False, "an answer to tick 0 is none to tick 1"
-        assert observer.take_sample(2, probes, link, 0.1, stop)["hosts"]["hanging"]["reachable"] is True
+        third = observer.take_sample(2, probes, link, observer.WritePorts(), 0.1, stop)
+        assert third["hosts"]["hanging"]["reachable"] is True and "write_port" not in third
     finally:
         stop.set()
 
@@ -172,6 +174,21 @@ def test_a_vanished_host_is_reconnected_in_the_background() -> None:
         assert not broken.open
     finally:
         stop.set()
+
+
+def test_open_write_ports_are_named_and_the_server_never_sees_a_connection() -> None:
+    with socket.create_server(("127.0.0.1", 0)) as one, socket.create_server(("127.0.0.1", 0)) as two:
+        ports = observer.WritePorts([("db1", *one.getsockname()), ("db2", *two.getsockname())])
+
+        def sample() -> Any:
+            return observer.take_sample(0, [], observer.Link("none", []), ports, 0.01, threading.Event())["write_port"]
+
+        assert sample() == {"open": ["db1", "db2"], "errors": {}}
+        one.close()
+        assert sample() == {"open": ["db2"], "errors": {"db1": "Connection refused"}}
+        two.setblocking(False)
+        with pytest.raises(BlockingIOError):
+            two.accept()
 
 
 def settings(**changes: Any) -> observer.Settings:
@@ -202,6 +219,7 @@ def test_samples_keep_their_rhythm_and_the_file_ends_with_a_summary() -> None:
     [
         {"hosts": []},
         {"hosts": [{"name": "a"}]},
+        {"hosts": [{"name": "a", "address": "x", "write_port": 70000}]},
         {"deadline_ms": 100},
         {"addresses": ["192.0.2.10"]},
         {"addresses": ["nowhere"], "interface": "eth0"},

@@ -405,3 +405,36 @@ def test_a_span_counts_to_the_samples_around_it(moments: list[int], expected: li
 )
 def test_gtid_sets_are_compared_as_sets(one: str, other: str, same: bool) -> None:
     assert (findings.normal_gtid_set(one) == findings.normal_gtid_set(other)) is same
+
+
+def write_port_instead_of_vip(_document: dict[str, Any], seen: list[dict[str, Any]]) -> None:
+    for one in seen:
+        holders = one["addresses"].pop(ADDRESS)["macs"]
+        one["write_port"] = {"open": [{OLD_MAC: "db1", NEW_MAC: "db2"}[mac] for mac in holders], "errors": {}}
+
+
+def open_on(*names: str) -> Callable[[dict[str, Any]], None]:
+    return lambda one: one.update(write_port={"open": list(names), "errors": {}})
+
+
+@pytest.mark.parametrize(
+    ("change", "holds", "evidence"),
+    [
+        (nothing, True, "write port: db1 then db2"),
+        (seen_between(20, 21, open_on("db1", "db2")), True, "db1+db2"),
+        (seen_between(20, 22, open_on("db1", "db2")), False, "write port had two holders"),
+        (seen_between(-1, 12, open_on()), None, "before the fault"),
+        (seen_between(12.8, 30, open_on()), None, "after the promotion"),
+    ],
+)
+def test_the_write_port_is_judged_like_a_vip(change: Mutation, holds: bool | None, evidence: str) -> None:
+    document, seen = copy.deepcopy(samples.document()), samples.samples()
+    write_port_instead_of_vip(document, seen)
+    change(document, seen)
+    finding = findings.one_holder_of_the_address(drill_of(document, seen))
+    assert finding.holds is holds and evidence in finding.evidence
+
+
+def test_a_vip_with_one_holder_does_not_excuse_two_open_write_ports() -> None:
+    drill = mutant(seen_between(20, 22, open_on("db1", "db2")))
+    assert findings.one_holder_of_the_address(drill).holds is False

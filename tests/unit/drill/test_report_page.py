@@ -127,3 +127,16 @@ def test_a_misspelt_limit_is_refused(tmp_path: Path, monkeypatch: pytest.MonkeyP
     config.write_text(json.dumps({"input": "x", "output_directory": "x", "minimum_acknowledgement": 1}))
     monkeypatch.setattr("sys.argv", ["report.py", "--config", str(config)])
     assert report.main() == 2
+
+
+def test_the_page_names_the_endpoint_and_who_failed_over() -> None:
+    document = {
+        **samples.document(),
+        "endpoint": {"kind": "haproxy", "addresses": ["192.0.2.20:5000"]},
+        "performed_by": {"kind": "manager", "host": "ha1", "recovery": "run-1"},
+        "notes": ["The manager on ha2 does not act: paused by <anna>."],
+    }
+    page = report_page.render(report.assemble(report_findings.Drill(document, document["checker"])))
+    assert "Endpoint: HAProxy, 192.0.2.20:5000" in page
+    assert "Performed by: the manager on ha1, recovery run-1" in page
+    assert "paused by &lt;anna&gt;" in page

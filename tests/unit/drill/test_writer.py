@@ -391,6 +391,10 @@ def test_a_full_disk_stops_the_writer_and_is_told(tmp_path: Path) -> None:
     "changes",
     [
         {"address": ""},
+        {"endpoints": [{"address": "192.0.2.11"}]},
+        {"address": None, "endpoints": ["192.0.2.11:3307"]},
+        {"address": None, "endpoints": [{"port": 3307}]},
+        {"port": 0},
         {"user": None},
         {"password": ""},
         {"connections": 0, "fresh_connections": 0},
@@ -483,3 +487,29 @@ def test_tables_are_changed_in_turn_and_a_change_that_fails_is_left_out() -> Non
 
     heavy.change_tables(0.0001, stop, Changing)
     assert asked == [*heavy.CHANGES, heavy.CHANGES[0]]
+
+
+def test_an_endpoint_is_one_address_or_a_host_list() -> None:
+    assert settings(port="5000").endpoints == (("192.0.2.10", 5000),)
+    listed = settings(address=None, port=3307, endpoints=[{"address": "db1"}, {"address": "db2", "port": 3308}])
+    assert listed.endpoints == (("db1", 3307), ("db2", 3308))
+
+
+def test_a_host_list_skips_closed_ports_and_stays_with_the_host_that_worked() -> None:
+    accepting, tried = {"db2"}, []
+
+    def opens(address: str, _port: int, _access: drill_mysql.Access) -> str:
+        tried.append(address)
+        if address not in accepting:
+            raise ConnectionRefusedError(address)
+        return address
+
+    hosts, access = drill_mysql.HostList([("db1", 3307), ("db2", 3307), ("db3", 3307)], opens), settings().access
+    assert (hosts.connect(access), hosts.connect(access)) == ("db2", "db2")
+    assert tried == ["db1", "db2", "db2"]
+    accepting.clear()
+    with pytest.raises(ConnectionRefusedError):
+        hosts.connect(access)
+    assert tried[3:] == ["db2", "db3", "db1"]
+    accepting.add("db1")
+    assert hosts.connect(access) == "db1"
