@@ -7,8 +7,29 @@ SHELL := /bin/bash
 SCENARIO ?=
 LAB_STATE_DIR ?= build/lab$(if $(LAB_NAME),-$(LAB_NAME))
 export LAB_STATE_DIR
+yes = $(filter yes Yes YES,$(1))
+
+# These need routed zones and HAProxy, and get a lab of their own beside the ordinary one (lab/README.md).
+ROUTED_DRILLS := routed_crash routed_partition routed_shutdown balancer read_replicas
+ifeq ($(SCENARIO),read_replicas)
+export LAB_DB_HOSTS ?= 5
+endif
+ifneq ($(filter $(ROUTED_DRILLS),$(SCENARIO)),)
+ifeq ($(and $(call yes,$(LAB_ROUTED)),$(LAB_NAME)),)
+LAB_COMPANION ?= $(if $(filter read_replicas,$(SCENARIO)),replicas,routed)
+endif
+else ifneq ($(if $(LAB_NAME),,$(call yes,$(LAB_ROUTED))),)
+LAB_COMPANION ?= routed
+endif
+export LAB_COMPANION
+# The benchmarks measure HAProxy beside the VIP.
+ifneq ($(filter bench bench-load,$(MAKECMDGOALS)),)
+export LAB_HAPROXY ?= yes
+endif
+HAS_HAPROXY := $(LAB_COMPANION)$(call yes,$(LAB_ROUTED) $(LAB_HAPROXY))
+
 export ANSIBLE_CONFIG := $(CURDIR)/ansible.cfg
-export ANSIBLE_INVENTORY := $(abspath $(LAB_STATE_DIR))/inventory/hosts.yml
+export ANSIBLE_INVENTORY := $(abspath $(LAB_STATE_DIR))$(addprefix .,$(LAB_COMPANION))/inventory/hosts.yml
 export ANSIBLE_COLLECTIONS_PATH := $(CURDIR)/build/collections
 export PYTHONPATH := $(CURDIR)
 # With it, each of the many processes of tests and drills compiles the library anew.
@@ -20,7 +41,7 @@ GROUP_DRILLS := cluster_primary_crash cluster_majority_loss cluster_complete_out
 # Drills without a playbook: python -m drills NAME. Those of the cluster need a deployed one.
 OWN_DRILLS := two_phase_commit rewind rewind_refused clone_rejoin reconcile ordinary_month power_cut second_crash upgrade stream_torn stream_gap backup_methods drop_table restore_verification table_recovery point_in_time alerts migrate_to_cluster $(GROUP_DRILLS)
 # In these the manager fails over, and nobody comes.
-MANAGED_DRILLS := ordinary_month power_cut second_crash upgrade
+MANAGED_DRILLS := ordinary_month power_cut second_crash upgrade $(ROUTED_DRILLS)
 # Those of the playbook failover_drill; what else has a name is a scenario of the fault matrix.
 PLAYBOOK_DRILLS := $(shell sed -n 's/^  \([a-z0-9_]*\):$$/\1/p' playbooks/vars/drill_scenarios.yml)
 MATRIX_DRILL = $(filter-out $(OWN_DRILLS) $(PLAYBOOK_DRILLS),$(SCENARIO))
@@ -37,7 +58,7 @@ PLAYBOOK := $(VENV)/ansible-playbook
 .PHONY: help
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  %-14s %s\n", $$1, $$2}' $(firstword $(MAKEFILE_LIST))
-	@echo "Variables: SCENARIO, GATE, REPEAT, ROUNDS, DRIVER, SEED, CASE, COMMITS, DELAY, MEGABYTES, MUTANT, MINUTES, RUNS, PYTEST_ARGS, LAB_NAME, LAB_DB_HOSTS, LAB_ZONES, LAB_SUBNET, LAB_BASE_IMAGE, LAB_MIRROR, LAB_UNTIDY, LAB_SEED, LAB_MYSQLD, LAB_NEXT_MYSQLD (lab/README.md)"
+	@echo "Variables: SCENARIO, GATE, REPEAT, ROUNDS, DRIVER, SEED, CASE, COMMITS, DELAY, MEGABYTES, MUTANT, MINUTES, RUNS, PYTEST_ARGS, LAB_NAME, LAB_DB_HOSTS, LAB_ROUTED, LAB_HAPROXY, LAB_ZONES, LAB_SUBNET, LAB_BASE_IMAGE, LAB_MIRROR, LAB_UNTIDY, LAB_SEED, LAB_MYSQLD, LAB_NEXT_MYSQLD (lab/README.md)"
 
 .PHONY: venv
 venv: ## virtual environment with the pinned requirements
@@ -53,7 +74,7 @@ lab-up: venv ## bring the lab up: 3 database hosts, 1 control host, 1 applicatio
 	@$(LAB) up
 
 .PHONY: lab-down
-lab-down: venv ## remove hosts, network and data; stop the engine if a lab started it
+lab-down: venv ## remove hosts, network and data, also of the routed drills; stop the engine if a lab started it
 	@$(LAB) down
 
 .PHONY: lab-purge
@@ -100,6 +121,11 @@ drills-ansible: lab-up ## every drill of the playbook failover_drill, and one th
 deployed: lab-up
 	@$(LAB) exec db1 -- test ! -e /etc/lossless-mysql-ha/group.json || $(PLAYBOOK) lossless.mysql_ha.dissolve_cluster
 	@$(LAB) exec db1 -- test -e /etc/lossless-mysql-ha/keeper.json >/dev/null 2>&1 || $(PLAYBOOK) lossless.mysql_ha.site
+ifneq ($(HAS_HAPROXY),)
+	@{ $(LAB) exec app1 -- systemctl is-active lossless-mysql-ha-haproxy@lab \
+	  && $(LAB) exec db$(or $(LAB_DB_HOSTS),1) -- nft list table inet lossless_mysql_ha; } >/dev/null 2>&1 \
+	  || $(PLAYBOOK) lossless.mysql_ha.site
+endif
 
 .PHONY: format
 format: venv ## Python in its form, with those fixes of the linter that are safe

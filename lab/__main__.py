@@ -29,23 +29,31 @@ def start_engine(args: argparse.Namespace, conf: config.Config) -> int:
 
 
 def down(args: argparse.Namespace, conf: config.Config) -> int:
+    labs = [*(conf.companion(kind) for kind in config.COMPANIONS), conf]
     client = engine.connect()
     if client is None:
         # Nothing of ours can run without it, but what it left behind would stay.
-        if not conf.state.exists():
+        if not any(lab.state.exists() for lab in labs):
             return 0
         client = engine.ensure()
-    hosts.down(client, conf)
+    for lab in labs:
+        hosts.down(client, lab)
+        lab.inventory.unlink(missing_ok=True)
+    for name in hosts.labs(client, conf):
+        say(f"lab {name} of this checkout is still up; remove it with: make lab-down LAB_NAME={name}")
     if args.command == "purge":
         image.purge(client)
     client.close()
     engine.stop_ours()
-    conf.inventory.unlink(missing_ok=True)
     return 0
 
 
 def status(args: argparse.Namespace, conf: config.Config) -> int:
-    rows = hosts.status(engine.require(), conf)
+    client = engine.require()
+    others = [name for name in hosts.labs(client, conf) if name != conf.name]
+    if others:
+        say(f"other labs of this checkout: {', '.join(others)}")
+    rows = hosts.status(client, conf)
     if not rows:
         raise LabError(f"lab {conf.name} has no hosts; run: make lab-up")
     print(f"lab {conf.name}, inventory {conf.inventory}")
@@ -61,11 +69,7 @@ def shell(args: argparse.Namespace, conf: config.Config) -> int:
             raise LabError("exec needs a command: python -m lab exec db1 -- systemctl status")
         print(hosts.execute(hosts.container(client, conf, args.host), args.remote))
         return 0
-    net = hosts.find_network(client, conf)
-    if net is None:
-        raise LabError(f"lab {conf.name} is not up; run: make lab-up")
-    net.reload()
-    address = str(hosts.addresses(net).host(args.host))
+    address = str(faults.open_lab(conf).where.host(args.host))
     return subprocess.run([*hosts.ssh_command(conf, address), *args.remote], check=False).returncode
 
 

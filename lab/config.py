@@ -5,13 +5,17 @@ from __future__ import annotations
 import hashlib
 import os
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 from lab.errors import LabError
 
 CHECKOUT = Path(__file__).resolve().parent.parent
 MAX_DB_HOSTS = 9
+ALL_HOSTS = ("control1", "app1", *(f"db{number}" for number in range(1, MAX_DB_HOSTS + 1)))
+"""Every host that a lab can grow to."""
+COMPANIONS = ("routed", "replicas")
+"""Labs that drills bring up beside the ordinary one (LAB_COMPANION). They are removed with it."""
 
 
 @dataclass(frozen=True)
@@ -42,6 +46,8 @@ class Config:
     next_mysqld: Path | None
     untidy: bool
     seed: int
+    routed: bool = False
+    haproxy: bool = False
 
     @property
     def path_hash(self) -> str:
@@ -71,6 +77,16 @@ class Config:
         """Zone and city of a database host: a, b, c ... in city one unless told otherwise."""
         number = int(host.removeprefix("db"))
         return self.zones.get(host, Place(zone=chr(ord("a") + number - 1), city="one"))
+
+    @property
+    def layout(self) -> dict[str, str]:
+        """The zone of every possible host of a routed lab. The control and application hosts have one each."""
+        return {host: self.place(host).zone if host.startswith("db") else host.rstrip("1") for host in ALL_HOSTS}
+
+    def companion(self, kind: str) -> Config:
+        """The routed lab of this kind that stands beside this one."""
+        state = self.state.with_name(f"{self.state.name}.{kind}")
+        return replace(self, name=f"{self.name}-{kind}", state=state, routed=True)
 
 
 def path_hash(checkout: Path) -> str:
@@ -103,6 +119,12 @@ def load(environ: Mapping[str, str] | None = None, checkout: Path = CHECKOUT) ->
     def get(name: str, default: str) -> str:
         return given.get(name) or default
 
+    def yes(name: str, default: str) -> bool:
+        answer = get(name, default).lower()
+        if answer not in ("yes", "no"):
+            raise LabError(f"{name}={answer}: write yes or no")
+        return answer == "yes"
+
     name = get("LAB_NAME", f"mysqlha-{path_hash(checkout)}")
     if not name.replace("-", "").isalnum() or not name[0].isalnum():
         raise LabError(f"LAB_NAME '{name}': letters, digits and hyphens only; choose another")
@@ -115,14 +137,15 @@ def load(environ: Mapping[str, str] | None = None, checkout: Path = CHECKOUT) ->
     disk = get("LAB_DISK", "auto")
     if disk not in ("auto", "loop", "volume"):
         raise LabError(f"LAB_DISK={disk}: write auto, loop or volume")
-    untidy = get("LAB_UNTIDY", "yes").lower()
-    if untidy not in ("yes", "no"):
-        raise LabError(f"LAB_UNTIDY={untidy}: write yes or no")
     seed = get("LAB_SEED", "0")
     if not seed.isdigit():
         raise LabError(f"LAB_SEED={seed} is not a number")
     own_name = given.get("LAB_NAME")
-    return Config(
+    routed = yes("LAB_ROUTED", "no")
+    companion = get("LAB_COMPANION", "routed" if routed and not own_name else "")
+    if companion and companion not in COMPANIONS:
+        raise LabError(f"LAB_COMPANION={companion}: write {' or '.join(COMPANIONS)}")
+    config = Config(
         name=name,
         checkout=checkout,
         state=checkout / get("LAB_STATE_DIR", f"build/lab-{own_name}" if own_name else "build/lab"),
@@ -137,6 +160,9 @@ def load(environ: Mapping[str, str] | None = None, checkout: Path = CHECKOUT) ->
         mysql_command=get("LAB_MYSQL", "mysql"),
         mysqld=_installation("LAB_MYSQLD", get("LAB_MYSQLD", "")),
         next_mysqld=_installation("LAB_NEXT_MYSQLD", get("LAB_NEXT_MYSQLD", "")),
-        untidy=untidy == "yes",
+        untidy=yes("LAB_UNTIDY", "yes"),
         seed=int(seed),
+        routed=routed,
+        haproxy=yes("LAB_HAPROXY", "no"),
     )
+    return config.companion(companion) if companion else config

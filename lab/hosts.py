@@ -1,31 +1,27 @@
-"""Networks, volumes and containers of a lab: up, down, status."""
+"""Volumes and containers of a lab: up, down, status."""
 
 from __future__ import annotations
 
 import io
-import re
 import struct
 import subprocess
 import tarfile
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
-from ipaddress import IPv4Network, IPv6Network
 from pathlib import Path
 
 import docker
 import docker.errors
-import docker.types
 from docker import DockerClient
 from docker.models.containers import Container
-from docker.models.networks import Network
 
-from lab import before, disks, image, installation, keys, labels, network
-from lab.config import MAX_DB_HOSTS, Config
+from lab import before, bridges, disks, image, installation, keys, labels
+from lab.config import ALL_HOSTS, Config
 from lab.errors import LabError
 from lab.names import own
 from lab.network import Addresses
-from lab.process import run, wait_until
+from lab.process import wait_until
 from lab.progress import say
 
 UNIFIED = Path("/sys/fs/cgroup/unified")
@@ -64,6 +60,17 @@ def names(client: DockerClient, config: Config) -> list[str]:
     """The hosts asked for and those that exist: a lab grows until `down`."""
     existing = {container.labels[labels.HOST] for container in containers(client, config)}
     return sorted(existing | set(config.host_names), key=lambda name: (not name.startswith("db"), name))
+
+
+def db_names(client: DockerClient, config: Config) -> list[str]:
+    return [name for name in names(client, config) if name.startswith("db")]
+
+
+def labs(client: DockerClient, config: Config) -> list[str]:
+    """The names of this checkout's labs that have hosts."""
+    mine = {"label": f"{labels.CHECKOUT}={config.path_hash}"}
+    found = client.containers.list(all=True, filters=mine, ignore_removed=True)
+    return sorted({each.labels[labels.NAME] for each in found if labels.HOST in each.labels})
 
 
 def containers(client: DockerClient, config: Config) -> list[Container]:
@@ -114,75 +121,6 @@ def _start(api: docker.APIClient, run: str) -> bytes:
     return output
 
 
-def addresses(net: Network) -> Addresses:
-    """The addresses of a lab's network, as the engine has it."""
-    pools = [pool["Subnet"] for pool in net.attrs["IPAM"]["Config"]]
-    v6 = [IPv6Network(pool) for pool in pools if ":" in pool]
-    return Addresses(v4=next(IPv4Network(pool) for pool in pools if ":" not in pool), v6=v6[0] if v6 else None)
-
-
-def find_network(client: DockerClient, config: Config) -> Network | None:
-    found = client.networks.list(names=[config.name], filters=labels.selector(config))
-    return found[0] if found else None
-
-
-def ensure_network(client: DockerClient, config: Config) -> Network:
-    """The lab's network: the first free /24, with IPv6 where the engine can."""
-    found = find_network(client, config)
-    if found is not None:
-        return found
-    wanted = [network.wanted_subnet(config.subnet)] if config.subnet else []
-    candidates = wanted or network.free_subnets(_taken(client))
-    ipv6: IPv6Network | None = network.ula(config.name)
-    if not Path("/proc/net/if_inet6").exists():
-        ipv6 = None
-    last = "no subnet is free"
-    for candidate in candidates[:16]:
-        try:
-            return _create_network(client, config, candidate, ipv6)
-        except docker.errors.APIError as error:
-            last = str(error.explanation)
-            if ipv6 is not None and re.search("ipv6|ip6tables", last, re.IGNORECASE):
-                say(f"no IPv6 in this lab: {last}")
-                ipv6 = None
-    raise LabError(f"cannot make a network ({last}); choose one: LAB_SUBNET=10.x.y.0/24")
-
-
-def _taken(client: DockerClient) -> list[IPv4Network]:
-    taken = network.routed(run(["ip", "-j", "-4", "route"], timeout=10, hint="install iproute2"))
-    for net in client.networks.list():
-        for pool in (net.attrs["IPAM"] or {}).get("Config") or []:
-            if ":" not in pool["Subnet"]:
-                taken.append(IPv4Network(pool["Subnet"]))
-    return taken
-
-
-def _create_network(client: DockerClient, config: Config, v4: IPv4Network, v6: IPv6Network | None) -> Network:
-    pools = [docker.types.IPAMPool(subnet=str(v4), gateway=str(v4[1]))]
-    if v6:
-        pools.append(docker.types.IPAMPool(subnet=str(v6), gateway=str(v6[1])))
-    say(f"network {config.name}: {v4}" + (f" and {v6}" if v6 else ""))
-    return client.networks.create(
-        config.name,
-        driver="bridge",
-        check_duplicate=True,
-        enable_ipv6=v6 is not None,
-        ipam=docker.types.IPAMConfig(pool_configs=pools),
-        labels=labels.labels(config),
-        options={"com.docker.network.driver.mtu": str(_mtu())},
-    )
-
-
-def _mtu() -> int:
-    """No larger than the way out of this machine, or the package mirror would be out of reach."""
-    sizes = [1500]
-    for line in Path("/proc/net/route").read_text().splitlines()[1:]:
-        interface, destination = line.split()[:2]
-        if destination == "00000000":
-            sizes.append(int(Path(f"/sys/class/net/{interface}/mtu").read_text()))
-    return min(sizes)
-
-
 def up(client: DockerClient, config: Config, write_inventory: Callable[[Addresses, list[str]], None]) -> None:
     """Bring every host up; what runs already is left alone, unless nobody can log in to it any more."""
     if not config.ssh_key.exists() and containers(client, config):
@@ -191,11 +129,9 @@ def up(client: DockerClient, config: Config, write_inventory: Callable[[Addresse
         down(client, config)
     public_key = keys.ensure(config)
     image_name = image.ensure(client, config)
-    net = ensure_network(client, config)
-    net.reload()
-    where = addresses(net)
-    recipe = Recipe(client, image_name, where, public_key)
     hosts = names(client, config)
+    where = bridges.ensure(client, config, hosts)
+    recipe = Recipe(client, image_name, where, public_key)
     for host in hosts:  # one at a time: mounting loops is not worth racing for
         if host.startswith("db"):
             disks.ensure(client, config, host)
@@ -204,6 +140,8 @@ def up(client: DockerClient, config: Config, write_inventory: Callable[[Addresse
     write_inventory(where, hosts)
     with ThreadPoolExecutor(max_workers=len(hosts)) as pool:
         list(pool.map(lambda host: wait_ready(client, config, host, where), hosts))
+    if where.routed:
+        _expect_routes(container(client, config, "app1"), where, hosts[0])
     if config.mysqld:
         users = [container(client, config, host) for host in hosts if host.startswith(_WITH_MYSQL)]
         with ThreadPoolExecutor(max_workers=len(users)) as pool:
@@ -211,6 +149,20 @@ def up(client: DockerClient, config: Config, write_inventory: Callable[[Addresse
     if config.untidy:
         before.make(config, {host: container(client, config, host) for host in hosts}, execute)
     say(f"{len(hosts)} hosts are up: {', '.join(hosts)}")
+
+
+def _expect_routes(source: Container, where: Addresses, host: str) -> None:
+    """A firewall of this machine may still drop what goes from one zone to another."""
+
+    def reaches(address: str) -> bool:
+        return " 0% packet loss" in execute(source, ["ping", "-c", "1", "-W", "1", address], check=False)
+
+    wait_until(
+        lambda: all(reaches(str(address)) for address in (where.host(host), where.host6(host)) if address),
+        deadline=15,
+        what=f"{source.name} reaching {host} in another zone",
+        hint="run: python -m lab heal; then check this machine's forwarding rules: iptables-save, ip6tables-save",
+    )
 
 
 def _up_one(config: Config, host: str, recipe: Recipe) -> None:
@@ -244,7 +196,7 @@ def _create(config: Config, host: str, recipe: Recipe) -> Container:
         if not (UNIFIED / "cgroup.procs").exists():
             raise LabError(f"the engine uses cgroup v1 and there is no v2 tree at {UNIFIED}; boot with cgroup v2")
         binds.append(f"{UNIFIED}:/lab/cgroup2")
-    everybody = [f"db{n}" for n in range(1, MAX_DB_HOSTS + 1)] + ["control1", "app1"]
+    bridge = bridges.name_of(config, where.subnet(host))
     v6 = where.host6(host)
     endpoint = client.api.create_endpoint_config(
         ipv4_address=str(where.host(host)), ipv6_address=str(v6) if v6 else None, mac_address=where.mac(host)
@@ -261,11 +213,11 @@ def _create(config: Config, host: str, recipe: Recipe) -> Container:
             cap_add=CAPABILITIES,
             security_opt=["seccomp=unconfined", "apparmor=unconfined"],
             tmpfs={"/run": "mode=755,exec", "/run/lock": "mode=1777", "/tmp": "mode=1777,exec"},
-            network_mode=config.name,
+            network_mode=bridge,
             # Fixed names rather than Docker's DNS: that one forgets a host the moment it is gone.
-            extra_hosts={other: str(where.host(other)) for other in everybody if other != host},
+            extra_hosts={other: str(where.host(other)) for other in ALL_HOSTS if other != host},
         ),
-        networking_config=client.api.create_networking_config({config.name: endpoint}),  # type: ignore[arg-type]
+        networking_config=client.api.create_networking_config({bridge: endpoint}),  # type: ignore[arg-type]
     )
     return client.containers.get(made["Id"])
 
@@ -321,11 +273,9 @@ def wait_ready(client: DockerClient, config: Config, host: str, where: Addresses
 
 def status(client: DockerClient, config: Config) -> list[HostStatus]:
     """What there is of the lab."""
-    net = find_network(client, config)
-    if net is None:
+    where = bridges.find(client, config)
+    if where is None:
         return []
-    net.reload()
-    where = addresses(net)
     rows = []
     for target in sorted(containers(client, config), key=lambda item: str(item.name)):
         host = target.labels[labels.HOST]
@@ -342,12 +292,10 @@ def down(client: DockerClient, config: Config) -> None:
     """Remove every container, network and volume of this lab."""
     found = containers(client, config)
     if found:
-        say(f"removing {len(found)} hosts")
+        say(f"removing {len(found)} hosts of lab {config.name}")
         with ThreadPoolExecutor(max_workers=len(found)) as pool:
             list(pool.map(_remove, found))
-    net = find_network(client, config)
-    if net is not None:
-        net.remove()
+    bridges.remove(client, config)
     disks.remove(client, config)
     _remove_cgroups(config)
     keys.forget(config)
@@ -361,7 +309,7 @@ def _remove(target: Container) -> None:
 
 
 def _remove_cgroups(config: Config) -> None:
-    for top in UNIFIED.glob(f"{config.name}-*"):
+    for top in filter(Path.exists, (UNIFIED / config.container(host) for host in ALL_HOSTS)):
         try:
             for directory in sorted(top.rglob("*"), reverse=True):
                 if directory.is_dir():

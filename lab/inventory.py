@@ -23,6 +23,7 @@ _HEAVY = {
 
 def build(config: Config, where: Addresses, hosts: list[str]) -> dict[str, Any]:
     """The inventory as data."""
+    haproxy = where.routed or config.haproxy
 
     def entry(host: str) -> dict[str, Any]:
         found: dict[str, Any] = {"ansible_host": str(where.host(host)), "lab_container": config.container(host)}
@@ -30,7 +31,13 @@ def build(config: Config, where: Addresses, hosts: list[str]) -> dict[str, Any]:
             found["lab_address6"] = str(where.host6(host))
         if host.startswith("db"):
             place = config.place(host)
-            found |= {"zone": place.zone, "city": place.city}
+            found |= {"zone": where.zones.get(host, place.zone), "city": place.city}
+        if host.startswith("app") and haproxy:
+            # Beside an application HAProxy listens on loopback only; drills also connect from this machine.
+            found["haproxy_listen_addresses"] = ["127.0.0.1", *(["::1"] if where.v6 else []), str(where.host(host))]
+        if where.routed:
+            subnet = where.subnet(host)
+            found |= {"lab_gateway": str(subnet.gateway), "lab_zone_subnet": str(subnet.v4)}
         return found
 
     def group(prefix: str) -> dict[str, Any]:
@@ -50,13 +57,16 @@ def build(config: Config, where: Addresses, hosts: list[str]) -> dict[str, Any]:
                 "lab_gateway": str(where.gateway),
                 "lab_subnet": str(where.v4),
                 "lab_ipv6": where.v6 is not None,
-                "mysql_ha_vip_addresses": where.vips,
+                "lab_routed": where.routed,
+                **({} if where.routed else {"mysql_ha_vip_addresses": where.vips}),
             },
             "children": {
                 "mysql": group("db"),
                 "mysql_control": group("control"),
                 "mysql_app": group("app"),
                 "mysql_backup": group("app"),
+                **({"mysql_haproxy": group("app")} if haproxy else {}),
+                **({"mysql_manager": group("control")} if where.routed else {}),
             },
         }
     }

@@ -7,6 +7,7 @@ from lab.config import Config
 NAME = "lossless.mysql_ha.lab"
 CHECKOUT = "lossless.mysql_ha.checkout"
 HOST = "lossless.mysql_ha.host"
+LAYOUT = "lossless.mysql_ha.layout"
 
 
 def labels(config: Config, host: str | None = None) -> dict[str, str]:

@@ -1,14 +1,18 @@
-"""Which addresses the lab uses: one /24 (and a ULA /64), a fixed place in it for every host."""
+"""Which addresses the lab uses: one /24 (and a ULA /64), a fixed place in it for every host.
+
+A routed lab divides the /24 into a /28 for each zone, and gives each zone a /64.
+"""
 
 from __future__ import annotations
 
 import hashlib
 import ipaddress
 import json
-from collections.abc import Iterable
-from dataclasses import dataclass
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
 from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network
 
+from lab.config import ALL_HOSTS, Config
 from lab.errors import LabError
 from lab.names import own
 
@@ -16,6 +20,9 @@ POOL = IPv4Network("10.213.0.0/16")
 OFFSETS = {"control": 9, "db": 10, "app": 30}
 """Added to a host's number: control1 is .10, db1 .11 .. db9 .19, app1 .31."""
 VIP_OFFSET = 100
+ZONE_PREFIX, ZONE_SIZE = 28, 16
+ROUTED_VIP_OFFSET = 250
+"""In a /28 that no zone can get."""
 
 
 def offset(host: str) -> int:
@@ -29,21 +36,63 @@ def offset(host: str) -> int:
 
 
 @dataclass(frozen=True)
-class Addresses:
-    """The lab's network, and the address of everything in it."""
+class Subnet:
+    """One layer-2 segment: a zone of a routed lab, or the whole of another. The first has the number 0."""
 
+    number: int
+    zone: str
     v4: IPv4Network
     v6: IPv6Network | None
 
     @property
     def gateway(self) -> IPv4Address:
+        """This machine, as the hosts of the subnet see it."""
         return self.v4[1]
 
+
+@dataclass(frozen=True)
+class Addresses:
+    """The lab's network, and the address of everything in it.
+
+    :param v6: of the first subnet.
+    :param zones: the zone of every possible host, in the order of their subnets; empty unless the lab is routed.
+    """
+
+    v4: IPv4Network
+    v6: IPv6Network | None
+    zones: Mapping[str, str] = field(default_factory=dict)
+
+    @property
+    def routed(self) -> bool:
+        return bool(self.zones)
+
+    @property
+    def gateway(self) -> IPv4Address:
+        return self.v4[1]
+
+    @property
+    def whole6(self) -> IPv6Network | None:
+        """The prefix that holds the IPv6 subnets of all zones."""
+        return self.v6.supernet(new_prefix=48) if self.v6 else None
+
+    def subnet(self, host: str) -> Subnet:
+        if not self.routed:
+            return Subnet(0, "", self.v4, self.v6)
+        zone = self.zones[_known(host)]
+        number = list(dict.fromkeys(self.zones.values())).index(zone)
+        v4 = IPv4Network((self.v4[number * ZONE_SIZE], ZONE_PREFIX))
+        return Subnet(number, zone, v4, IPv6Network((self.v6[0] + (number << 64), 64)) if self.v6 else None)
+
+    def _offset(self, host: str) -> int:
+        """In a zone, hosts follow the gateway; all of them fit into one."""
+        return 2 + ALL_HOSTS.index(_known(host)) if self.routed else offset(host)
+
     def host(self, host: str) -> IPv4Address:
-        return self.v4[offset(host)]
+        return self.subnet(host).v4[self._offset(host)]
 
     def host6(self, host: str) -> IPv6Address | None:
-        return self.v6[offset(host)] if self.v6 else None
+        v6 = self.subnet(host).v6
+        return v6[self._offset(host)] if v6 else None
 
     def mac(self, host: str) -> str:
         """02:42 and the address, as Docker makes it too: it stays the same when a host comes back."""
@@ -51,11 +100,31 @@ class Addresses:
 
     @property
     def vips(self) -> list[str]:
-        """Addresses nobody has: the virtual ones."""
-        found = [str(self.v4[VIP_OFFSET])]
-        if self.v6:
-            found.append(str(self.v6[VIP_OFFSET]))
-        return found
+        """Addresses that no host has. In a routed lab they are outside every zone, and not in the inventory."""
+        if self.routed:
+            return [str(net[ROUTED_VIP_OFFSET]) for net in (self.v4, self.whole6) if net]
+        return [str(net[VIP_OFFSET]) for net in (self.v4, self.v6) if net]
+
+
+def _known(host: str) -> str:
+    if own(host) not in ALL_HOSTS:
+        raise LabError(f"'{host}' is no host of the lab; see: make lab-status")
+    return own(host)
+
+
+def expect_layout(config: Config, where: Addresses) -> None:
+    """A running lab keeps its subnets: refuse a configuration that asks for others."""
+    if config.routed and not where.routed:
+        raise LabError(
+            f"LAB_ROUTED=yes: lab {config.name} is up on one layer-2 network; choose another LAB_NAME, or run:"
+            " make lab-down"
+        )
+    for host, place in config.zones.items():
+        if where.zones.get(host, place.zone) != place.zone:
+            raise LabError(
+                f"LAB_ZONES: {host} is in zone {where.zones[host]} of the routed lab {config.name} and cannot move to"
+                f" {place.zone}; run: make lab-down"
+            )
 
 
 def ula(name: str) -> IPv6Network:

@@ -1,17 +1,24 @@
 """The network: links cut, announcements lost, an address that stays.
 
 Rules hang on the interface itself (netdev), so that they cut everything: IPv4, IPv6, ARP and with it the announcements
-of the virtual address. Each direction is cut where it arrives.
+of the virtual address. Each direction is cut where it arrives. A host is recognised by its MAC address and,
+for packets that came through the router, by its IP addresses.
 """
 
 from __future__ import annotations
 
+import re
+from collections.abc import Sequence
+
 from lab import hosts
 from lab.errors import LabError
-from lab.faults.target import EFFECT_SECONDS, Target
+from lab.faults.target import Target
+from lab.network import Addresses
 from lab.process import wait_until
 
-CUT_TABLE = "lab_cut"
+CUT_TABLE = "lab_cut_"
+"""With the sender's name appended: one table for each."""
+CUT_SECONDS = 5
 ISOLATE_TABLE = "lab_isolate"
 REPLICATION_TABLE = "lab_replication"
 ANNOUNCEMENT_TABLE = "lab_announcement"
@@ -34,55 +41,52 @@ def cut(target: Target) -> None:
 
 def heal_cut(target: Target) -> None:
     """Everything arrives at this host again, and what it sends arrives everywhere."""
-    if target.running:
-        _drop_table(target, CUT_TABLE)
-    mac = target.lab.where.mac(target.host)
     for host in hosts.names(target.lab.client, target.lab.config):
-        other = target.at(host)
-        if host != target.host and other.running and CUT_TABLE in other.run("nft", "list", "tables", "netdev"):
-            senders = other.run("nft", "list", "set", "netdev", CUT_TABLE, "senders")
-            if mac in senders:
-                _nft(other, f"delete element netdev {CUT_TABLE} senders {{ {mac} }}")
+        receiver = target.at(host)
+        if receiver.running:
+            for sender in re.findall(rf"{CUT_TABLE}(\w+)", receiver.run("nft", "list", "tables", "netdev")):
+                if target.host in (host, sender):
+                    _drop_table(receiver, CUT_TABLE + sender)
+
+
+def matches(where: Addresses, side: str, names: Sequence[str]) -> list[str]:
+    """nftables expressions, one of which matches each packet from (``saddr``) or to (``daddr``) these hosts."""
+    families = {
+        "ether": [where.mac(name) for name in names],
+        "ip": [str(where.host(name)) for name in names],
+        "ip6": [str(where.host6(name)) for name in names if where.v6],
+    }
+    return [f"{family} {side} {{ {', '.join(found)} }}" for family, found in families.items() if found]
 
 
 def _block_from(receiver: Target, sender: Target) -> None:
-    mac = receiver.lab.where.mac(sender.host)
-    if CUT_TABLE not in receiver.run("nft", "list", "tables", "netdev"):
-        _nft(
-            receiver,
-            f"add table netdev {CUT_TABLE};"
-            f"add set netdev {CUT_TABLE} senders {{ type ether_addr; }};"
-            f"add chain netdev {CUT_TABLE} arriving {{ type filter hook ingress device eth0 priority -500; }};"
-            f"add rule netdev {CUT_TABLE} arriving ether saddr @senders counter drop",
-        )
-    _nft(receiver, f"add element netdev {CUT_TABLE} senders {{ {mac} }}")
-    before = _dropped(receiver)
-    # Something that must not arrive: an echo request, with the ARP question before it.
-    sender.run("ping", "-c", "1", "-W", "0.2", str(sender.lab.where.host(receiver.host)), check=False)
-    if _dropped(receiver) == before:
-        raise LabError(f"cut {sender.host}->{receiver.host} had no effect; heal, then look at: nft list ruleset")
+    table = CUT_TABLE + sender.host
+    script = [
+        f"add table netdev {table}; delete table netdev {table}; add table netdev {table}",
+        f"add chain netdev {table} arriving {{ type filter hook ingress device eth0 priority -500; }}",
+        *(
+            f"add rule netdev {table} arriving {match} counter drop"
+            for match in matches(receiver.lab.where, "saddr", [sender.host])
+        ),
+    ]
+    _nft(receiver, ";".join(script))
 
-
-def _dropped(receiver: Target) -> int:
-    """How many packets the cut has stopped. What a command in a container says may be lost: then it is asked again."""
-    words: list[str] = []
-
-    def answers() -> bool:
-        words[:] = receiver.run("nft", "list", "chain", "netdev", CUT_TABLE, "arriving").split()
-        return "packets" in words
+    def stopped() -> bool:
+        # Something that must not arrive: an echo request, with the ARP question before it.
+        sender.run("ping", "-c", "1", "-W", "0.2", str(sender.lab.where.host(receiver.host)), check=False)
+        return re.search(r"packets [1-9]", receiver.run("nft", "list", "table", "netdev", table)) is not None
 
     wait_until(
-        answers,
-        deadline=EFFECT_SECONDS,
-        what=f"the chain of the cut on {receiver.host}",
+        stopped,
+        deadline=CUT_SECONDS,
+        what=f"cut {sender.host}->{receiver.host} taking effect",
         hint=f"python -m lab exec {receiver.host} -- nft list ruleset",
         every=0.1,
     )
-    return int(words[words.index("packets") + 1])
 
 
 def isolate(target: Target) -> None:
-    gateway = target.lab.where.gateway
+    gateway = target.lab.where.subnet(target.host).gateway
     _isolate(
         target,
         arriving=[f"ip saddr {gateway} tcp dport 22", f"arp saddr ip {gateway}"],
@@ -122,13 +126,15 @@ def replication_cut(target: Target) -> None:
     """Between one database host and all others; everybody else reaches all of them."""
     target.expect_running()
     _drop_table(target, REPLICATION_TABLE)
-    others = [name for name in target.lab.config.db_names if name != target.host]
-    macs = ", ".join(target.lab.where.mac(name) for name in others)
+    others = [name for name in hosts.db_names(target.lab.client, target.lab.config) if name != target.host]
     script = [f"add table netdev {REPLICATION_TABLE}"]
     for chain, hook, side in (("arriving", "ingress", "saddr"), ("leaving", "egress", "daddr")):
         script += [
             f"add chain netdev {REPLICATION_TABLE} {chain} {{ type filter hook {hook} device eth0 priority -300; }}",
-            f"add rule netdev {REPLICATION_TABLE} {chain} ether {side} {{ {macs} }} counter drop",
+            *(
+                f"add rule netdev {REPLICATION_TABLE} {chain} {match} counter drop"
+                for match in matches(target.lab.where, side, others)
+            ),
         ]
     _nft(target, ";".join(script))
     for name in others:

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from docker import DockerClient
 from docker.models.containers import Container
 
-from lab import engine, hosts
+from lab import bridges, engine, hosts
 from lab.config import Config
 from lab.errors import LabError
 from lab.names import own
@@ -33,11 +33,10 @@ class Lab:
 def open_lab(config: Config) -> Lab:
     """The lab of this configuration, which has to be up."""
     client = engine.require()
-    net = hosts.find_network(client, config)
-    if net is None:
+    where = bridges.find(client, config)
+    if where is None:
         raise LabError(f"lab {config.name} is not up; run: make lab-up")
-    net.reload()
-    return Lab(client, config, hosts.addresses(net))
+    return Lab(client, config, where)
 
 
 @dataclass(frozen=True)

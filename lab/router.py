@@ -1,0 +1,104 @@
+"""This machine as the router between the zones of a routed lab.
+
+Docker isolates its bridges from each other. These rules forward between the bridges of one lab, with the source
+address unchanged. Each carries the lab's tag as a comment, so that `remove` needs no record of what was added.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import shlex
+import shutil
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from lab.config import Config
+from lab.errors import LabError
+from lab.network import Addresses
+from lab.process import run
+
+_HINT = "a routed lab needs iptables and root on the machine of the Docker engine"
+_USER_CHAIN = "DOCKER-USER"
+
+
+@dataclass(frozen=True)
+class Rule:
+    """One rule of iptables or ip6tables."""
+
+    table: str
+    chain: str
+    arguments: tuple[str, ...]
+
+
+def bridge_prefix(config: Config) -> str:
+    """The start of the name of each of this lab's bridges. An interface name has at most 15 characters."""
+    return "lab" + hashlib.sha256(f"{config.path_hash}/{config.name}".encode()).hexdigest()[:8] + "z"
+
+
+def tag(config: Config) -> str:
+    return f"mysql-ha-lab-{bridge_prefix(config)}"
+
+
+def rules(config: Config, where: Addresses, *, ipv6: bool, forward_chain: str) -> list[Rule]:
+    """The rules of one address family. None depends on its position among the others or among Docker's."""
+    bridges = bridge_prefix(config) + "+"
+    whole = str(where.whole6 if ipv6 else where.v4)
+    wanted = [
+        ("filter", forward_chain, f"-i {bridges} -o {bridges}", "ACCEPT"),
+        # Packets for a zone that has no host yet must not leave by this machine's default route.
+        ("filter", forward_chain, f"-i {bridges} ! -o {bridges} -d {whole}", "DROP"),
+        # Docker 28 and later drop packets for a container that arrive on another interface than its bridge.
+        ("raw", "PREROUTING", f"-i {bridges} -d {whole}", "ACCEPT"),
+    ]
+    if not ipv6:
+        # Docker's own masquerading is off for these bridges; the package mirror still has to be reachable.
+        wanted.append(("nat", "POSTROUTING", f"-s {whole} ! -d {whole}", "MASQUERADE"))
+    comment = ("-m", "comment", "--comment", tag(config))
+    return [Rule(table, chain, (*match.split(), *comment, "-j", action)) for table, chain, match, action in wanted]
+
+
+def tagged(saved: str, wanted: str) -> list[Rule]:
+    """The rules with this tag in the output of iptables-save."""
+    found, table = [], ""
+    for line in saved.splitlines():
+        if line.startswith("*"):
+            table = line[1:]
+        elif line.startswith("-A ") and wanted in line:
+            _append, chain, *arguments = shlex.split(line)
+            if wanted in arguments:
+                found.append(Rule(table, chain, tuple(arguments)))
+    return found
+
+
+def expect_possible() -> None:
+    if os.geteuid() != 0 or os.environ.get("DOCKER_HOST", "unix:").partition(":")[0] != "unix":
+        raise LabError(f"LAB_ROUTED=yes: {_HINT}; run it there as root")
+
+
+def ensure(config: Config, where: Addresses) -> None:
+    """Add the rules. A complete set is left alone, so that a running lab loses no packet."""
+    for program in ("iptables", "ip6tables") if where.v6 else ("iptables",):
+        saved = _saved(program)
+        chain = _USER_CHAIN if f":{_USER_CHAIN} " in saved else "FORWARD"
+        wanted = rules(config, where, ipv6=program == "ip6tables", forward_chain=chain)
+        present = tagged(saved, tag(config))
+        if len(present) != len(wanted):
+            _apply(program, "-D", present)
+            _apply(program, "-I", wanted)
+
+
+def remove(config: Config) -> None:
+    """Remove every rule of this lab. Only root can have added any."""
+    for program in ("iptables", "ip6tables"):
+        if os.geteuid() == 0 and shutil.which(f"{program}-save"):
+            _apply(program, "-D", tagged(_saved(program), tag(config)))
+
+
+def _saved(program: str) -> str:
+    return run([f"{program}-save"], timeout=30, hint=_HINT)
+
+
+def _apply(program: str, action: str, chosen: Sequence[Rule]) -> None:
+    for rule in chosen:
+        run([program, "-w", "-t", rule.table, action, rule.chain, *rule.arguments], timeout=30, hint=_HINT)
