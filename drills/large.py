@@ -42,7 +42,8 @@ class LargeTransactions:
         """
         batch = f"{self._directory.name}-{int(time.time())}"
         config = {
-            "address": self._reach.address,
+            "address": self._reach.write_endpoint.address,
+            "port": self._reach.write_endpoint.port,
             "user": self._reach.writer.user,
             "password": self._reach.writer.password,
             "tls_ca": self._reach.ca,

@@ -1,6 +1,6 @@
-"""A client that writes one large transaction through the virtual address. A process of its own.
+"""A client that writes one large transaction through the write endpoint. A process of its own.
 
-Configuration: address, user, password, tls_ca, megabytes, batch, and notes, the file for its lines:
+Configuration: address, port, user, password, tls_ca, megabytes, batch, and notes, the file for its lines:
 
     {"type": "large", "batch", "what", "rows", "at", "error"}
 
@@ -34,6 +34,7 @@ def connect(config: dict[str, Any]) -> Any:
         try:
             return pymysql.connect(
                 host=config["address"],
+                port=config["port"],
                 user=config["user"],
                 password=config["password"],
                 ssl={"ca": config["tls_ca"]},
@@ -72,7 +73,7 @@ def write(config: dict[str, Any]) -> None:
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description="One large transaction through the virtual address.")
+    parser = argparse.ArgumentParser(description="One large transaction through the write endpoint.")
     parser.add_argument("--config", required=True)
     write(json.loads(Path(parser.parse_args().config).read_text()))
 

@@ -146,8 +146,16 @@ class Run:
     def _observer(self, prefix: tuple[str, ...]) -> Program:
         reach = self._cluster.access
         config = {
-            "hosts": [{"name": m.name, "address": m.host, "port": m.replication_port} for m in reach.members],
-            "addresses": [reach.address],
+            "hosts": [
+                {
+                    "name": member.name,
+                    "address": member.host,
+                    "port": member.replication_port,
+                    "write_port": reach.write_ports.get(member.name, 0),
+                }
+                for member in reach.members
+            ],
+            "addresses": [reach.address] if reach.address else [],
             "interface": "eth0",
             "user": reach.writer.user,
             "password": reach.writer.password,

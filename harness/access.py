@@ -6,9 +6,10 @@ import json
 import os
 import subprocess
 import sys
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.copy import CloneLogin
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.effects import ReplicationLogin
@@ -24,9 +25,23 @@ _PLAYBOOK_SECONDS = 900
 _DOCUMENT, _CA = WORK / "access.json", WORK / "ca.pem"
 
 
+class Endpoint(NamedTuple):
+    """Where a client connects."""
+
+    address: str
+    port: int
+
+
 @dataclass(frozen=True)
 class Access:
-    """``address``: the virtual address; empty when the cluster has none. ``ca``: a file on this machine."""
+    """How to reach and log in to the cluster.
+
+    :param address: the VIP; empty when the cluster has none.
+    :param ca: a file on this machine.
+    :param write_ports: by member; only those that have one.
+    :param haproxy_writer: of the first HAProxy host; None when the inventory has none.
+    :param haproxy_reader: likewise.
+    """
 
     cluster: str
     members: tuple[Member, ...]
@@ -41,6 +56,27 @@ class Access:
     replication: ReplicationLogin
     clone: CloneLogin
     group: Login = Login("")
+    write_ports: Mapping[str, int] = field(default_factory=dict)
+    health_port: int = 0
+    haproxy_writer: Endpoint | None = None
+    haproxy_reader: Endpoint | None = None
+
+    @property
+    def write_endpoint(self) -> Endpoint:
+        """Where applications write: the VIP, or else HAProxy's writer port.
+
+        :raises HarnessError: the cluster has neither.
+        """
+        if self.address:
+            return Endpoint(self.address, self.members[0].replication_port)
+        if self.haproxy_writer is None:
+            raise HarnessError("the inventory has neither a VIP (mysql_ha_vip_addresses) nor a host in mysql_haproxy")
+        return self.haproxy_writer
+
+    @property
+    def read_endpoint(self) -> Endpoint:
+        """Where applications read: HAProxy's reader port, or else where they write."""
+        return self.haproxy_reader or self.write_endpoint
 
 
 def read() -> Access:
@@ -71,6 +107,9 @@ def _parse(found: dict[str, Any], ca: Path) -> Access:
     def login(who: str) -> Login:
         return Login(found[f"{who}_user"], found[f"{who}_password"], ca=str(ca))
 
+    def haproxy(kind: str) -> Endpoint | None:
+        return Endpoint(found["haproxy"][0], int(found[f"haproxy_{kind}_port"])) if found.get("haproxy") else None
+
     return Access(
         cluster=found["cluster"],
         members=tuple(Member(**member) for member in found["members"]),
@@ -87,6 +126,10 @@ def _parse(found: dict[str, Any], ca: Path) -> Access:
         ),
         clone=CloneLogin(found["clone_user"], found["clone_password"], found["replication_ca"]),
         group=login("group"),
+        write_ports={name: int(port) for name, port in found.get("write_ports", {}).items() if int(port)},
+        health_port=int(found.get("health_port", 0)),
+        haproxy_writer=haproxy("writer"),
+        haproxy_reader=haproxy("reader"),
     )
 
 

@@ -30,6 +30,17 @@
               cluster: "{{ mysql_ha_cluster_name }}"
               members: "{{ query('lossless.mysql_ha.members') }}"
               addresses: "{{ mysql_ha_vip_addresses | default([]) }}"
+              write_ports: >-
+                {%- set ports = {} -%}
+                {%- for name in query('lossless.mysql_ha.hosts', 'database') -%}
+                {%- set _ = ports.update({name: lookup('lossless.mysql_ha.value', 'mysql_ha_write_port', host=name)}) -%}
+                {%- endfor -%}
+                {{ ports }}
+              health_port: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_health_port') }}"
+              haproxy: >-
+                {{ query('lossless.mysql_ha.hosts', 'haproxy', optional=true) | map('extract', hostvars, 'ansible_host') | list }}
+              haproxy_writer_port: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_haproxy_writer_port') }}"
+              haproxy_reader_port: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_haproxy_reader_port') }}"
               k: "{{ mysql_ha_wait_for_replica_count | default(1) | int }}"
               acknowledgement: "{{ mysql_ha_acknowledgement | default('disk') }}"
               admin_user: "{{ mysql_ha_admin_user | default('lossless_admin') }}"

@@ -28,10 +28,11 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.diagnos
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.observe import Members
 
 from harness import access, keeper, writer
-from harness.access import Access
+from harness.access import Access, Endpoint
 from harness.errors import HarnessError
 from harness.hosts import KILLED, Hosts
 from harness.paths import WORK
+from harness.probe import greets
 
 MEND_SECONDS = 180.0
 _VERIFIED_SECONDS = 60.0
@@ -98,17 +99,28 @@ class Cluster:
         finally:
             pool.close()
 
+    def keeper_status(self, name: str) -> dict[str, Any]:
+        """The status file of that host's keeper; empty when there is none."""
+        return dict(json.loads(self.hosts.run(name, "sh", "-c", f"cat {STATUS_PATH} 2>/dev/null || echo {{}}")))
+
+    def write_port_open(self, name: str) -> bool:
+        """Whether that host accepts a connection from this machine on its write port."""
+        member = next(member for member in self.access.members if member.name == name)
+        return greets(Endpoint(member.host, self.access.write_ports[name]))
+
     def holds_address(self, name: str) -> bool:
         """Whether the keeper of that host holds the virtual address, by its status file."""
-        status = json.loads(self.hosts.run(name, "sh", "-c", f"cat {STATUS_PATH} || echo {{}}"))
-        entries: dict[str, dict[str, Any]] = status.get("addresses", {})
+        entries: dict[str, dict[str, Any]] = self.keeper_status(name).get("addresses", {})
         return any(
             entry["holding"] for address, entry in entries.items() if address.partition("/")[0] == self.access.address
         )
 
     def address_taking(self, name: str, since: float) -> keeper.Taking | None:
-        """How that host's keeper came to hold the virtual address, after a moment (seconds since the epoch)."""
-        return keeper.taking(keeper.lines(self.hosts.run(name, *keeper.command(since))), self.access.address)
+        """How that host's keeper came to hold the VIP, or without one the write port, after a moment (Unix time)."""
+        journal = keeper.lines(self.hosts.run(name, *keeper.command(since)))
+        if self.access.address:
+            return keeper.taking(journal, self.access.address)
+        return keeper.opening(journal, self.access.write_ports[name])
 
     # --- mending -----------------------------------------------------------------------------------------------------
     def mend(self) -> None:
@@ -128,11 +140,13 @@ class Cluster:
                 observation, diagnosis = self.look()
                 missing = self.not_acknowledging(observation)
                 lossless = diagnosis.verdict == LOSSLESS and not missing
-                if lossless and diagnosis.primary and self.reached(diagnosis.primary):
-                    return
-                why = (
-                    f"{diagnosis.verdict}: {'; '.join((*diagnosis.reasons, *(f'{m} not registered' for m in missing)))}"
-                )
+                reasons = [*diagnosis.reasons, *(f"{name} not registered" for name in missing)]
+                if lossless and diagnosis.primary:
+                    unreached = self.unreached(diagnosis.primary)
+                    if not unreached:
+                        return
+                    reasons.append(unreached)
+                why = f"{diagnosis.verdict}: {'; '.join(reasons)}"
                 self.fence_strangers(diagnosis)
                 self._acknowledge_as_deployed(observation)
                 hopeless = missing if time.monotonic() > began + _VERIFIED_SECONDS else []
@@ -184,16 +198,26 @@ class Cluster:
                 with self.session(name) as session:
                     session.execute("SET GLOBAL sync_relay_log = %s", (int(wanted),), within=10.0)
 
+    def unreached(self, primary: str) -> str:
+        """Why applications cannot reach the primary by the VIP, its write port or HAProxy; empty when they can."""
+        reach = self.access
+        if reach.address and not self.holds_address(primary):
+            return f"{primary} does not hold the VIP"
+        if primary in reach.write_ports and not self.write_port_open(primary):
+            return f"the write port of {primary} is closed"
+        if reach.haproxy_writer and not greets(reach.haproxy_writer):
+            return "no server answers on HAProxy's writer port"
+        return ""
+
     def reached(self, primary: str) -> bool:
-        """Whether the virtual address is where it belongs; true for a cluster without one."""
-        return not self.access.address or self.holds_address(primary)
+        return not self.unreached(primary)
 
     def end_applications(self) -> None:
         """End every connection that came through the virtual address, on all hosts: also those whose client is gone.
 
-        A server does not notice that by itself when the address left it first.
+        A server does not notice that by itself when the address left it first. The write port resets its own.
         """
-        for member in self.access.members:
+        for member in self.access.members if self.access.address else ():
             self.hosts.run(member.name, "ss", "-K", "src", self.access.address)
 
     def _writer_account(self) -> None:

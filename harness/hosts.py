@@ -44,7 +44,7 @@ class Hosts:
 
     def revive(self) -> None:
         """Start every mysqld that was killed, on any database host."""
-        for name in self.lab.config.db_names:
+        for name in hosts.db_names(self.lab.client, self.lab.config):
             self.heal(name, KILLED)
 
     def run(self, name: str, *command: str, check: bool = True) -> str:

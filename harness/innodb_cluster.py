@@ -11,7 +11,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.wish impor
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.config import OF_A_GROUP
 
 from harness import access
-from harness.access import Access
+from harness.access import Access, Endpoint
 from harness.errors import HarnessError
 from harness.hosts import Hosts
 from harness.manager import APPLICATION_HOST
@@ -97,6 +97,6 @@ class InnoDBCluster:
 
     def writer(self, directory: Path | None = None, **load: Any) -> Writer:
         """On the application host, through its Router; with ``members`` through these addresses in turn."""
-        load = {"address": ROUTER[0], "port": ROUTER[1], **load}
         script = IN_TURN if "members" in load else None
-        return Writer(self.access, directory, prefix=self.hosts.network_of(APPLICATION_HOST), load=load, script=script)
+        prefix = self.hosts.network_of(APPLICATION_HOST)
+        return Writer(self.access, directory, prefix=prefix, load=load, script=script, endpoint=Endpoint(*ROUTER))

@@ -1,4 +1,4 @@
-"""What the keepers did with the virtual address, by their own journal."""
+"""What the keepers did with the VIP and the write port, by their own journal."""
 
 from __future__ import annotations
 
@@ -39,10 +39,19 @@ def lines(text: str) -> list[Line]:
 
 def taking(journal: Sequence[Line], address: str) -> Taking | None:
     """How an address was taken for the first time in this part of a journal; None when it was not."""
+    return _first(journal, f"{address} taken")
+
+
+def opening(journal: Sequence[Line], port: int) -> Taking | None:
+    """How the write port was opened for the first time in this part of a journal; None when it was not."""
+    return _first(journal, f"write port {port} opened")
+
+
+def _first(journal: Sequence[Line], start: str) -> Taking | None:
     candidate_at = None
     for line in journal:
         if line.text.startswith("candidate:") and candidate_at is None:
             candidate_at = line.at
-        if line.text.startswith(f"{address} taken"):
+        if line.text.startswith(start):
             return Taking(line.at if candidate_at is None else candidate_at, line.at)
     return None

@@ -1,4 +1,4 @@
-"""The application: the drill's writer, a process of its own that writes through the virtual address."""
+"""The application: the drill's writer, a process of its own that writes through the write endpoint."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from harness.access import Access
+from harness.access import Access, Endpoint
 from harness.errors import HarnessError
 from harness.paths import WORK
 from harness.program import Program
@@ -33,6 +33,7 @@ class Writer:
     :param prefix: see ``Program``.
     :param load: keys of the program's configuration that differ from the benchmarks' light load.
     :param script: another program that is called and says the same as the drill's writer.
+    :param endpoint: in place of the cluster's write endpoint.
     """
 
     def __init__(
@@ -43,13 +44,12 @@ class Writer:
         prefix: Sequence[str] = (),
         load: Mapping[str, Any] | None = None,
         script: Path | None = None,
+        endpoint: Endpoint | None = None,
     ) -> None:
-        if not reach.address:
-            raise HarnessError(
-                "the cluster has no virtual address (mysql_ha_vip_addresses): run the playbook site first"
-            )
+        self.endpoint = endpoint or reach.write_endpoint
         config = {
-            "address": reach.address,
+            "address": self.endpoint.address,
+            "port": self.endpoint.port,
             "user": reach.writer.user,
             "password": reach.writer.password,
             "tls_ca": reach.ca,

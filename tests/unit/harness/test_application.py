@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 
+from harness.access import Endpoint
 from harness.errors import HarnessError
 from harness.writer import Writer
 
@@ -17,7 +18,7 @@ from harness.writer import Writer
 @pytest.fixture
 def writer(tmp_path: Path) -> Writer:
     login = SimpleNamespace(user="drill", password="x")
-    reach: Any = SimpleNamespace(address="10.0.0.100", writer=login, ca="/ca.pem")
+    reach: Any = SimpleNamespace(write_endpoint=Endpoint("10.0.0.100", 3306), writer=login, ca="/ca.pem")
     found = Writer(reach, tmp_path)
     outcomes = [
         ("a", 1.0, "acknowledged"),
