@@ -86,6 +86,13 @@
     - role: lossless.mysql_ha.vip
       when: lookup('lossless.mysql_ha.value', 'mysql_ha_vip_addresses') | length > 0
 
+- name: Add the new member to HAProxy
+  hosts: "{{ query('lossless.mysql_ha.hosts', 'haproxy', optional=true, skippable=true) }}"
+  gather_facts: false
+  become: true
+  roles:
+    - role: lossless.mysql_ha.haproxy
+
 - name: The manager, the comparison and the backups, which from now on know of it
   hosts: "{{ query('lossless.mysql_ha.hosts', 'manager') | union(query('lossless.mysql_ha.hosts', 'backup', optional=true)) }}"
   gather_facts: true

@@ -130,6 +130,15 @@
     - role: lossless.mysql_ha.vip
       when: lookup('lossless.mysql_ha.value', 'mysql_ha_vip_addresses') | length > 0
 
+- name: Replace the member in HAProxy
+  hosts: "{{ query('lossless.mysql_ha.hosts', 'haproxy', optional=true, skippable=true) }}"
+  gather_facts: false
+  become: true
+  vars: *without_the_old
+  roles:
+    - role: lossless.mysql_ha.haproxy
+      haproxy_members: "{{ replace_members }}"
+
 - name: The manager, the comparison and the backups, which from now on know of the new one alone
   hosts: "{{ query('lossless.mysql_ha.hosts', 'manager') | union(query('lossless.mysql_ha.hosts', 'backup', optional=true)) }}"
   gather_facts: true

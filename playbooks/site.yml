@@ -4,6 +4,17 @@
   hosts: all
   gather_facts: false
 
+- name: Check the HAProxy hosts
+  hosts: "{{ query('lossless.mysql_ha.hosts', 'haproxy', optional=true, skippable=true) }}"
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  tasks:
+    - name: Check variables and ports
+      ansible.builtin.include_role:
+        name: lossless.mysql_ha.haproxy
+        tasks_from: check
+
 - name: MySQL servers
   hosts: "{{ query('lossless.mysql_ha.hosts', 'database', skippable=true) }}"
   gather_facts: true
@@ -86,6 +97,16 @@
   roles:
     - role: lossless.mysql_ha.manager
       manager_forget_clusters: false
+
+- name: Deploy HAProxy, where the inventory has hosts for it
+  hosts: "{{ query('lossless.mysql_ha.hosts', 'haproxy', optional=true, skippable=true) }}"
+  gather_facts: false
+  become: true
+  pre_tasks:
+    - name: Skip what check mode cannot predict
+      ansible.builtin.include_tasks: tasks/foretold.yml
+  roles:
+    - role: lossless.mysql_ha.haproxy
 
 - name: What was made
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control', skippable=true) }}"

@@ -87,6 +87,9 @@ argument_specs:
   manager:
     short_description: Install or update the manager
     options: {}
+  haproxy:
+    short_description: Install or update HAProxy
+    options: {}
   backup:
     short_description: Install or update the backups
     options: {}

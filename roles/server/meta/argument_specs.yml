@@ -468,6 +468,11 @@ argument_specs:
           - The key of this host, given likewise.
         type: str
         no_log: true
+  update_certificate:
+    short_description: Only the certificate of a running server
+    description:
+      - Reissues the certificate if its names have changed or it expires soon, and loads it without a restart.
+    options: {}
   library:
     short_description: Install the library of the services
     description:

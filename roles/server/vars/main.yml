@@ -69,7 +69,22 @@ __server_ids: >-
 __server_tls_ca_name: >-
   {{ ('MySQL CA of ' ~ lookup('lossless.mysql_ha.value', 'mysql_ha_cluster'))
      | regex_replace('[/+=]', '_') | truncate(64, true, '', 0) }}
-__server_tls_given_names: "{{ query('lossless.mysql_ha.value', 'server_tls_names', 'server_tls_virtual_addresses') | flatten }}"
+# TLS passes through HAProxy, so clients verify the server's certificate against the HAProxy host's name or address.
+# A sidecar listens on loopback, which every certificate has. Only the inventory is read: facts would vary with --limit.
+__server_tls_haproxy_names: >-
+  {%- set found = [] -%}
+  {%- set sidecars = query('lossless.mysql_ha.hosts', 'application', optional=true, skippable=true) -%}
+  {%- for host in query('lossless.mysql_ha.hosts', 'haproxy', optional=true, skippable=true) -%}
+  {%- set listens = lookup('lossless.mysql_ha.value', 'haproxy_listen_addresses', host=host)
+        if 'haproxy_listen_addresses' in hostvars[host] else [] -%}
+  {%- set _ = found.extend(lookup('lossless.mysql_ha.value', 'mysql_ha_tls_names', host=host)) -%}
+  {%- if listens or host not in sidecars -%}
+  {%- set _ = found.extend([host, lookup('lossless.mysql_ha.value', 'mysql_ha_address', host=host)] + listens) -%}
+  {%- endif -%}
+  {%- endfor -%}
+  {{ found | map('trim', '[]') | reject('in', ['0.0.0.0', '::']) | list }}
+__server_tls_given_names: >-
+  {{ query('lossless.mysql_ha.value', 'server_tls_names', 'server_tls_virtual_addresses') | flatten + __server_tls_haproxy_names }}
 __server_tls_all_names: >-
   {{ ([inventory_hostname, ansible_facts.hostname, ansible_facts.fqdn, server_address, server_admin_address,
        'localhost', '127.0.0.1', '::1'] + (__server_tls_given_names | map('regex_replace', '/[0-9]+$', '')))

@@ -48,6 +48,8 @@ MEANT: dict[str, Any] = {
     "mysql_ha_city": "Oslo",
     "mysql_ha_priority": 50,
     "mysql_ha_acknowledges": False,
+    "mysql_ha_replication_delay": 3600,
+    "mysql_ha_never_promote": True,
     "mysql_ha_tls_names": ["ledger-db.example.com", "ledger"],
     "mysql_ha_wait_for_replica_count": 2,
     "mysql_ha_acknowledgement": "memory",
@@ -69,6 +71,12 @@ MEANT: dict[str, Any] = {
     "mysql_ha_seed_port": 3308,
     "mysql_ha_lock_wait": 2.5,
     "mysql_ha_block_budget": 1.0,
+    "mysql_ha_write_port": 4407,
+    "mysql_ha_health_port": 8009,
+    "mysql_ha_haproxy_hosts": "control1",
+    "mysql_ha_haproxy_writer_port": 6000,
+    "mysql_ha_haproxy_reader_port": 6001,
+    "mysql_ha_vip_mode": "routed",
     "mysql_ha_vip_addresses": ["10.0.0.9", "10.0.0.10/24"],
     "mysql_ha_vip_interface": "eth1",
     "mysql_ha_address_bound_ms": 5000,
@@ -195,6 +203,11 @@ def meaning(name: str, given: Any) -> Any:
     return known.value_of(name, {name: given}.get, "db1")
 
 
+def default_of(variable: known.Variable) -> Any:
+    """A default that depends on other variables is taken with none of them set."""
+    return variable.default({}.get) if callable(variable.default) else variable.default
+
+
 def test_every_documented_variable_is_known_and_has_its_forms() -> None:
     places = {"docs/variables.md": documented(), "plugins/plugin_utils/variables.py": known.VARIABLES, "MEANT": MEANT}
     everything = {name for place in places.values() for name in place}
@@ -217,7 +230,7 @@ def test_what_is_empty_is_not_set(name: str) -> None:
             with pytest.raises(AnsibleError, match=f"{name} is not set"):
                 meaning(name, given)
         else:
-            assert meaning(name, given) == variable.default
+            assert meaning(name, given) == default_of(variable)
 
 
 def test_the_defaults_are_the_documented_ones() -> None:
@@ -226,7 +239,7 @@ def test_the_defaults_are_the_documented_ones() -> None:
         said = re.match(r"`\[?(.+?)\]?`|([0-9]+)$|(yes|no)$", default)
         if said is None or said[1] in variable.instead or "current directory" in default:
             continue
-        value = variable.default
+        value = default_of(variable)
         if name == "mysql_ha_consistency_runs":
             (value,) = (run["name"] for run in value)
         assert written(int(value) if isinstance(value, float) else value) == "".join(said.groups("")), name
@@ -439,7 +452,9 @@ def test_a_role_says_first_what_nobody_could_mean(given: dict[str, Any], said: l
     assert [one[: len(start)] for one, start in zip_longest(found, said, fillvalue="")] == said
 
 
-ASKS_FIRST = dict.fromkeys(("server", "vip", "manager", "backup"), "preflight") | {"consistency": "check"}
+ASKS_FIRST = dict.fromkeys(("server", "vip", "manager", "backup"), "preflight") | dict.fromkeys(
+    ("consistency", "haproxy"), "check"
+)
 
 
 @pytest.mark.parametrize("role", ROLES)

@@ -1,0 +1,3 @@
+---
+- name: Install or update HAProxy
+  ansible.builtin.import_playbook: lossless.mysql_ha.haproxy

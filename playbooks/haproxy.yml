@@ -1,0 +1,33 @@
+---
+# HAProxy on the hosts of the group mysql_haproxy, for a cluster that site has deployed. Safe to run again.
+- name: Load the inventory's variables
+  hosts: all
+  gather_facts: false
+
+- name: Check the HAProxy hosts
+  hosts: "{{ query('lossless.mysql_ha.hosts', 'haproxy') }}"
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  tasks:
+    - name: Check variables and ports
+      ansible.builtin.include_role:
+        name: lossless.mysql_ha.haproxy
+        tasks_from: check
+
+- name: Add the HAProxy hosts to the server certificates
+  hosts: "{{ query('lossless.mysql_ha.hosts', 'database', skippable=true) }}"
+  gather_facts: false
+  become: true
+  tasks:
+    - name: Update the certificate without a restart
+      ansible.builtin.include_role:
+        name: lossless.mysql_ha.server
+        tasks_from: update_certificate
+
+- name: Deploy HAProxy
+  hosts: "{{ query('lossless.mysql_ha.hosts', 'haproxy') }}"
+  gather_facts: false
+  become: true
+  roles:
+    - role: lossless.mysql_ha.haproxy

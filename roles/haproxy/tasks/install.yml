@@ -1,0 +1,101 @@
+---
+- name: Install | look for an existing HAProxy
+  ansible.builtin.stat:
+    path: "{{ haproxy_program }}"
+    get_checksum: false
+  register: __haproxy_program_before
+
+- name: Install | look for an existing haproxy.service
+  ansible.builtin.systemd_service:
+    name: haproxy.service
+  register: __haproxy_stock_unit
+  when: ansible_facts.os_family == 'Debian'
+
+- name: Install | list the installed packages
+  ansible.builtin.package_facts:
+    manager: auto
+  when: ansible_facts.os_family == 'Debian'
+
+- name: Install | install the packages with apt
+  ansible.builtin.apt:
+    name: "{{ __haproxy_missing_packages }}"
+    state: present
+    install_recommends: false
+    update_cache: true
+    cache_valid_time: 3600
+    # Do not start the package's own service, and remove nothing from the application's host.
+    policy_rc_d: 101
+    fail_on_autoremove: true
+  register: __haproxy_installed
+  when: ansible_facts.os_family == 'Debian' and __haproxy_missing_packages | length > 0
+  vars:
+    __haproxy_missing_packages: >-
+      {{ lookup('lossless.mysql_ha.value', 'haproxy_packages') | reject('in', ansible_facts.packages | default({})) | list }}
+
+# Debian enables it on installation. A service that was there before belongs to the host's owner.
+- name: Install | disable the haproxy.service that came with the package
+  ansible.builtin.systemd_service:
+    name: haproxy.service
+    enabled: false
+  when:
+    - __haproxy_installed is changed and not ansible_check_mode
+    - __haproxy_stock_unit.status.LoadState == 'not-found'
+    - "'haproxy' in lookup('lossless.mysql_ha.value', 'haproxy_packages')"
+
+- name: Install | install the packages with dnf
+  ansible.builtin.include_role:
+    name: lossless.mysql_ha.server
+    tasks_from: packages
+  vars:
+    server_install: "{{ lookup('lossless.mysql_ha.value', 'haproxy_packages') }}"
+  when: ansible_facts.os_family == 'RedHat' and lookup('lossless.mysql_ha.value', 'haproxy_packages') | length > 0
+
+- name: Install | read the SELinux boolean for HAProxy's ports
+  ansible.builtin.command:
+    argv: [getsebool, haproxy_connect_any]
+  register: __haproxy_selinux
+  changed_when: false
+  check_mode: false
+  when: ansible_facts.selinux.status | default('disabled') == 'enabled'
+
+# The policy allows neither the MySQL ports nor the reader port, and this boolean is its only switch for them.
+- name: Install | let SELinux allow these ports
+  ansible.builtin.command:
+    argv: [setsebool, -P, haproxy_connect_any, "on"]
+  changed_when: true
+  when: ansible_facts.selinux.status | default('disabled') == 'enabled' and __haproxy_selinux.stdout is search('off$')
+
+- name: Install | create the directories
+  ansible.builtin.file:
+    path: "{{ item }}"
+    state: directory
+    owner: root
+    group: root
+    mode: "0755"
+  loop:
+    - "{{ __haproxy_config_directory }}"
+    - "{{ __haproxy_run_directory }}"
+    - "{{ __haproxy_control_script | dirname }}"
+
+- name: Install | copy the control program
+  ansible.builtin.copy:
+    src: control.py
+    dest: "{{ __haproxy_control_script }}"
+    owner: root
+    group: root
+    mode: "0644"
+
+# A changed unit takes effect at the next start: a restart would end every connection.
+- name: Install | write the command and the unit
+  ansible.builtin.template:
+    src: "{{ item.src }}"
+    dest: "{{ item.dest }}"
+    owner: root
+    group: root
+    mode: "{{ item.mode }}"
+  loop:
+    - {src: command.j2, dest: "{{ __haproxy_control }}", mode: "0755"}
+    - {src: haproxy@.service.j2, dest: /etc/systemd/system/lossless-mysql-ha-haproxy@.service, mode: "0644"}
+  loop_control:
+    label: "{{ item.dest }}"
+  register: __haproxy_files

@@ -1,0 +1,18 @@
+---
+- name: Verify | connect through both endpoints and to every member
+  ansible.builtin.command:
+    argv: ["{{ __haproxy_control }}", verify, "{{ __haproxy_instance }}", --timeout, "{{ haproxy_verify_timeout | int }}"]
+  register: __haproxy_verified
+  changed_when: false
+  failed_when: __haproxy_verified.stdout == ''
+
+- name: Verify | require working endpoints
+  ansible.builtin.assert:
+    that: __haproxy_report.problems | length == 0
+    fail_msg: "{{ __haproxy_report.problems | join(' ') }} See: journalctl -u {{ __haproxy_unit }}"
+    success_msg: >-
+      {{ (['Writer ' ~ __haproxy_report.endpoints.writer | join(', '),
+           'reader ' ~ __haproxy_report.endpoints.reader | join(', ')] | join('; ') ~ '. '
+          ~ __haproxy_report.warnings | join(' ')) | trim }}
+  vars:
+    __haproxy_report: "{{ __haproxy_verified.stdout | from_json }}"
