@@ -68,8 +68,8 @@ def db_names(client: DockerClient, config: Config) -> list[str]:
 
 def labs(client: DockerClient, config: Config) -> list[str]:
     """The names of this checkout's labs that have hosts."""
-    mine = {"label": f"{labels.CHECKOUT}={config.path_hash}"}
-    found = client.containers.list(all=True, filters=mine, ignore_removed=True)
+    mine = f"{labels.CHECKOUT}={config.path_hash}"
+    found = client.containers.list(all=True, filters={"label": mine}, ignore_removed=True)
     return sorted({each.labels[labels.NAME] for each in found if labels.HOST in each.labels})
 
 

@@ -13,7 +13,7 @@ CLIENTS_TABLE = "lab_local.entry"
 LOCAL_CLIENTS = 4
 TRANSACTION_UNIT = "lab-long-transaction.service"
 SOCKET = "/run/mysqld/mysqld.sock"
-_ROOT = "user='root', read_default_file='~/.my.cnf'"
+ROOT_LOGIN = "user='root', read_default_file='~/.my.cnf'"
 
 
 def connections_exhausted(target: Target) -> None:
@@ -23,7 +23,7 @@ def connections_exhausted(target: Target) -> None:
         "import pymysql, time; held = []\n"
         "while True:\n"
         "    try:\n"
-        f"        held.append(pymysql.connect(unix_socket='{SOCKET}', {_ROOT}))\n"
+        f"        held.append(pymysql.connect(unix_socket='{SOCKET}', {ROOT_LOGIN}))\n"
         "    except pymysql.err.OperationalError as error:\n"
         "        if error.args[0] != 1040: raise\n"
         "        time.sleep(0.05)\n"
@@ -51,7 +51,7 @@ ids = itertools.count(first)
 def client():
     while True:
         try:
-            connection = pymysql.connect(unix_socket="{SOCKET}", {_ROOT}, autocommit=None)
+            connection = pymysql.connect(unix_socket="{SOCKET}", {ROOT_LOGIN}, autocommit=None)
             connection.query("SET SESSION autocommit = 1")
             while True:
                 identifier = next(ids)

@@ -62,7 +62,7 @@ def matches(where: Addresses, side: str, names: Sequence[str]) -> list[str]:
 def _block_from(receiver: Target, sender: Target) -> None:
     table = CUT_TABLE + sender.host
     script = [
-        f"add table netdev {table}; delete table netdev {table}; add table netdev {table}",
+        _empty_table(table),
         f"add chain netdev {table} arriving {{ type filter hook ingress device eth0 priority -500; }}",
         *(
             f"add rule netdev {table} arriving {match} counter drop"
@@ -125,9 +125,20 @@ def heal_isolate(target: Target) -> None:
 def replication_cut(target: Target) -> None:
     """Between one database host and all others; everybody else reaches all of them."""
     target.expect_running()
-    _drop_table(target, REPLICATION_TABLE)
-    others = [name for name in hosts.db_names(target.lab.client, target.lab.config) if name != target.host]
-    script = [f"add table netdev {REPLICATION_TABLE}"]
+    _nft(target, replication_cut_script(target))
+    for name in _other_databases(target):
+        answer = target.run("ping", "-c", "1", "-W", "0.2", str(target.lab.where.host(name)), check=False)
+        if " 0% packet loss" in answer:
+            raise LabError(f"{name} still answers {target.host}; heal, then look at: nft list ruleset")
+
+
+def _other_databases(target: Target) -> list[str]:
+    return [name for name in hosts.db_names(target.lab.client, target.lab.config) if name != target.host]
+
+
+def replication_cut_script(target: Target) -> str:
+    others = _other_databases(target)
+    script = [_empty_table(REPLICATION_TABLE)]
     for chain, hook, side in (("arriving", "ingress", "saddr"), ("leaving", "egress", "daddr")):
         script += [
             f"add chain netdev {REPLICATION_TABLE} {chain} {{ type filter hook {hook} device eth0 priority -300; }}",
@@ -136,11 +147,7 @@ def replication_cut(target: Target) -> None:
                 for match in matches(target.lab.where, side, others)
             ),
         ]
-    _nft(target, ";".join(script))
-    for name in others:
-        answer = target.run("ping", "-c", "1", "-W", "0.2", str(target.lab.where.host(name)), check=False)
-        if " 0% packet loss" in answer:
-            raise LabError(f"{name} still answers {target.host}; heal, then look at: nft list ruleset")
+    return ";".join(script)
 
 
 def heal_replication_cut(target: Target) -> None:
@@ -199,6 +206,10 @@ def heal_address_at_boot(target: Target) -> None:
 
 def _nft(target: Target, script: str) -> None:
     target.run("nft", script)
+
+
+def _empty_table(table: str) -> str:
+    return f"add table netdev {table}; delete table netdev {table}; add table netdev {table}"
 
 
 def _drop_table(target: Target, table: str) -> None:

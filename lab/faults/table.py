@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from lab.faults import clients, clock, disk, host, mysqld, network, replication
+from lab.faults import clients, clock, disk, host, keeper, mysqld, network, replication, shutdown
 from lab.faults.target import Target
 
 
@@ -74,6 +74,11 @@ FAULTS: dict[str, Fault] = {
         "acknowledges, the applier does not (nor do writers, on a primary)",
         ("percent",),
     ),
+    "shutdown_while_commits_wait": Fault(
+        shutdown.shutdown_while_commits_wait,
+        shutdown.heal_shutdown,
+        "replication_cut, then the statement SHUTDOWN as soon as a remote client's COMMIT waits; down until healed",
+    ),
     "mysqld_stop": Fault(
         mysqld.mysqld_stop,
         mysqld.heal_mysqld_stop,
@@ -93,6 +98,22 @@ FAULTS: dict[str, Fault] = {
         network.address_at_boot,
         network.heal_address_at_boot,
         "from its next boot on the first virtual address stands on this host for ever, by nobody's lease",
+    ),
+    "keeper_killed": Fault(
+        keeper.keeper_killed,
+        keeper.heal_keeper_killed,
+        "kill -9 of the keeper, with no restart and no cleanup by its unit: only the kernel ends the lease",
+    ),
+    "keeper_frozen": Fault(
+        keeper.keeper_frozen, keeper.heal_keeper_frozen, "SIGSTOP to the keeper, until its watchdog restarts it"
+    ),
+    "ruleset_flushed": Fault(
+        keeper.ruleset_flushed, nothing_to_heal, "every nftables table is deleted, except the lab's and Docker's"
+    ),
+    "ruleset_at_boot": Fault(
+        keeper.ruleset_at_boot,
+        keeper.heal_ruleset_at_boot,
+        "the nftables ruleset is saved while the write port is open, and loaded at every boot",
     ),
     "applier_error": Fault(
         replication.applier_error,
