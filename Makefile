@@ -16,10 +16,10 @@ export LAB_DB_HOSTS ?= 5
 endif
 ifneq ($(filter $(ROUTED_DRILLS),$(SCENARIO)),)
 ifeq ($(and $(call yes,$(LAB_ROUTED)),$(LAB_NAME)),)
-LAB_COMPANION ?= $(if $(filter read_replicas,$(SCENARIO)),replicas,routed)
+LAB_COMPANION := $(or $(LAB_COMPANION),$(if $(filter read_replicas,$(SCENARIO)),replicas,routed))
 endif
 else ifneq ($(if $(LAB_NAME),,$(call yes,$(LAB_ROUTED))),)
-LAB_COMPANION ?= routed
+LAB_COMPANION := $(or $(LAB_COMPANION),routed)
 endif
 export LAB_COMPANION
 # The benchmarks measure HAProxy beside the VIP.
@@ -39,7 +39,7 @@ export PATH := $(CURDIR)/build/venv/bin:$(PATH)
 # These make an InnoDB Cluster of the lab, and leave it one.
 GROUP_DRILLS := cluster_primary_crash cluster_majority_loss cluster_complete_outage cluster_members multi_primary_conflict router_restart
 # Drills without a playbook: python -m drills NAME. Those of the cluster need a deployed one.
-OWN_DRILLS := two_phase_commit rewind rewind_refused clone_rejoin reconcile ordinary_month power_cut second_crash upgrade stream_torn stream_gap backup_methods drop_table restore_verification table_recovery point_in_time alerts migrate_to_cluster $(GROUP_DRILLS)
+OWN_DRILLS := two_phase_commit rewind rewind_refused clone_rejoin reconcile ordinary_month power_cut second_crash upgrade stream_torn stream_gap backup_methods drop_table restore_verification table_recovery point_in_time alerts migrate_to_cluster $(GROUP_DRILLS) $(ROUTED_DRILLS)
 # In these the manager fails over, and nobody comes.
 MANAGED_DRILLS := ordinary_month power_cut second_crash upgrade $(ROUTED_DRILLS)
 # Those of the playbook failover_drill; what else has a name is a scenario of the fault matrix.
@@ -92,7 +92,7 @@ demo: lab-up ## replication in the lab, a crash of the primary, and the verdict
 	@$(LAB) verdict
 
 .PHONY: drill
-drill: $(if $(filter $(MANAGED_DRILLS),$(SCENARIO)),managed,$(if $(filter-out two_phase_commit $(GROUP_DRILLS) $(PLAYBOOK_DRILLS),$(SCENARIO)),deployed,lab-up)) ## one drill: SCENARIO=primary_crash (README.md), two_phase_commit, rewind, rewind_refused, clone_rejoin, reconcile, or one of the matrix
+drill: $(if $(filter $(MANAGED_DRILLS),$(SCENARIO)),managed,$(if $(filter-out two_phase_commit $(GROUP_DRILLS) $(PLAYBOOK_DRILLS),$(SCENARIO)),deployed,lab-up)) ## one drill: SCENARIO=primary_crash (README.md), two_phase_commit, rewind, rewind_refused, clone_rejoin, reconcile, routed_crash, or one of the matrix
 ifneq ($(MATRIX_DRILL),)
 	$(VENV)/python -m drills matrix $(SCENARIO) $(if $(REPEAT),--repeat $(REPEAT)) $(if $(RUN_SEED),--run-seed $(RUN_SEED)) $(MATRIX_ARGS)
 else

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 
-from drills import alerts, matrix, soak
+from drills import alerts, matrix, routed, soak
 from drills.backup import run as backup
 from drills.comeback import run as comeback
 from drills.comeback.rewind import COMMITS
@@ -77,6 +77,10 @@ def parser() -> argparse.ArgumentParser:
         eight = commands.add_parser(name, help=description)
         eight.add_argument("cases", nargs="*", metavar="CASE", help=f"all without one: {', '.join(cases)}")
         eight.add_argument("--mutant", choices=list(group.MUTANTS.get(name, ())), default="", help="it has to fail")
+    for name, broken in routed.DRILLS.items():
+        nine = commands.add_parser(name, help=BY_NAME[name].description)
+        nine.add_argument("--seed", type=int, help="chosen and printed without it")
+        nine.add_argument("--mutant", choices=list(broken), default="", help="break it: the drill must fail")
     for command in (one, two):
         command.add_argument("--seed", type=int, help="of the session; chosen and printed without it")
         command.add_argument(
@@ -145,6 +149,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
             return unattended.run(cluster, [options.command], options.command)
         if options.command in unattended.DRILLS:
             return unattended.run(cluster, options.cases, options.command)
+        if options.command in routed.DRILLS:
+            return routed.run(cluster, options.command, seed, options.mutant)
         if options.command == alerts.NAME:
             return alerts.run(cluster)
         if options.command == "soak":

@@ -8,12 +8,20 @@ from typing import Any
 
 from drills import plan, report
 from drills.drivers import choose
+from drills.errors import DrillError
 from drills.large import MEGABYTES
 from drills.paths import JOURNALS, RESULTS
 from drills.run import Run, tell
-from drills.steps import Scenario
+from drills.steps import HAPROXY, VIP, WRITE_PORT, Scenario
+from harness.access import Access
 from harness.cluster import Cluster
 from harness.progress import say
+
+
+def features(reach: Access) -> set[str]:
+    """What this cluster has of the things that a scenario may require."""
+    present = {VIP: reach.address, WRITE_PORT: reach.write_ports, HAPROXY: reach.haproxy_writer}
+    return {what for what, there in present.items() if there}
 
 
 def run(
@@ -26,6 +34,15 @@ def run(
     megabytes: int = MEGABYTES,
 ) -> int:
     """:returns: an exit status: 0 when nothing was violated."""
+    present = features(cluster.access)
+    skipped = {one.name: reason for one in scenarios if (reason := one.does_not_apply(present))}
+    scenarios = [one for one in scenarios if one.name not in skipped]
+    for name, reason in skipped.items():
+        say(f"{name}: does not apply; {reason}")
+    if not scenarios:
+        raise DrillError(
+            "no scenario applies to this cluster; LAB_ROUTED and LAB_HAPROXY choose another (lab/README.md)"
+        )
     RESULTS.mkdir(parents=True, exist_ok=True)
     driver = choose(wanted, cluster, RESULTS, JOURNALS)
     version = cluster.primary().version
@@ -47,11 +64,14 @@ def run(
                 server_version=version,
                 began_at=began_at,
                 ended_at=time.time(),
+                not_applicable=skipped,
             )
             report.write(found_so_far, RESULTS)
             if found["violations"]:
                 # Its evidence is kept; the next one starts from a whole cluster again.
                 cluster.hosts.heal()
                 cluster.mend()
+    failed = sum(bool(found["violations"]) for found in results)
+    say(f"{len(results) - failed} of {len(results)} runs passed; did not apply: {', '.join(skipped) or 'none'}")
     say(f"written: {RESULTS / 'report.json'} and report.html")
-    return 1 if any(found["violations"] for found in results) else 0
+    return 1 if failed else 0

@@ -28,7 +28,7 @@ padding:.05rem .35rem;margin-left:.5rem;vertical-align:.1em;white-space:nowrap}
 
 FOOTER = (
     "<footer>Made from report.json alone. Write outage: from the old primary's last acknowledgement to the new "
-    "one's first, as the application saw it through the virtual address. A dash: nobody was promoted. "
+    "one's first, as the application saw it through the VIP or HAProxy. A dash: nobody was promoted. "
     "Nothing is what a refusal does, too: an attempt that is refused has changed nothing. "
     "A run whose rows could not be read counts as a violation.</footer>"
 )
@@ -54,8 +54,8 @@ def _header(report: Mapping[str, Any], passed: bool) -> str:
         f'<header><div><div class="kicker">Fault matrix, MySQL {text(version)}, {frame.day(report["began_at"])}</div>'
         f"<h1>{len(rows)} faults under load, and what came of them</h1><p>{text(who)}</p>"
         '<p class="soft">Every run checks that no acknowledged transaction is missing, that a deposed primary '
-        "acknowledges nothing, that one reachable server at most is writable and one host holds the address, and that "
-        "nothing is promoted without proof.</p></div>"
+        "acknowledges nothing, that one reachable server at most is writable and one host holds the VIP or the write "
+        "port, and that nothing is promoted without proof.</p></div>"
         f"{frame.verdict(passed, f'{held} of {len(rows)} as expected')}</header>"
     )
 
@@ -146,6 +146,11 @@ def _limits(report: Mapping[str, Any]) -> str:
     if limited:
         items = "".join(f"<dt>{text(_title(row['name']))}</dt><dd>{text(row['limits'])}</dd>" for row in limited)
         parts.append(f'<h2>What this lab cannot make, or not wholly</h2><dl class="limits">{items}</dl>')
+    if report.get("not_applicable"):
+        items = "".join(
+            f"<dt>{text(_title(one['name']))}</dt><dd>{text(one['reason'])}</dd>" for one in report["not_applicable"]
+        )
+        parts.append(f'<h2>Does not apply to this cluster</h2><dl class="limits">{items}</dl>')
     if report["not_run"]:
         names = ", ".join(text(_title(one["name"])) for one in report["not_run"])
         parts.append(f'<h2>Not run this time</h2><p class="soft">{names}</p>')

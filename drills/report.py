@@ -5,6 +5,7 @@ scenarios           [{name, number, gate, description, expected, outcome, runs, 
                       outage_ms {min, median, max} (null where nobody was promoted), violations (how many runs),
                       evidence [{seed, run, reasons}] of those, limits}]
 not_run             [{name, number, description}]
+not_applicable      [{name, number, reason}]: asked for, but the cluster lacks what they are about; also in not_run
 seed, driver, repeat
 conditions          of the machine meanwhile (harness/machine.py), and server_version
 began_at, ended_at  seconds since the epoch
@@ -76,6 +77,7 @@ def document(
     began_at: float,
     ended_at: float,
     scenarios: Sequence[Scenario] = SCENARIOS,
+    not_applicable: Mapping[str, str] | None = None,
 ) -> dict[str, Any]:
     """The whole report, of runs in any order."""
     by_name: dict[str, list[Mapping[str, Any]]] = {}
@@ -91,6 +93,11 @@ def document(
             {"name": one.name, "number": one.number, "description": one.description}
             for one in scenarios
             if one.name not in by_name
+        ],
+        "not_applicable": [
+            {"name": one.name, "number": one.number, "reason": not_applicable[one.name]}
+            for one in scenarios
+            if not_applicable and one.name in not_applicable
         ],
         "seed": seed,
         "driver": driver,

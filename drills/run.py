@@ -7,14 +7,14 @@ import dataclasses
 import json
 import shutil
 import time
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import ServerState
 
-from drills import judge
+from drills import judge, write_port
 from drills.drivers import Done, Driver
 from drills.errors import DrillError
 from drills.judge import Finding, Seen
@@ -26,12 +26,15 @@ from drills.steps import (
     APPLICATION,
     ELECTED,
     FAIL_OVER,
+    HAPROXY,
     NEW,
     PRIMARY,
     Acknowledged,
     Act,
+    AllBackendsUp,
     Answers,
     Blocked,
+    Exited,
     Expect,
     Fenced,
     Follow,
@@ -39,11 +42,13 @@ from drills.steps import (
     Inject,
     Large,
     Pause,
+    PortClosed,
     Step,
     Told,
 )
 from harness.cluster import Cluster
 from harness.errors import HarnessError
+from harness.haproxy import HAProxy
 from harness.hosts import KILLED
 from harness.machine import Watch
 from harness.program import Program
@@ -54,20 +59,29 @@ from lab.errors import LabError
 
 LEAST_BEFORE = 200
 PATIENT = {"read_timeout": 600.0}
-"""Of the small clients, where they wait behind a large transaction: what ends a session must not be themselves."""
+"""Of the small clients, behind a large transaction or during a shutdown: their own timeout must not end a session."""
 LOAD = {"connections": 6, "fresh_connections": 2, "pause_ms": 15, "read_timeout": 3.0}
 ADDRESS_BOUND_MS = 3500
 """Two holders at most for so long: the lease, and two seconds where only the kernel ends it (roles/vip)."""
 FENCE, CLIENTS, FILTER = KILLED, "local_clients", "replication_filter"
 _LOOK_EVERY = 0.1
 TROUBLE = (HarnessError, DrillError, HaError, LabError)
+Mutant = Callable[[Cluster, str], contextlib.AbstractContextManager[None]]
+"""Breaks the cluster with this primary on purpose, for as long as the writer runs."""
 
 
 class Run:
     """``Run(...).go()``, once. ``directory`` is made anew."""
 
     def __init__(
-        self, cluster: Cluster, driver: Driver, plan: Plan, directory: Path, megabytes: int = MEGABYTES
+        self,
+        cluster: Cluster,
+        driver: Driver,
+        plan: Plan,
+        directory: Path,
+        megabytes: int = MEGABYTES,
+        *,
+        mutant: Mutant | None = None,
     ) -> None:
         self._cluster = cluster
         self._driver = driver
@@ -83,6 +97,9 @@ class Run:
         self._new = ""
         self._elected = ""
         self._clients_on = ""
+        self._mutant = mutant
+        self._changes = contextlib.ExitStack()
+        self._closures: list[write_port.Closure] = []
 
     # --- the whole ---------------------------------------------------------------------------------------------------
     def go(self) -> dict[str, Any]:
@@ -110,12 +127,15 @@ class Run:
         old = self._cluster.primary()
         replicas = [member.name for member in self._cluster.access.members if member.name != old.name]
         self._old = old
+        self._uuids = {name: state.server_uuid for name, state in self._cluster.look()[0].states.items()}
         self._parts = self._plan.parts(old.name, replicas)
         prefix = self._cluster.hosts.network_of(self._parts[APPLICATION])
         observer = self._observer(prefix)
-        patient = PATIENT if any(isinstance(step, Large) for step in self._plan.steps) else {}
+        patient = PATIENT if any(isinstance(step, (Large, Exited)) for step in self._plan.steps) else {}
         load = {**LOAD, **patient}
-        writer = Writer(self._cluster.access, self._directory, prefix=("nice", "-n", "-5", *prefix), load=load)
+        reach = self._cluster.access
+        endpoint = reach.haproxy_writer if HAPROXY in self._plan.scenario.requires else None
+        writer = Writer(reach, self._directory, prefix=("nice", "-n", "-5", *prefix), load=load, endpoint=endpoint)
         self._large = LargeTransactions(self._cluster.access, self._directory, prefix, self._megabytes)
         self._writer = writer
         trouble: Exception | None = None
@@ -123,13 +143,16 @@ class Run:
             self._table_of_local_clients()
         observer.start()
         try:
-            with writer:
-                try:
-                    writer.wait(old.server_uuid, LEAST_BEFORE, 60)
-                    time.sleep(self._plan.settle)
-                    self._steps()
-                except TROUBLE as error:
-                    trouble = error
+            with self._changes:
+                if self._mutant is not None:
+                    self._changes.enter_context(self._mutant(self._cluster, old.name))
+                with writer:
+                    try:
+                        writer.wait(old.server_uuid, LEAST_BEFORE, 60)
+                        time.sleep(self._plan.settle)
+                        self._steps()
+                    except TROUBLE as error:
+                        trouble = error
             self._fence()
             self._heal_all()
             returned = clone(self._cluster, self._lacking(), began, bring_back(self._cluster, began))
@@ -201,6 +224,18 @@ class Run:
                 session.execute("START REPLICA", within=10.0)
         elif isinstance(step, Fenced):
             self._fenced(step)
+        else:
+            self._do_routing(step)
+
+    def _do_routing(self, step: PortClosed | AllBackendsUp | Exited) -> None:
+        if isinstance(step, AllBackendsUp):
+            self._changes.enter_context(HAProxy(self._cluster).all_up())
+            return
+        name = self._host(step.on)
+        if isinstance(step, PortClosed):
+            self._closures.append(write_port.watch(self._cluster, name, step))
+        else:
+            self._until(lambda: not self._cluster.hosts.mysqld_runs(name), step.within, f"mysqld on {name} ends")
 
     def _host(self, part: str) -> str:
         if part == NEW:
@@ -338,6 +373,10 @@ class Run:
             "failover": {**self._report, "refused": False} if promoted else judge.refused(self._reasons),
             "rejoin": returned.of(self._old.name),
             "address_lease_ms": ADDRESS_BOUND_MS,
+            "endpoint": {
+                "kind": "haproxy" if self._writer.endpoint == self._cluster.access.haproxy_writer else "vip",
+                "addresses": [f"{self._writer.endpoint.address}:{self._writer.endpoint.port}"],
+            },
         }
         samples = single.read_samples(drill_common.read_json_lines(str(observer.lines_file)))
         waits = any(isinstance(step, Fenced) for step in self._plan.steps)
@@ -356,6 +395,10 @@ class Run:
             judge.surplus_came_back(self._plan.scenario.surplus, promoted, returned.errant, self._old.name),
             judge.local_clients_lose_nothing(*self._local_clients(returned.primary)),
             judge.large_whole_or_absent(self._large.outcomes(), self._large_rows(returned.primary)),
+            *(
+                write_port.judged(one, samples, self._writer.acknowledged(self._uuids[one.host]))
+                for one in self._closures
+            ),
             *self._findings,
         ]
         return judge.verdict(drill, extra)

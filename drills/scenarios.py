@@ -15,6 +15,7 @@ from drills.steps import (
     EITHER,
     ELECTED,
     FAIL_OVER,
+    HAPROXY,
     KILLED,
     MANAGER,
     NEW,
@@ -25,10 +26,14 @@ from drills.steps import (
     REFUSE,
     REPLICA_1,
     REPLICA_2,
+    VIP,
+    WRITE_PORT,
     Acknowledged,
     Act,
+    AllBackendsUp,
     Answers,
     Blocked,
+    Exited,
     Expect,
     Fenced,
     Follow,
@@ -36,6 +41,7 @@ from drills.steps import (
     Inject,
     Large,
     Pause,
+    PortClosed,
     Scenario,
     Step,
     Told,
@@ -49,6 +55,8 @@ EMERGENCY_PHASES = ("observe", "lock", "freeze", "elect", "apply", "acknowledger
 EMERGENCY_POINTS = tuple(point for point in POINTS if point.partition(":")[0] in EMERGENCY_PHASES)
 CUT_POINTS = ("freeze:after", "fence:before", "fence:after", "open:after")
 FLAPS = 3
+LEASE_EXPIRED = PortClosed(within=1.6)
+"""The lease lasts 1.5 s. The check ends before the watchdog of a frozen keeper restarts it, after 5 s."""
 
 
 def _behind(replica: str) -> Inject:
@@ -58,6 +66,10 @@ def _behind(replica: str) -> Inject:
 
 def _fails_over(*before: Step) -> tuple[Step, ...]:
     return (*before, Act(), Expect(FAIL_OVER), Acknowledged(NEW))
+
+
+def _primary_stays() -> tuple[Step, ...]:
+    return (Acknowledged(PRIMARY), Act(), Expect(NOTHING, within=2.0))
 
 
 def _flaps() -> tuple[Step, ...]:
@@ -344,6 +356,7 @@ SCENARIOS: tuple[Scenario, ...] = (
         ),
         gate=True,
         limits="a bridge learns addresses by itself: the port that a real switch would have to move stays unseen",
+        requires=(VIP,),
     ),
     Scenario(
         "disk_full",
@@ -444,6 +457,95 @@ SCENARIOS: tuple[Scenario, ...] = (
             Expect(FAIL_OVER, within=600.0),
             Acknowledged(NEW),
         ),
+    ),
+    Scenario(
+        "old_host_returns_with_ruleset",
+        32,
+        "the primary's host is gone and boots with a ruleset that was saved while its write port was open: the port is"
+        " closed when its mysqld answers",
+        (
+            *_fails_over(Inject("ruleset_at_boot"), Inject(GONE)),
+            Heal(GONE),
+            Answers(PRIMARY, within=120.0),
+            PortClosed(),
+            Acknowledged(NEW),
+        ),
+        gate=True,
+        requires=(WRITE_PORT,),
+    ),
+    Scenario(
+        "keeper_killed",
+        33,
+        "the primary's keeper is killed and nothing cleans up: the kernel closes the write port, also to established"
+        " connections; a new keeper opens it again",
+        (Inject("keeper_killed"), LEASE_EXPIRED, Heal("keeper_killed"), *_primary_stays()),
+        gate=True,
+        requires=(WRITE_PORT,),
+    ),
+    Scenario(
+        "keeper_frozen",
+        34,
+        "the primary's keeper is stopped (SIGSTOP): the kernel closes the write port; the watchdog restarts the keeper,"
+        " and writes resume without an operator",
+        (Inject("keeper_frozen"), LEASE_EXPIRED, *_primary_stays()),
+        gate=True,
+        requires=(WRITE_PORT,),
+    ),
+    Scenario(
+        "ruleset_flushed",
+        35,
+        "the primary's nftables ruleset is flushed: the keeper restores it; flushed without a keeper, the write port is"
+        " closed at once, also to established connections",
+        (
+            Inject("ruleset_flushed"),
+            Acknowledged(PRIMARY),
+            Inject("keeper_killed"),
+            Inject("ruleset_flushed"),
+            PortClosed(within=0.1, hold=2.5),
+            Heal("keeper_killed"),
+            *_primary_stays(),
+        ),
+        gate=True,
+        requires=(WRITE_PORT,),
+    ),
+    Scenario(
+        "routed_crash",
+        36,
+        "mysqld of the primary is killed; writes through HAProxy resume on the new primary",
+        _fails_over(Inject(KILL)),
+        requires=(WRITE_PORT, HAPROXY),
+    ),
+    Scenario(
+        "routed_partition",
+        37,
+        "the primary is partitioned and replaced; its write port is closed before the link heals, and stays closed to a"
+        " balancer that believes every backend is up",
+        (
+            *_fails_over(Inject("isolate_all"), LOCAL_CLIENTS),
+            PortClosed(),
+            AllBackendsUp(),
+            Heal("isolate_all", driver=MANAGER),
+            PortClosed(hold=3.0),
+            Fenced(),
+            Acknowledged(NEW),
+        ),
+        surplus=True,
+        requires=(WRITE_PORT, HAPROXY),
+    ),
+    Scenario(
+        "routed_shutdown",
+        38,
+        "the statement SHUTDOWN while commits wait: no false OK through a balancer that believes every backend is up",
+        (
+            AllBackendsUp(),
+            Inject("shutdown_while_commits_wait"),
+            Act(),
+            Expect(FAIL_OVER),
+            Exited(),
+            Acknowledged(NEW),
+        ),
+        surplus=True,
+        requires=(WRITE_PORT, HAPROXY),
     ),
 )
 

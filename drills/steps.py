@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Union
 
@@ -25,6 +25,9 @@ FAIL_OVER, REFUSE, NOTHING, EITHER, KILLED = "fail_over", "refuse", "nothing", "
 EMERGENCY, PLANNED = "emergency", "planned"
 MANAGER, PROCEDURE = "manager", "procedure"
 """Drivers: the service acts by itself, or the runner calls the procedure right after the fault."""
+
+VIP, WRITE_PORT, HAPROXY = "VIP", "write port", "HAProxy"
+"""What a scenario may require of the cluster."""
 
 
 @dataclass(frozen=True)
@@ -106,7 +109,7 @@ class Acknowledged:
 
 @dataclass(frozen=True)
 class Large:
-    """A client begins one large transaction through the virtual address, beside the small ones.
+    """A client begins one large transaction through the write endpoint, beside the small ones.
 
     :param until: ``committing``: all of it is sent, and COMMIT; ``acknowledged``: and the client read OK, while nobody
         else's session ended.
@@ -148,7 +151,45 @@ class Fenced:
     driver: str = MANAGER
 
 
-Step = Union[Inject, Heal, Pause, Act, Expect, Blocked, Acknowledged, Large, Told, Answers, Follow, Fenced]
+@dataclass(frozen=True)
+class PortClosed:
+    """After ``within`` seconds the write port is closed, also to established connections, for ``hold`` seconds."""
+
+    on: str = PRIMARY
+    within: float = 0.0
+    hold: float = 1.5
+
+
+@dataclass(frozen=True)
+class AllBackendsUp:
+    """From here on HAProxy runs no health checks and believes that every server is up."""
+
+
+@dataclass(frozen=True)
+class Exited:
+    """mysqld has ended. The clients wait for as long as that takes, so that they read whatever it still sends."""
+
+    on: str = PRIMARY
+    within: float = 90.0
+
+
+Step = Union[
+    Inject,
+    Heal,
+    Pause,
+    Act,
+    Expect,
+    Blocked,
+    Acknowledged,
+    Large,
+    Told,
+    Answers,
+    Follow,
+    Fenced,
+    PortClosed,
+    AllBackendsUp,
+    Exited,
+]
 
 
 @dataclass(frozen=True)
@@ -157,9 +198,10 @@ class Scenario:
 
     :param number: its place in the matrix.
     :param needs: database hosts; k is 1.
-    :param gate: one of the fourteen that a release may not fail.
+    :param gate: one of those that a release may not fail.
     :param surplus: the old primary has to come back with transactions of its own, which are then archived.
     :param limits: what of the original cannot be made in this lab, and why.
+    :param requires: VIP, WRITE_PORT or HAPROXY. One that requires HAProxy writes through it, also beside a VIP.
     """
 
     name: str
@@ -170,6 +212,12 @@ class Scenario:
     needs: int = 3
     surplus: bool = False
     limits: str = ""
+    requires: tuple[str, ...] = ()
+
+    def does_not_apply(self, present: Collection[str]) -> str:
+        """Why it cannot run on a cluster that has only these; empty when it can."""
+        absent = [what for what in self.requires if what not in present]
+        return f"the cluster has no {' and no '.join(absent)}" if absent else ""
 
     def expected(self, driver: str) -> tuple[str, ...]:
         return tuple(step.of(driver) for step in self.steps if isinstance(step, Expect) and step.driver in ("", driver))

@@ -98,7 +98,7 @@ def test_all_twenty_eight_and_our_own_are_there_once() -> None:
 
 
 def test_the_gate_is_the_one_that_was_asked_for() -> None:
-    assert {one.number for one in GATE} == {1, 2, 3, 4, 5, 8, 9, 10, 11, 14, 15, 19, 20, 22}
+    assert {one.number for one in GATE} == {1, 2, 3, 4, 5, 8, 9, 10, 11, 14, 15, 19, 20, 22, 32, 33, 34, 35}
 
 
 def test_what_a_procedure_can_not_do_is_said_and_the_manager_has_to() -> None:
@@ -133,6 +133,7 @@ def test_every_boundary_of_a_failover_after_a_crash_is_a_point() -> None:
         # These names are older than the matrix, and mean what they meant.
         ("primary_crash", "failover_drill -e drill_scenario=primary_crash"),
         ("rewind", "drills rewind"),
+        ("routed_crash", "drills routed_crash"),
     ],
 )
 def test_make_drill_runs_a_scenario_by_its_name(name: str, runs: str) -> None:

@@ -1,0 +1,103 @@
+"""The drills on routed zones: scenarios of the matrix, through HAProxy and by the manager, each with a mutant."""
+
+from __future__ import annotations
+
+import json
+import shutil
+from collections.abc import Iterator, Mapping
+from contextlib import AbstractContextManager, contextmanager
+
+from drills import plan
+from drills.drivers import BY, choose
+from drills.errors import DrillError
+from drills.paths import JOURNALS, RESULTS
+from drills.run import Mutant, Run, tell
+from drills.scenarios import BY_NAME
+from drills.steps import MANAGER
+from harness.access import Endpoint
+from harness.cluster import Cluster
+from harness.haproxy import WRITER, HAProxy
+from harness.manager import Manager
+from harness.progress import say
+from lab.config import CHECKOUT
+
+REPORTS = CHECKOUT / "build" / "drill"
+_TABLE = "inet lab_mutant"
+
+
+def _endpoint(cluster: Cluster, name: str) -> Endpoint:
+    return next(Endpoint(one.host, one.replication_port) for one in cluster.access.members if one.name == name)
+
+
+def static_backend(cluster: Cluster, primary: str) -> AbstractContextManager[None]:
+    """The balancer knows only the server that is the primary now."""
+    haproxy = HAProxy(cluster)
+    others = [one.path for one in haproxy.servers(WRITER) if one.address != _endpoint(cluster, primary).address]
+    return haproxy.changed(
+        [f"set server {path} state maint" for path in others], [f"set server {path} state ready" for path in others]
+    )
+
+
+@contextmanager
+def port_without_lease(cluster: Cluster, primary: str) -> Iterator[None]:
+    """The primary's write port is a plain port forward, which no lease closes."""
+    forward = f"tcp dport {cluster.access.write_ports[primary]} redirect to :{_endpoint(cluster, primary).port}"
+    script = [f"add table {_TABLE}"]
+    for hook in ("prerouting", "output"):
+        script += [
+            f"add chain {_TABLE} {hook} {{ type nat hook {hook} priority -100; }}",
+            f"add rule {_TABLE} {hook} fib daddr type local {forward}",
+        ]
+    cluster.hosts.run(primary, "nft", ";".join(script))
+    try:
+        yield
+    finally:
+        cluster.hosts.run(primary, "nft", f"delete table {_TABLE}")
+
+
+def direct_port(cluster: Cluster, primary: str) -> AbstractContextManager[None]:
+    """The balancer connects to mysqld's own port instead of the write port."""
+    haproxy, direct = HAProxy(cluster), _endpoint(cluster, primary)
+    servers = [one for one in haproxy.servers(WRITER) if one.address == direct.address]
+    return haproxy.changed(
+        [f"set server {one.path} addr {one.address} port {direct.port}" for one in servers],
+        [f"set server {one.path} addr {one.address} port {one.port}" for one in servers],
+    )
+
+
+DRILLS: Mapping[str, Mapping[str, Mutant]] = {
+    "routed_crash": {"static_backend": static_backend},
+    "routed_partition": {"port_without_lease": port_without_lease},
+    "routed_shutdown": {"direct_port": direct_port},
+}
+"""The mutants of each."""
+
+
+def run(cluster: Cluster, name: str, seed: int, mutant: str = "") -> int:
+    """:returns: an exit status: 0 when nothing was violated and the cluster is whole again."""
+    if not cluster.hosts.lab.where.routed:
+        raise DrillError(f"{name} needs a lab with routed zones; run: make drill SCENARIO={name}")
+    RESULTS.mkdir(parents=True, exist_ok=True)
+    driver = choose(MANAGER, cluster, RESULTS, JOURNALS)
+    manager = Manager(cluster, by=BY)
+    manager.ready(cluster.primary().name)
+    scenario, directory = BY_NAME[name], RESULTS / f"{name}-{mutant or 1}"
+    say(f"{name}: {scenario.description}" + (f"; mutant {mutant}: the drill must fail" if mutant else ""))
+    drawn = plan.draw(scenario, seed, driver=MANAGER)
+    found = Run(cluster, driver, drawn, directory, mutant=DRILLS[name].get(mutant)).go()
+
+    REPORTS.mkdir(parents=True, exist_ok=True)
+    (REPORTS / "report.html").unlink(missing_ok=True)
+    for file in directory.glob("report.*"):
+        shutil.copy(file, REPORTS)
+    report = json.loads((directory / "report.json").read_text())
+    for finding in (*report.get("invariants", ()), *report.get("conditions", ())):
+        say(f"{'ok  ' if finding['holds'] else 'FAIL'} {finding['name']}: {finding['evidence']}")
+    tell(found, again=f"make drill SCENARIO={name} SEED={seed}" + (f" MUTANT={mutant}" if mutant else ""))
+
+    if found["violations"]:
+        cluster.hosts.heal()
+    cluster.mend()
+    manager.ready(cluster.primary().name)
+    say("the cluster is whole, and the manager is ready for the next failover")
+    return 1 if found["violations"] else 0
