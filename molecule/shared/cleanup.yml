@@ -25,3 +25,10 @@
   tasks:
     - name: Bring it back
       ansible.builtin.include_tasks: ../../playbooks/tasks/bring_back.yml
+      vars:
+        bring_back_since: "{{ now().timestamp() }}"
+
+    - name: Start the manager again
+      ansible.builtin.include_tasks: tasks/manager.yml
+      vars:
+        manager_state: started

@@ -8,6 +8,11 @@
     - name: Which of the services are here
       ansible.builtin.service_facts:
 
+    - name: Stop the manager, so that it does not take the wipe for a failure
+      ansible.builtin.include_tasks: tasks/manager.yml
+      vars:
+        manager_state: stopped
+
     - name: Stop the keeper and mysqld
       ansible.builtin.systemd_service:
         name: "{{ item }}"
@@ -29,3 +34,8 @@
       loop: "{{ found.files }}"
       loop_control:
         label: "{{ item.path }}"
+
+    - name: Start the manager again
+      ansible.builtin.include_tasks: tasks/manager.yml
+      vars:
+        manager_state: started

@@ -29,7 +29,9 @@
   ansible.builtin.set_fact:
     drill_old: "{{ drill_before.primary }}"
     drill_old_uuid: "{{ drill_before.primary_uuid }}"
-    drill_first_replica: "{{ drill_before.servers | dict2items | selectattr('value.verdict', 'equalto', 'replica') | map(attribute='key') | sort | first }}"
+    drill_first_replica: >-
+      {{ drill_before.term.members | selectattr('acknowledges') | map(attribute='name')
+         | reject('equalto', drill_before.primary) | sort | first }}
     drill_plan: "{{ drill_scenarios[drill_scenario] }}"
     drill_began: "{{ now().timestamp() }}"
 
@@ -42,13 +44,55 @@
   ansible.builtin.include_role:
     name: lossless.mysql_ha.drill
 
-- name: The writer and the observer
+- name: Find the managers
   ansible.builtin.include_role:
     name: lossless.mysql_ha.drill
-    tasks_from: start
+    tasks_from: find_managers
   vars:
-    drill_primary: "{{ drill_old }}"
     drill_primary_uuid: "{{ drill_old_uuid }}"
+
+- name: Start the load
+  block:
+    - name: The writer and the observer
+      ansible.builtin.include_role:
+        name: lossless.mysql_ha.drill
+        tasks_from: start
+      vars:
+        drill_primary: "{{ drill_old }}"
+        drill_primary_uuid: "{{ drill_old_uuid }}"
+
+    # Whatever a manager did before this point is a real event, not the drill's.
+    - name: Record the managers' state just before the fault
+      ansible.builtin.include_role:
+        name: lossless.mysql_ha.drill
+        tasks_from: ask_managers
+      vars:
+        drill_manager_step: inspect
+        drill_manager_baselines: "{{ drill_managers }}"
+        drill_manager_request: {primary_uuid: "{{ drill_old_uuid }}", healthy: false, timeout: 0}
+  rescue:
+    - name: Stop the load
+      ansible.builtin.include_role:
+        name: lossless.mysql_ha.drill
+        tasks_from: stop
+
+    - name: End the drill before the fault
+      ansible.builtin.fail:
+        msg: >-
+          The drill ended before it injected a fault, at the task "{{ ansible_failed_task.name }}" above. If the writer
+          could not write, `journalctl -u lossless-drill-writer` on the application host says why.
+
+- name: Decide who fails over
+  ansible.builtin.set_fact:
+    drill_watching: "{{ drill_manager_answers | selectattr('watches') | list }}"
+    drill_automatic: "{{ drill_plan.mode == 'emergency' and drill_manager_answers | selectattr('acts') | list | length > 0 }}"
+    drill_notes: "{{ drill_manager_answers | map(attribute='notes') | flatten }}"
+
+- name: Show who fails over
+  ansible.builtin.debug:
+    msg: >-
+      {{ drill_notes + ['The manager on ' ~ drill_watching | selectattr('acts') | map(attribute='host') | join(' or ') ~ ' fails over.'
+                        if drill_automatic else 'The playbook runs the ' ~ drill_plan.mode ~ ' failover.'] }}
 
 - name: Fault, failover, recovery
   block:
@@ -64,7 +108,8 @@
       ansible.builtin.set_fact:
         drill_fault_at: "{{ drill_fault_made_at | default(none) }}"
 
-    - name: Fail over, or be refused
+    - name: Fail over, unless a manager does
+      when: not drill_automatic
       block:
         - name: Fail over
           become: "{{ as_root }}"
@@ -83,17 +128,20 @@
           ansible.builtin.debug:
             msg: "{{ drill_failover.msg }}"
 
+    - name: Determine the result of the failover
+      ansible.builtin.include_tasks: drill_result.yml
+
     - name: Ask every member after the failover
       lossless.mysql_ha.mysql_topology_info:
       register: drill_after
 
     - name: The new primary acknowledges
-      when: drill_failover.new_primary_uuid is defined
+      when: drill_result.new_primary_uuid is not none
       ansible.builtin.include_role:
         name: lossless.mysql_ha.drill
         tasks_from: wait
       vars:
-        drill_wait_uuid: "{{ drill_failover.new_primary_uuid }}"
+        drill_wait_uuid: "{{ drill_result.new_primary_uuid }}"
         drill_wait_count: "{{ drill_acknowledgements_after }}"
 
   always:
@@ -130,6 +178,18 @@
         name: lossless.mysql_ha.drill
         tasks_from: stop
 
+- name: Wait until the managers are ready, and acknowledge the drill's own recoveries
+  ansible.builtin.include_role:
+    name: lossless.mysql_ha.drill
+    tasks_from: ask_managers
+  vars:
+    drill_manager_step: finish
+    drill_manager_baselines: "{{ drill_watching }}"
+    drill_manager_request:
+      primary_uuid: "{{ bring_back_topology.primary_uuid }}"
+      "n": "{{ bring_back_topology.term.n }}"
+      recovery: "{{ drill_performed_by.recovery }}"
+
 - name: Check and report
   ansible.builtin.include_role:
     name: lossless.mysql_ha.drill
@@ -142,22 +202,17 @@
            'role': 'primary' if m.name == bring_back_topology.primary else 'replica'}) }}{% endfor -%}
         {{ servers }}
       old_primary_uuid: "{{ drill_old_uuid }}"
-      new_primary_uuid: "{{ drill_failover.new_primary_uuid | default(none) }}"
+      new_primary_uuid: "{{ drill_result.new_primary_uuid }}"
       fault_at: "{{ drill_fault_at }}"
-      promoted_at: "{{ drill_failover.promoted_at | default(none) }}"
+      promoted_at: "{{ drill_result.promoted_at | default(none) }}"
     drill_document: >-
       {{ {'scenario': drill_scenario, 'description': drill_plan.description, 'expectation': drill_plan.expectation,
           'server_version': drill_before.servers[drill_old].version,
           'fault': {'description': drill_plan.faults | map(attribute='name') | join(', ') or drill_plan.mode, 'at': drill_fault_at},
           'topology': {'before': drill_before, 'after': drill_after, 'final': bring_back_topology},
+          'performed_by': drill_performed_by, 'managers': drill_manager_answers,
+          'notes': drill_notes + drill_manager_answers | map(attribute='notes') | flatten,
           'failover': drill_result, 'rejoin': bring_back_result[drill_old] | default({'how': 'auto-position', 'errant': '', 'archive': none})} }}
-    drill_result: >-
-      {{ drill_failover | combine({'refused': false}) if drill_failover.new_primary is defined
-         else {'refused': true, 'zero_loss': 'unproven', 'old_primary': drill_old, 'old_primary_uuid': drill_old_uuid,
-               'new_primary': none, 'new_primary_uuid': none,
-               'reasons': (drill_failover.evidence | default({})).reasons | default([drill_failover.msg | default('failed')]),
-               'proof': (drill_failover.evidence | default({})).proof | default({}),
-               'phases': (drill_failover.evidence | default({})).phases | default([])} }}
 
 - name: The drill's report
   ansible.builtin.set_fact:
@@ -172,8 +227,13 @@
     aggregate: false
     data:
       lossless_drill: >-
-        {{ drill_report | dict2items | selectattr('key', 'in', ['verdict', 'acknowledged', 'lost', 'zero_loss', 'write_outage_ms'])
-           | items2dict }}
+        {{ drill_report | dict2items | selectattr('key', 'in', ['verdict', 'acknowledged', 'lost', 'zero_loss', 'write_outage_ms',
+                                                              'endpoint', 'performed_by']) | items2dict }}
+
+- name: Show the drill's notes
+  when: drill_report.notes | length > 0
+  ansible.builtin.debug:
+    msg: "{{ drill_report.notes }}"
 
 - name: Verdict
   ansible.builtin.assert:
@@ -182,4 +242,6 @@
     success_msg: >-
       {{ drill_scenario }}: pass; {{ drill_report.acknowledged }} acknowledged, {{ drill_report.lost }} lost, zero loss
       {{ drill_report.zero_loss }}, {{ 'nothing was promoted, which was right' if drill_report.write_outage_ms is none
-      else 'writes interrupted for ' ~ drill_report.write_outage_ms ~ ' ms' }}
+      else 'writes interrupted for ' ~ drill_report.write_outage_ms ~ ' ms' }};
+      {{ 'refused' if drill_report.refusal.refused else 'switchover' if drill_plan.mode == 'planned' else 'failover' }}
+      by the {{ drill_performed_by.kind }} on {{ drill_performed_by.host }}, endpoint {{ drill_report.endpoint.kind }}

@@ -1,5 +1,6 @@
 ---
-# What each drill does, and how it has to end. `host` of a fault: primary, or replica for the first replica by name.
+# What each drill does, and how it has to end. `host` of a fault: primary, or replica for the first semi-sync
+# replica by name.
 # `expectation`: failover (also a planned one), or refuse. Faults with `controller: true` are made by the command in
 # drill_fault_command (for example the lab's), because no process on the host itself could make or undo them.
 drill_scenarios:

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Every drill of playbooks/vars/drill_scenarios.yml on the lab, one after the other; and one that must fail."""
+"""Every drill of playbooks/vars/drill_scenarios.yml on the lab, with a manager and without; and one that must fail."""
 
 from __future__ import annotations
 
 import json
+from collections.abc import Iterator
 from typing import Any
 
 import pytest
@@ -15,13 +16,40 @@ SCENARIOS: dict[str, Any] = yaml.safe_load((playbooks.ROOT / "playbooks" / "vars
     "drill_scenarios"
 ]
 LEAVES_A_SURPLUS = {"primary_isolated"}
+MANAGER = "lossless-mysql-ha-manager"
 MUST_FAIL = {"semisync_off_on_purpose"}
 
 
 @pytest.fixture(scope="module", autouse=True)
 def deployed() -> None:
-    done = playbooks.playbook("site")
-    assert done.returncode == 0, playbooks.end(done.stdout)
+    for name in ("site", "manager"):
+        done = playbooks.playbook(name)
+        assert done.returncode == 0, playbooks.end(done.stdout)
+
+
+def on_control(*command: str) -> str:
+    return playbooks.on_host("control1", *command)
+
+
+def history() -> list[dict[str, Any]]:
+    return list(json.loads(on_control("mysql-ha", "history", "lab", "--limit", "1000", "--json"))["recoveries"])
+
+
+@pytest.fixture(scope="module", autouse=True)
+def nothing_open(deployed: None) -> None:
+    """Other suites leave unacknowledged recoveries, and after those a drill acknowledges nothing."""
+    for entry in history():
+        if entry["trigger"] == "automatic" and not entry["acknowledged"]:
+            on_control("mysql-ha", "ack", entry["id"])
+
+
+@pytest.fixture(params=["manager", "playbook"])
+def actor(request: pytest.FixtureRequest) -> Iterator[str]:
+    """Who is to fail over."""
+    if request.param == "playbook":
+        on_control("systemctl", "stop", MANAGER)
+    yield request.param
+    on_control("systemctl", "start", MANAGER)
 
 
 def drill(scenario: str) -> tuple[int, dict[str, Any], str]:
@@ -32,16 +60,32 @@ def drill(scenario: str) -> tuple[int, dict[str, Any], str]:
 
 
 @pytest.mark.parametrize("scenario", sorted(set(SCENARIOS) - MUST_FAIL))
-def test_drill(scenario: str) -> None:
+def test_drill(scenario: str, actor: str) -> None:
     status, report, output = drill(scenario)
     assert status == 0 and report["verdict"] == "pass", playbooks.end(output)
     assert report["lost"] == 0
+    assert report["performed_by"]["kind"] == ("playbook" if SCENARIOS[scenario]["mode"] == "planned" else actor)
+    if report["performed_by"]["kind"] == "manager":
+        judged = next(entry for entry in history() if entry["id"] == report["performed_by"]["recovery"])
+        assert judged["acknowledged"]["by"] == "failover_drill"
     if scenario in LEAVES_A_SURPLUS:
         assert report["errant"] and report["archive"]["manifest"]["found"], "commits were waiting when it was cut off"
 
 
 @pytest.mark.parametrize("scenario", sorted(MUST_FAIL))
-def test_a_drill_whose_ground_was_taken_away_fails(scenario: str) -> None:
+def test_a_drill_whose_ground_was_taken_away_fails(scenario: str, actor: str) -> None:
     status, report, output = drill(scenario)
     assert status != 0 and report["verdict"] == "fail", playbooks.end(output)
     assert report["zero_loss"] != "proven"
+    assert report["performed_by"]["kind"] == actor and report["refusal"]["refused"]
+
+
+def test_a_paused_manager_is_named_and_stays_paused() -> None:
+    on_control("mysql-ha", "pause", "lab", "--reason", "storage maintenance", "--for", "1h")
+    try:
+        status, report, output = drill("primary_crash")
+        paused = json.loads(on_control("mysql-ha", "status", "lab", "--json"))["paused"]
+    finally:
+        on_control("mysql-ha", "resume", "lab")
+    assert status == 0 and report["performed_by"]["kind"] == "playbook", playbooks.end(output)
+    assert "storage maintenance" in " ".join(report["notes"]) and paused

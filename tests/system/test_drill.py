@@ -16,11 +16,13 @@ def test_status_says_lossless() -> None:
 
 
 def test_the_drill_of_a_primary_crash_passes_and_proves_that_nothing_was_lost() -> None:
+    manager = playbooks.on_host("control1", "systemctl", "is-active", "lossless-mysql-ha-manager").strip() == "active"
     done = playbooks.playbook("failover_drill", "-e", "drill_scenario=primary_crash")
     assert done.returncode == 0, playbooks.end(done.stdout)
     report = json.loads((playbooks.ROOT / "build" / "drill" / "report.json").read_text())
     assert (report["verdict"], report["lost"], report["zero_loss"]) == ("pass", 0, "proven")
     assert report["acknowledged"] >= 1000 and report["proof"]["required"] == 2
+    assert report["performed_by"]["kind"] == ("manager" if manager else "playbook"), report["notes"]
     page = (playbooks.ROOT / "build" / "drill" / "report.html").read_text()
     assert "<script src" not in page and "http://" not in page.replace("http://www.w3.org", "")
 

@@ -3,6 +3,11 @@
 - name: Who is primary
   ansible.builtin.include_tasks: primary.yml
 
+- name: Stop the manager, which would fail over before the playbook under test
+  ansible.builtin.include_tasks: manager.yml
+  vars:
+    manager_state: stopped
+
 - name: Kill it
   when: inventory_hostname == molecule_primary
   block:

@@ -1,7 +1,6 @@
 ---
 # Collection-wide: who takes part, and how the drill's application reaches the database.
 drill_members: "{{ query('lossless.mysql_ha.members') }}"
-drill_addresses: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_vip_addresses') }}"
 drill_ca_cert: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_ca_cert') }}"
 
 # The application host that runs the writer and the observer, by its inventory name.
@@ -10,7 +9,14 @@ drill_app_host: >-
 
 drill_user: lossless_drill
 drill_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_drill_password') }}"
-drill_port: 3306
+
+# What the writer connects to. auto: HAProxy where the inventory has such hosts, else the first VIP, else the write ports.
+drill_endpoint: auto
+# An address of your own instead, such as a load balancer's, and another port than the endpoint's (0: the endpoint's).
+drill_addresses: []
+drill_port: 0
+# Whether the certificate must name the endpoint; its chain is always verified. auto: where the collection issued it.
+drill_verify_identity: auto
 
 # Where programs, logs and reports lie on the application host, and where the report is fetched to.
 drill_directory: /var/lib/lossless-mysql-ha/drill
@@ -37,8 +43,8 @@ drill_patience: 60
 drill_unit: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_unit') }}"
 drill_socket: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_socket') }}"
 
-# The stated bound, in ms, within which two hosts may answer for the address. A keeper that runs lets go within its
-# lease; when it was killed or frozen the kernel does, within the lease and two seconds (roles/vip, "The lease").
+# The stated bound, in ms, within which two hosts may hold the VIP or the write port. A running keeper lets go
+# within its lease; when it was killed or frozen the kernel does, within the lease and two seconds (roles/vip, "The lease").
 drill_address_lease_ms: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_address_bound_ms') }}"
 
 # Which programs the entry point `stop` ends.

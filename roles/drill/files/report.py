@@ -29,6 +29,7 @@ The drill's document, a JSON object; a key that is absent is an observation that
     address_lease_ms        the stated bound for two holders of one VIP, or of the write port
     endpoint                {"kind" ("vip", "haproxy", "write_ports", "custom"), "addresses" ["host:port"]}
     performed_by            {"kind" ("manager", "playbook"), "host", "recovery" (the id in the manager's history)}
+    managers                [{"host", "ready", "reasons"}]: at the end; where there are any, all have to be ready
     notes                   [text]: what a reader should know, such as a manager that was paused
 
 Output: report.json (and report.html, made from it alone). Times end in _ms; those of `timeline` and `observation`
@@ -84,6 +85,7 @@ from report_findings import (
     count_of,
     dig,
     gtid_text,
+    managers_ready,
     reasons_to_fail,
     sentences,
     verdict,
@@ -108,6 +110,8 @@ def assemble(drill: Drill) -> dict[str, Any]:
     """The report as report.json holds it."""
     invariants = [evaluate(drill) for evaluate in INVARIANTS]
     conditions = [evaluate(drill) for evaluate in CONDITIONS]
+    if drill.document.get("managers"):
+        conditions.append(managers_ready(drill))
     reasons = reasons_to_fail(drill, [*invariants, *conditions])
     result, proof = drill.failover, drill.failover.get("proof") or {}
     return {

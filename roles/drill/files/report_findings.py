@@ -630,6 +630,18 @@ CONDITIONS: tuple[Callable[[Drill], Finding], ...] = (
 )
 
 
+def managers_ready(drill: Drill) -> Finding:
+    """Every manager of the cluster is ready for the next failover. A condition only of a drill that has managers."""
+    managers = drill.document.get("managers") or []
+    wrong = [
+        f"{manager.get('host')}: {'; '.join(manager.get('reasons') or [])}"
+        for manager in managers
+        if not manager.get("ready")
+    ]
+    ready = "ready: " + ", ".join(str(manager.get("host")) for manager in managers)
+    return Finding("managers_ready", not wrong, "; ".join(wrong) or ready)
+
+
 # --- the verdict ----------------------------------------------------------------------------------------------
 
 

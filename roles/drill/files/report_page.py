@@ -50,6 +50,7 @@ TITLES = {
     "replicas_complete": "Every replica has what the primary has",
     "rows_explained": "Every row was written by the writer, as it is",
     "balances_agree": "Every balance is the sum of its ledger rows",
+    "managers_ready": "Every manager is ready for the next failover",
 }
 
 

@@ -12,7 +12,7 @@ argument_specs:
       drill_addresses:
         type: list
         elements: str
-        description: The virtual addresses; the writer uses the first one.
+        description: Addresses to write through instead of the inventory's endpoint; the writer uses the first one.
       drill_ca_cert:
         type: path
         description: The CA by which the programs verify the servers, on the application host.
@@ -28,7 +28,19 @@ argument_specs:
         description: Its password.
       drill_port:
         type: int
-        description: The port that applications use.
+        description: The port to write through; 0 for that of the endpoint.
+      drill_endpoint:
+        type: str
+        choices: [auto, haproxy, vip, write_ports]
+        description: >-
+          What the writer connects to. V(auto) is HAProxy where the inventory has such hosts, else the first VIP, else
+          the list of the write ports. C(drill_addresses) overrides it.
+      drill_verify_identity:
+        type: str
+        choices: [auto, always, never]
+        description: >-
+          Whether the server's certificate must name the endpoint; its chain is always verified. V(auto) requires the
+          name where the collection issued the certificates and the endpoint is the inventory's.
       drill_directory:
         type: path
         description: Where programs, logs and reports lie on the application host.
@@ -82,7 +94,7 @@ argument_specs:
         description: The socket of mysqld.
       drill_address_lease_ms:
         type: int
-        description: The stated bound for two holders of one address, in ms.
+        description: The stated bound for two holders of one VIP or of the write port, in ms.
   start:
     short_description: Start the writer and the observer
     description:
@@ -106,7 +118,7 @@ argument_specs:
       drill_addresses:
         type: list
         elements: str
-        description: The virtual addresses; the writer uses the first one.
+        description: Addresses to write through instead of the inventory's endpoint; the writer uses the first one.
       drill_ca_cert:
         type: path
         description: The CA by which the programs verify the servers, on the application host.
@@ -122,7 +134,19 @@ argument_specs:
         description: Its password.
       drill_port:
         type: int
-        description: The port that applications use.
+        description: The port to write through; 0 for that of the endpoint.
+      drill_endpoint:
+        type: str
+        choices: [auto, haproxy, vip, write_ports]
+        description: >-
+          What the writer connects to. V(auto) is HAProxy where the inventory has such hosts, else the first VIP, else
+          the list of the write ports. C(drill_addresses) overrides it.
+      drill_verify_identity:
+        type: str
+        choices: [auto, always, never]
+        description: >-
+          Whether the server's certificate must name the endpoint; its chain is always verified. V(auto) requires the
+          name where the collection issued the certificates and the endpoint is the inventory's.
       drill_directory:
         type: path
         description: Where programs, logs and reports lie on the application host.
@@ -176,7 +200,7 @@ argument_specs:
         description: The socket of mysqld.
       drill_address_lease_ms:
         type: int
-        description: The stated bound for two holders of one address, in ms.
+        description: The stated bound for two holders of one VIP or of the write port, in ms.
   fault:
     short_description: Make a fault, or heal it
     description:
@@ -198,7 +222,7 @@ argument_specs:
       drill_addresses:
         type: list
         elements: str
-        description: The virtual addresses; the writer uses the first one.
+        description: Addresses to write through instead of the inventory's endpoint; the writer uses the first one.
       drill_ca_cert:
         type: path
         description: The CA by which the programs verify the servers, on the application host.
@@ -214,7 +238,7 @@ argument_specs:
         description: Its password.
       drill_port:
         type: int
-        description: The port that applications use.
+        description: The port to write through; 0 for that of the endpoint.
       drill_directory:
         type: path
         description: Where programs, logs and reports lie on the application host.
@@ -268,7 +292,7 @@ argument_specs:
         description: The socket of mysqld.
       drill_address_lease_ms:
         type: int
-        description: The stated bound for two holders of one address, in ms.
+        description: The stated bound for two holders of one VIP or of the write port, in ms.
   wait:
     short_description: Wait for acknowledgements
     description:
@@ -289,7 +313,7 @@ argument_specs:
       drill_addresses:
         type: list
         elements: str
-        description: The virtual addresses; the writer uses the first one.
+        description: Addresses to write through instead of the inventory's endpoint; the writer uses the first one.
       drill_ca_cert:
         type: path
         description: The CA by which the programs verify the servers, on the application host.
@@ -305,7 +329,7 @@ argument_specs:
         description: Its password.
       drill_port:
         type: int
-        description: The port that applications use.
+        description: The port to write through; 0 for that of the endpoint.
       drill_directory:
         type: path
         description: Where programs, logs and reports lie on the application host.
@@ -359,7 +383,7 @@ argument_specs:
         description: The socket of mysqld.
       drill_address_lease_ms:
         type: int
-        description: The stated bound for two holders of one address, in ms.
+        description: The stated bound for two holders of one VIP or of the write port, in ms.
   stop:
     short_description: Stop the writer and the observer
     description:
@@ -372,7 +396,7 @@ argument_specs:
       drill_addresses:
         type: list
         elements: str
-        description: The virtual addresses; the writer uses the first one.
+        description: Addresses to write through instead of the inventory's endpoint; the writer uses the first one.
       drill_ca_cert:
         type: path
         description: The CA by which the programs verify the servers, on the application host.
@@ -388,7 +412,7 @@ argument_specs:
         description: Its password.
       drill_port:
         type: int
-        description: The port that applications use.
+        description: The port to write through; 0 for that of the endpoint.
       drill_directory:
         type: path
         description: Where programs, logs and reports lie on the application host.
@@ -442,7 +466,7 @@ argument_specs:
         description: The socket of mysqld.
       drill_address_lease_ms:
         type: int
-        description: The stated bound for two holders of one address, in ms.
+        description: The stated bound for two holders of one VIP or of the write port, in ms.
   report:
     short_description: Check and report
     description:
@@ -463,7 +487,7 @@ argument_specs:
       drill_addresses:
         type: list
         elements: str
-        description: The virtual addresses; the writer uses the first one.
+        description: Addresses to write through instead of the inventory's endpoint; the writer uses the first one.
       drill_ca_cert:
         type: path
         description: The CA by which the programs verify the servers, on the application host.
@@ -479,7 +503,7 @@ argument_specs:
         description: Its password.
       drill_port:
         type: int
-        description: The port that applications use.
+        description: The port to write through; 0 for that of the endpoint.
       drill_directory:
         type: path
         description: Where programs, logs and reports lie on the application host.
@@ -533,7 +557,7 @@ argument_specs:
         description: The socket of mysqld.
       drill_address_lease_ms:
         type: int
-        description: The stated bound for two holders of one address, in ms.
+        description: The stated bound for two holders of one VIP or of the write port, in ms.
   check:
     short_description: Check
     description:
@@ -543,3 +567,31 @@ argument_specs:
         type: dict
         required: true
         description: What the checker has to know, the servers with their roles and the times of fault and promotion.
+  find_managers:
+    short_description: Find the managers of this cluster
+    description:
+      - Looks on the manager hosts and the control hosts, and sets C(drill_managers), which says for each whether it will act.
+    options:
+      drill_primary_uuid:
+        type: str
+        required: true
+        description: The server UUID of the primary, which every manager must see as healthy.
+  ask_managers:
+    short_description: Ask the managers
+    description:
+      - Runs one step of the manager client on each manager's host, and sets C(drill_manager_answers).
+    options:
+      drill_manager_step:
+        type: str
+        choices: [inspect, outcome, finish]
+        required: true
+        description: Whether it will act, what it did about the fault, or whether it is ready again.
+      drill_manager_baselines:
+        type: list
+        elements: dict
+        required: true
+        description: The managers to ask, as the step V(inspect) returned them.
+      drill_manager_request:
+        type: dict
+        required: true
+        description: The arguments of the step, as the manager client documents them.

@@ -12,7 +12,9 @@
   vars:
     __drill_checker: >-
       {{ {'writer_log': __drill_writer_log, 'output': drill_directory ~ '/checked.json'}
-         | combine({'user': drill_user, 'password': drill_password}, __drill_tls, drill_checker) }}
+         | combine({'user': drill_user, 'password': drill_password}, __drill_tls, drill_checker,
+                   {'servers': drill_checker.servers | rejectattr('name', 'in', __drill_delayed) | list}) }}
+    __drill_delayed: "{{ __drill_servers | selectattr('delayed') | map(attribute='name') | list }}"
 
 - name: Hold what was acknowledged against what every server has
   delegate_to: "{{ drill_app_host }}"

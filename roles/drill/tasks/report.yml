@@ -14,7 +14,12 @@
   vars:
     __drill_document: >-
       {{ drill_document | combine({'checker_file': drill_directory ~ '/checked.json',
-         'observer_file': __drill_observer_log, 'address_lease_ms': drill_address_lease_ms | int}) }}
+         'observer_file': __drill_observer_log, 'address_lease_ms': drill_address_lease_ms | int,
+         'endpoint': {'kind': __drill_kind, 'addresses': __drill_endpoint_names},
+         'notes': drill_document.notes | default([]) + __drill_unchecked}) }}
+    __drill_unchecked: >-
+      {{ __drill_servers | selectattr('delayed') | map(attribute='name')
+         | map('regex_replace', '$', ' is a delayed replica and was not checked.') | list }}
 
 - name: Configuration of the report
   delegate_to: "{{ drill_app_host }}"

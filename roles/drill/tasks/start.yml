@@ -25,6 +25,7 @@
   delegate_to: "{{ drill_app_host }}"
   become: true
   delegate_facts: true
+  when: __drill_addresses | length > 0
   ansible.builtin.setup:
     gather_subset: [network]
 
@@ -40,15 +41,9 @@
     mode: "0600"
   vars:
     __drill_observer: >-
-      {{ {'hosts': __drill_hosts, 'addresses': __drill_addresses, 'output': __drill_observer_log,
-          'interface': hostvars[drill_app_host].ansible_facts.default_ipv4.interface}
+      {{ {'hosts': __drill_observed, 'addresses': __drill_addresses, 'output': __drill_observer_log,
+          'interface': hostvars[drill_app_host].ansible_facts.default_ipv4.interface if __drill_addresses else ''}
          | combine({'user': drill_user, 'password': drill_password}, __drill_tls) }}
-    __drill_hosts: >-
-      {% set hosts = [] -%}
-      {% for m in lookup('lossless.mysql_ha.value', 'drill_members') -%}
-      {% set _ = hosts.append({'name': m.name, 'address': m.host, 'port': m.replication_port | int}) -%}
-      {% endfor -%}
-      {{ hosts }}
 
 - name: Configuration of the writer
   delegate_to: "{{ drill_app_host }}"
@@ -62,7 +57,8 @@
     mode: "0600"
   vars:
     __drill_writer: >-
-      {{ {'address': __drill_addresses | first, 'log': __drill_writer_log, 'connections': drill_connections | int,
+      {{ {'endpoints': __drill_endpoints, 'tls_verify_identity': __drill_verify_identity,
+          'log': __drill_writer_log, 'connections': drill_connections | int,
           'fresh_connections': drill_fresh_connections | int, 'pause_ms': drill_pause_ms | int,
           'large': lookup('lossless.mysql_ha.value', 'drill_large_transactions'),
           'change_tables_every': drill_change_tables_every | float if drill_change_tables_every | float > 0 else none}
@@ -89,6 +85,10 @@
   loop_control:
     label: "{{ item.program }}"
   when: item.program == 'writer' or drill_observe | bool
+
+- name: Show the endpoint
+  ansible.builtin.debug:
+    msg: "Writing through {{ __drill_kind }}: {{ __drill_endpoint_names | join(', ') }}"
 
 - name: Enough is acknowledged before the fault
   ansible.builtin.include_tasks: wait.yml

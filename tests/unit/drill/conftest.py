@@ -20,6 +20,7 @@ PROGRAMS = (
     "report_frame",
     "report_page",
     "report",
+    "manager_client",
 )
 
 

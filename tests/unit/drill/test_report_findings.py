@@ -438,3 +438,11 @@ def test_the_write_port_is_judged_like_a_vip(change: Mutation, holds: bool | Non
 def test_a_vip_with_one_holder_does_not_excuse_two_open_write_ports() -> None:
     drill = mutant(seen_between(20, 22, open_on("db1", "db2")))
     assert findings.one_holder_of_the_address(drill).holds is False
+
+
+@pytest.mark.parametrize(("ready", "verdict"), [(True, "pass"), (False, "fail")])
+def test_a_manager_that_is_not_ready_again_fails_the_drill(ready: bool, verdict: str) -> None:
+    managers = [{"host": "ha1", "ready": True}, {"host": "ha2", "ready": ready, "reasons": ["verdict degraded"]}]
+    found = report.assemble(mutant(put("managers", managers)))
+    assert found["verdict"] == verdict
+    assert found["reasons"] == ([] if ready else ["managers_ready: ha2: verdict degraded"])
