@@ -19,7 +19,7 @@ import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import http_service
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.face import http as service
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.face import metrics, routes
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.face import routes
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -171,7 +171,7 @@ def test_an_explanation_is_kept_for_its_time_and_not_across_a_clock_that_was_set
 
 def test_metrics_can_be_scraped(running: Running) -> None:
     code, headers, body = running.ask("GET", "/metrics")
-    assert code == 200 and headers["Content-Type"] == metrics.CONTENT_TYPE
+    assert code == 200 and headers["Content-Type"] == "text/plain; version=0.0.4; charset=utf-8"
     assert "mysql_ha_cluster_verdict" in parse(body.decode())
 
 

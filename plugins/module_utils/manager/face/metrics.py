@@ -9,21 +9,18 @@ from __future__ import annotations
 from typing import Any, Iterable, Iterator, Optional, Sequence
 
 from ...plain_words import mapping, real
+from ...prometheus import Labels, Sample, family
 from .. import readiness
 from ..verdict import VERDICTS
 from . import kept, standing, urgency
 
-CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8"
-
-Labels = tuple[tuple[str, str], ...]
-Sample = tuple[Labels, Optional[float]]
 Family = tuple[str, str, str, Iterable[Sample]]
 """Name, type, help, samples."""
 
 
 def render(status: standing.Fields, recoveries: Sequence[standing.Fields], now: float) -> str:
     """The whole answer to ``GET /metrics``: ``status()``, ``recoveries()``, and the time."""
-    return "".join(_family(*family) for family in _families(status, recoveries, now))
+    return "".join(family(*each) for each in _families(status, recoveries, now))
 
 
 def _families(status: standing.Fields, recoveries: Sequence[standing.Fields], now: float) -> Iterator[Family]:
@@ -318,27 +315,6 @@ def _recoveries(rows: Sequence[urgency.Row], recoveries: Sequence[standing.Field
 
 
 # --- the format ------------------------------------------------------------------------------------------------------
-def _family(name: str, kind: str, about: str, samples: Iterable[Sample]) -> str:
-    """A family with its head, or nothing when it has no sample."""
-    lines = [f"{name}{_labels(labels)} {_value(value)}\n" for labels, value in samples if value is not None]
-    if not lines:
-        return ""
-    escaped = about.replace("\\", "\\\\").replace("\n", "\\n")
-    return f"# HELP {name} {escaped}\n# TYPE {name} {kind}\n{''.join(lines)}"
-
-
-def _labels(labels: Labels) -> str:
-    return "{" + ",".join(f'{name}="{_escaped(value)}"' for name, value in labels) + "}" if labels else ""
-
-
-def _escaped(value: str) -> str:
-    return value.replace("\\", "\\\\").replace('"', '\\"').replace("\n", "\\n")
-
-
-def _value(value: float) -> str:
-    return str(int(value)) if value == int(value) and abs(value) < 1e15 else repr(value)
-
-
 def _number(value: Any) -> Optional[float]:
     """A number, or a truth as 0 or 1."""
     return float(value) if isinstance(value, bool) else real(value)

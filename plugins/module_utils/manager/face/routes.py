@@ -18,6 +18,7 @@ from ... import http_service
 from ...errors import HaError
 from ...http_service import Reply, Request, as_json, check_token
 from ...plain_words import mapping, real
+from ...prometheus import CONTENT_TYPE
 from ..api import Api
 from . import metrics, page, standing, urgency
 
@@ -262,7 +263,7 @@ def _explain(front: Front, names: Sequence[str], _query: Query, now: float) -> R
 def _metrics(front: Front, _names: Sequence[str], _query: Query, now: float) -> Reply:
     with front.turn:
         text = metrics.render(front.api.status(), front.api.recoveries("", HISTORY_LIMIT), now)
-    return Reply(200, metrics.CONTENT_TYPE, text.encode())
+    return Reply(200, CONTENT_TYPE, text.encode())
 
 
 def _health(front: Front, _names: Sequence[str], _query: Query, now: float) -> Reply:

@@ -1,0 +1,32 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""Write the Prometheus text format 0.0.4. Pure."""
+
+from __future__ import annotations
+
+from typing import Iterable, Optional
+
+CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8"
+
+Labels = tuple[tuple[str, str], ...]
+Sample = tuple[Labels, Optional[float]]
+
+
+def family(name: str, kind: str, about: str, samples: Iterable[Sample]) -> str:
+    """Return a metric family with its header. A value of None gives no sample, and no sample gives no family."""
+    lines = [f"{name}{_labels(labels)} {_value(value)}\n" for labels, value in samples if value is not None]
+    if not lines:
+        return ""
+    escaped = about.replace("\\", "\\\\").replace("\n", "\\n")
+    return f"# HELP {name} {escaped}\n# TYPE {name} {kind}\n{''.join(lines)}"
+
+
+def _labels(labels: Labels) -> str:
+    return "{" + ",".join(f'{name}="{_escaped(value)}"' for name, value in labels) + "}" if labels else ""
+
+
+def _escaped(value: str) -> str:
+    return value.replace("\\", "\\\\").replace('"', '\\"').replace("\n", "\\n")
+
+
+def _value(value: float) -> str:
+    return str(int(value)) if value == int(value) and abs(value) < 1e15 else repr(value)
