@@ -7,6 +7,7 @@ What is asked and answered is a function, ``Site.answer``. Errors are JSON: ``{c
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import hmac
 import http
@@ -103,7 +104,11 @@ def check_token(authorization: str, token: str, what: str, next_step: str) -> No
 
 @dataclasses.dataclass(frozen=True)
 class Site:
-    """What a listener serves. ``whose``: of whom a defect is. ``read_s``: seconds in which a request has to arrive."""
+    """What a listener serves. ``whose``: of whom a defect is. ``read_s``: seconds in which a request has to arrive.
+
+    ``evict_slow``: when all threads are taken, close the oldest connection instead of refusing the new one. To a load
+    balancer, a refusal would mean that the server is down.
+    """
 
     answer: Callable[[Request], Reply]
     say: Say
@@ -112,6 +117,7 @@ class Site:
     headers: Mapping[str, str] = dataclasses.field(default_factory=lambda: HEADERS)
     trusted: bool = False
     read_s: float = READ_S
+    evict_slow: bool = False
 
 
 class _Deadline(io.RawIOBase):
@@ -240,19 +246,43 @@ class Bounded(socketserver.ThreadingMixIn, socketserver.TCPServer):
     daemon_threads = True
     block_on_close = False
     allow_reuse_address = True
-    request_queue_size = 64
+    request_queue_size = 512
 
     def __init__(self, address: Any, site: Site, family: int) -> None:
         self.site = site
         self.address_family = family
         self._free = threading.BoundedSemaphore(site.threads)
+        self._connections: dict[socket.socket, None] = {}
+        self._connections_lock = threading.Lock()
         super().__init__(address, _Handler)
 
+    def server_bind(self) -> None:
+        if self.address_family == socket.AF_INET6 and not self.server_address[0]:
+            self.socket.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 0)
+        super().server_bind()
+
+    def _evict_oldest(self) -> bool:
+        """Shut the oldest connection down, and take its thread's place."""
+        with self._connections_lock:
+            oldest = next(iter(self._connections), None)
+            if oldest is not None:
+                del self._connections[oldest]
+                with contextlib.suppress(OSError):
+                    oldest.shutdown(socket.SHUT_RDWR)
+        return self._free.acquire(timeout=POLL_S)
+
+    def shutdown_request(self, request: Any) -> None:
+        with self._connections_lock:
+            self._connections.pop(request, None)
+        super().shutdown_request(request)
+
     def process_request(self, request: Any, client_address: Any) -> None:
-        if not self._free.acquire(blocking=False):
+        if not (self._free.acquire(blocking=False) or (self.site.evict_slow and self._evict_oldest())):
             self._send(request, HaError("too_busy", "all threads are taken", next_step="Ask again in a moment."))
             self.shutdown_request(request)
             return
+        with self._connections_lock:
+            self._connections[request] = None
         try:
             super().process_request(request, client_address)
         except RuntimeError:
@@ -328,10 +358,12 @@ class Listeners:
 
 
 def resolve(address: str, port: int) -> tuple[int, Any]:
-    """The family and the address to bind to.
+    """The family and the address to bind to. An empty address means all addresses, IPv4 and IPv6.
 
     :raises OSError:
     """
+    if not address:
+        return socket.AF_INET6 if socket.has_dualstack_ipv6() else socket.AF_INET, ("", port)
     family, _type, _proto, _name, target = socket.getaddrinfo(
         address, port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE
     )[0]
