@@ -1,5 +1,5 @@
 ---
-# From an InnoDB Cluster back to semi-synchronous replication. Writes stop until the virtual address is held again.
+# From an InnoDB Cluster back to semi-synchronous replication. Writes stop until the primary's keeper holds the lease again.
 - name: Who takes part
   hosts: all
   gather_facts: false
@@ -28,7 +28,7 @@
     - role: lossless.mysql_ha.replication
       when: not ansible_check_mode
 
-- name: Keepers, which hold the virtual address on the primary
+- name: Install the keepers
   hosts: "{{ query('lossless.mysql_ha.hosts', 'database') }}"
   gather_facts: false
   become: true
@@ -41,7 +41,7 @@
       when: __innodb_cluster_keeper.stat.exists | default(false)
   roles:
     - role: lossless.mysql_ha.vip
-      when: not ansible_check_mode and lookup('lossless.mysql_ha.value', 'mysql_ha_vip_addresses') | length > 0
+      when: not ansible_check_mode
 
 - name: The manager
   hosts: "{{ query('lossless.mysql_ha.hosts', 'manager') }}"

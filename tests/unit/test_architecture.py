@@ -35,6 +35,7 @@ ROOMS: dict[str, frozenset[str]] = {
     "fault_points": frozenset(),
     "journal": frozenset({"ground", "durable_file"}),
     "http_service": frozenset({"ground"}),
+    "prometheus": frozenset(),
     "server": frozenset({"ground"}),
     "topology": frozenset({"ground", "server"}),
     "binlog": frozenset({"ground"}),
@@ -43,7 +44,7 @@ ROOMS: dict[str, frozenset[str]] = {
     "replication": _READING | {"binlog", "clone"},
     "failover": _SEMI_SYNC | {"durable_file", "fault_points", "journal"},
     "rejoin": _SEMI_SYNC | _SERVICE | {"rows"},
-    "keeper": _READING | {"config_file"},
+    "keeper": _READING | {"config_file", "http_service", "prometheus"},
     "consistency": _SEMI_SYNC | {"rows", "config_file", "durable_file"},
     # Who calls it has the copy compared: a backup that vouches for itself proves nothing.
     "backup": _SEMI_SYNC | _SERVICE | {"rows", "http_service"},
@@ -52,7 +53,7 @@ ROOMS: dict[str, frozenset[str]] = {
     # InnoDB Cluster. It and the rooms of semi-sync do not know each other; the manager knows both.
     "group": _READING | {"clone", "journal"} | _SERVICE,
     "router": frozenset({"ground", "server"}) | _SERVICE,
-    "manager": _SEMI_SYNC | _SERVICE | {"http_service", "journal", "failover", "group"},
+    "manager": _SEMI_SYNC | _SERVICE | {"http_service", "prometheus", "journal", "failover", "group"},
 }
 DECIDERS = frozenset({"plan", "policy", "verdict", "lease", "fence", "witness", "durability", "proof", "diagnose"})
 """Files of these names say that they are pure, and so are checked."""

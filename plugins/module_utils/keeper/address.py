@@ -20,14 +20,23 @@ Network = Union[ipaddress.IPv4Network, ipaddress.IPv6Network]
 FOREVER = 4294967295
 """What ``ip -j`` prints for a lifetime without end."""
 
+_NOT_LAYER2 = (
+    "A layer-2 VIP must lie in a subnet of every database host. Across subnets, remove mysql_ha_vip_addresses and use"
+    " the write port, or set mysql_ha_vip_mode: routed (docs/routing.md)."
+)
+
 
 @dataclasses.dataclass(frozen=True)
 class Vip:
-    """A virtual address: where it is to be. ``prefix`` is 32 or 128 for the address alone, without a network."""
+    """A virtual address: where it is to be. ``prefix`` is 32 or 128 for the address alone, without a network.
+
+    ``routed``: a routing daemon announces it from an interface of its own; there is no ARP or neighbour discovery.
+    """
 
     address: Address
     prefix: int
     interface: str
+    routed: bool = False
 
     @property
     def cidr(self) -> str:
@@ -156,7 +165,7 @@ def choose_interface(links: Sequence[Link], address: Address) -> str:
             "no_interface",
             f"{address} lies in no network of any interface of this host",
             evidence={"networks": networks},
-            next_step="Check the address; if it is right, name the interface.",
+            next_step=f"Check the address. {_NOT_LAYER2}",
         )
     raise HaError(
         "several_interfaces",
@@ -185,7 +194,7 @@ def require_network(links: Sequence[Link], vip: Vip) -> None:
             "address_not_in_network",
             f"{vip} lies in no network of {vip.interface}: hosts there would not look for it",
             evidence={"networks": [str(network) for network in networks]},
-            next_step="Check the address and the interface.",
+            next_step=f"Check the address and the interface. {_NOT_LAYER2}",
         )
 
 
@@ -262,6 +271,19 @@ def run_ip(arguments: Sequence[str], *, within: float = 2.0) -> str:
 def links(interface: str = "") -> tuple[Link, ...]:
     """All interfaces of this host, or one."""
     return parse_links(run_ip(["-j", "addr", "show", *(["dev", interface] if interface else [])]))
+
+
+def ensure_dummy_interface(name: str) -> None:
+    """Create the interface of routed VIPs if it is missing, and bring it up.
+
+    On a kernel without the dummy driver, a bridge without ports does the same job.
+    """
+    if name not in (link.name for link in links()):
+        try:
+            run_ip(["link", "add", "name", name, "type", "dummy"])
+        except HaError:
+            run_ip(["link", "add", "name", name, "type", "bridge"])
+    run_ip(["link", "set", "dev", name, "up"])
 
 
 def find(vip: Vip) -> Optional[Assigned]:

@@ -4,16 +4,18 @@
 from __future__ import annotations
 
 import dataclasses
-from typing import Any, Mapping
+from typing import Any, Mapping, Optional
 
 from ..config_file import NUMBER, Document, Kind, read_private
 from ..errors import HaError
 from ..server.session import Login
-from . import address, lease
+from . import address, lease, status
 from .fencing import Spared
+from .hook import Hook
+from .port_rules import WritePort
 
 PATH = "/etc/lossless-mysql-ha/keeper.json"
-STATUS_PATH = "/run/lossless-mysql-ha/keeper.json"
+STATUS_PATH = status.PATH
 
 
 @dataclasses.dataclass(frozen=True)
@@ -37,6 +39,10 @@ class Config:
     self_fence: bool
     restart_unit: str
     spared: Spared
+    write_port: Optional[WritePort] = None
+    health_address: str = ""
+    health_port: int = 0
+    hook: Optional[Hook] = None
 
     @property
     def login(self) -> Login:
@@ -63,7 +69,7 @@ _OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
     "port": (int, 33062),
     "unix_socket": (str, ""),
     "ca": (str, ""),
-    "status_file": (str, STATUS_PATH),
+    "status_file": (str, status.PATH),
     "statement_deadline": (NUMBER, 0.5),
     "heartbeat_deadline": (NUMBER, 30.0),
     "self_fence": (bool, True),
@@ -73,6 +79,15 @@ _OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
         ["lossless_admin", "lossless_manager", "lossless_monitor", "lossless_reconcile", "lossless_clone"],
     ),
     "replication_user_prefix": (str, "lossless_repl_"),
+    "write_port": (int, 0),
+    "mysql_port": (int, 3306),
+    "health_address": (str, ""),
+    "health_port": (int, 0),
+    "cluster": (str, ""),
+    "member": (str, ""),
+    "hook": (list, []),
+    "hook_timeout": (NUMBER, Hook.timeout),
+    "hook_interval": (NUMBER, Hook.interval),
     **{name: (NUMBER, default) for name, default in _TIMING.items()},
 }
 _ADDRESS_KEYS: Mapping[str, Kind] = {"address": str, "interface": str}
@@ -99,14 +114,20 @@ def parse(text: str, path: str = PATH) -> Config:
     timing = lease.Timing(**{name: float(values[name]) for name in _TIMING})
     for problem in lease.problems(timing):
         raise document.invalid((problem.split(" ", 1)[0],), problem)
-    for name in ("statement_deadline", "heartbeat_deadline"):
+    for name in ("statement_deadline", "heartbeat_deadline", "hook_timeout"):
         if values[name] <= 0:
             raise document.invalid((name,), f"{name} must be greater than 0")
     for user in values["spared_users"]:
         if not isinstance(user, str) or not user:
             raise document.invalid(("spared_users",), "spared_users must be a list of account names")
+    for name in ("write_port", "mysql_port", "health_port"):
+        if not 0 <= values[name] <= 65535:
+            raise document.invalid((name,), f"{name} must be a port number")
+    if values["write_port"] in {values["mysql_port"], values["port"], values["health_port"]} - {0}:
+        raise document.invalid(("write_port",), "write_port must differ from mysql_port, port and health_port")
+    addresses = _addresses(document, values["addresses"])
     return Config(
-        addresses=_addresses(document, values["addresses"]),
+        addresses=addresses,
         account=Login(
             user=values["user"],
             password=values.get("password", ""),
@@ -123,23 +144,47 @@ def parse(text: str, path: str = PATH) -> Config:
         self_fence=values["self_fence"],
         restart_unit=values["restart_unit"],
         spared=Spared(frozenset({values["user"], *values["spared_users"]}), values["replication_user_prefix"]),
+        write_port=WritePort(values["write_port"], values["mysql_port"]) if values["write_port"] else None,
+        health_address=values["health_address"],
+        health_port=values["health_port"],
+        hook=_hook(document, values, addresses),
     )
 
 
+def _hook(document: Document, values: Mapping[str, Any], addresses: tuple[address.Vip, ...]) -> Optional[Hook]:
+    command = values["hook"]
+    if not command:
+        return None
+    if not all(isinstance(word, str) and "\0" not in word for word in command) or not command[0].startswith("/"):
+        raise document.invalid(("hook",), "hook must be a list: the absolute path of a program, then its arguments")
+    if values["hook_interval"] < 0:
+        raise document.invalid(("hook_interval",), "hook_interval must not be negative")
+    variables = {
+        "cluster": values["cluster"],
+        "member": values["member"],
+        "address": values["host"],
+        "write_port": str(values["write_port"]),
+        "vips": "\n".join(map(str, addresses)),
+    }
+    return Hook(tuple(command), float(values["hook_timeout"]), float(values["hook_interval"]), variables)
+
+
 def _addresses(document: Document, entries: list[Any]) -> tuple[address.Vip, ...]:
-    if not entries:
-        raise document.invalid(("addresses",), "addresses is empty: there is nothing to keep")
     found: list[address.Vip] = []
     for number, entry in enumerate(entries):
         place = ("addresses", number)
         if not isinstance(entry, dict):
             raise document.invalid(place, 'an entry of addresses is {"address": ..., "interface": ...}')
-        document.fields(entry, place, _ADDRESS_KEYS, {})
+        routed = document.fields(entry, place, _ADDRESS_KEYS, {"routed": (bool, False)})["routed"]
         try:
             plain, prefix = address.parse(entry["address"])
         except HaError as error:
             raise document.invalid((*place, "address"), error.message) from error
         if plain in [vip.address for vip in found]:
             raise document.invalid((*place, "address"), f"{plain} is there twice")
-        found.append(address.Vip(plain, plain.max_prefixlen if prefix is None else prefix, entry["interface"]))
+        if routed and prefix not in (None, plain.max_prefixlen):
+            raise document.invalid(
+                (*place, "address"), f"a routed VIP is a host route: write {plain} without /{prefix}"
+            )
+        found.append(address.Vip(plain, plain.max_prefixlen if prefix is None else prefix, entry["interface"], routed))
     return tuple(found)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""May this host hold the virtual address now? Pure: facts and the time go in, an action comes out.
+"""Decide whether this host may hold a VIP or the write port now. Pure: facts and the time in, an action out.
 
 The lease says that k acknowledgers still followed this server at a moment that is not long past. Two things say so:
 
@@ -15,7 +15,7 @@ What ``decide`` guarantees, for any input (``tests/unit/keeper`` checks it, also
 1. the address is taken, kept or renewed only while that *evidence* is at most one lease old, and this server was seen
    writable and named by the newest term at most one lease ago. Whatever the acknowledgers say counts for the very term
    row that they were counted by, and only after a heartbeat of this term was acknowledged;
-2. it is taken only on a heartbeat, and after a probe that ended moments ago and that no stranger answered;
+2. it is taken only on a heartbeat; a layer-2 VIP only after a recent probe that no stranger answered;
 3. it is not taken on a lease that is overdue: a server that barely keeps up would take it and lose it in turns;
 4. an address that is held without that is released by the next decision, an address that is not held is never released;
 5. a clock that jumps makes evidence too old or puts it into the future: both count as no evidence.
@@ -314,8 +314,11 @@ def ask_witnesses(facts: Facts, timing: Timing) -> bool:
     return ours and facts.now - beat.sent_at > timing.ask_after
 
 
-def decide(facts: Facts, address: AddressState, timing: Timing) -> Decision:
-    """What to do about one address now. The table in ``roles/vip/README.md`` is this function."""
+def decide(facts: Facts, address: AddressState, timing: Timing, *, probe_first: bool = True) -> Decision:
+    """Decide what to do about one VIP, or the write port, now. The table in ``roles/vip/README.md`` is this function.
+
+    :param probe_first: ask the network before taking it. Only a layer-2 VIP can be asked for.
+    """
     mine = claim(facts, timing)
     if address.held:
         at = evidence(facts, timing)
@@ -330,10 +333,12 @@ def decide(facts: Facts, address: AddressState, timing: Timing) -> Decision:
     probe = address.probe
     if mine.standing == CANDIDATE:
         # Once per claim, while the first heartbeat is under way: it saves the probe's time when the lease comes.
-        return Decision(WAIT if probe else PROBE, mine.code, mine.text)
+        return Decision(WAIT if probe or not probe_first else PROBE, mine.code, mine.text)
     if facts.beat is None or not 0 <= facts.now - facts.beat.sent_at <= timing.doubt_after:
         # Good enough to keep the address, not to take it: it would soon have to be let go again, to a rival too.
         return Decision(WAIT, "lease_overdue", f"{mine.text}: the next one is overdue")
+    if not probe_first:
+        return Decision(TAKE, mine.code, mine.text)
     if probe is None:
         return Decision(PROBE, mine.code, mine.text)
     since = _age(facts.now, probe.started_at, math.inf)

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The keeper's loop: look at the notes, decide for each address, act, say what happened.
+"""The keeper's loop: read the notes, decide for the write port and each VIP, act, and publish the status.
 
 Everything that touches the world is handed in (``World``), so the tests run it with a clock and a kernel of their own.
-``step`` never waits for MySQL; what it does wait for is the ``ip`` command, with a deadline.
+``step`` never waits for MySQL; what it does wait for are the commands ``ip`` and ``nft``, with a deadline.
 """
 
 from __future__ import annotations
@@ -17,6 +17,10 @@ from .acknowledgers import Circle
 from .address import Vip
 from .fencing import Orders
 from .heartbeat import Notes
+from .hook import HookRunner
+from .port_lease import PortLease
+from .replica import ReplicaMonitor
+from .self_check import SelfCheck
 
 ANNOUNCE_AT = (0.0, 0.1, 0.3, 1.0, 2.0, 5.0, 10.0, 20.0, 40.0, 60.0)
 """Seconds after taking an address at which it is announced: a lost frame must not leave anybody with the old place."""
@@ -69,6 +73,16 @@ class World:
     say: Callable[[int, str], None]
 
 
+@dataclasses.dataclass(frozen=True)
+class Routing:
+    """The parts of client routing other than VIPs. Each is optional."""
+
+    write_port: Optional[PortLease] = None
+    hook: Optional[HookRunner] = None
+    replica: Optional[ReplicaMonitor] = None
+    self_check: Optional[SelfCheck] = None
+
+
 class Watched:
     """One address and what was done about it."""
 
@@ -98,6 +112,7 @@ class Loop:
         world: World,
         orders: Optional[Orders] = None,
         circle: Optional[Circle] = None,
+        routing: Optional[Routing] = None,
     ) -> None:
         """
         :param orders: to the threads of self-fencing; without them the address alone is kept.
@@ -109,6 +124,8 @@ class Loop:
         self._world = world
         self._orders = orders
         self._circle = circle
+        self._routing = routing or Routing()
+        self._published: tuple[Any, ...] = ()
         self._stand: Optional[fence.Stand] = None
         self._decision = fence.Decision(fence.NOTHING, "starting", "the keeper starts")
         self._decided_at = 0.0
@@ -133,22 +150,36 @@ class Loop:
         facts = self._facts()
         self._notes.order(lease.heartbeat_term(facts, self._timing))
         self._ask(facts)
-        for watched in self.watched:
-            self._act(watched)
-        facts = self._facts()
-        self._fence(facts)
-        self._tell(facts)
-        return self._next(facts.now)
+        return self._next(self._apply())
 
     def end(self) -> None:
         """Let go of everything."""
         self._stopping = True
         self._notes.order(None)
+        self._apply()
+
+    def _apply(self) -> float:
+        """Bring the write port, the VIPs, the hook and the fence in line with the lease. Return the time."""
+        port, hook = self._routing.write_port, self._routing.hook
+        if port is not None:
+            port.act(self._facts)
         for watched in self.watched:
             self._act(watched)
         facts = self._facts()
+        until = self._lease_until(facts)
+        if hook is not None:
+            hook.order(None if until is None or facts.seen is None else facts.seen.term, until or -math.inf)
         self._fence(facts)
         self._tell(facts)
+        if port is not None:
+            port.reset_connections()
+        return facts.now
+
+    def _lease_until(self, facts: lease.Facts) -> Optional[float]:
+        """Return when this host's lease ends; None if it holds none."""
+        at = lease.evidence(facts, self._timing)
+        entitled = lease.claim(facts, self._timing).standing == lease.ENTITLED
+        return at + self._timing.lease if entitled and at is not None else None
 
     def _facts(self) -> lease.Facts:
         """Everything known. The clock is read after the notes, so nothing in them can be from the future."""
@@ -241,7 +272,7 @@ class Loop:
     def _act(self, watched: Watched) -> None:
         """Decide for one address on what is known this instant, and do it."""
         facts = self._facts()
-        decision = lease.decide(facts, watched.state, self._timing)
+        decision = lease.decide(facts, watched.state, self._timing, probe_first=not watched.vip.routed)
         self._note(watched, decision)
         if decision.action == lease.RELEASE:
             self._release(watched, decision)
@@ -378,29 +409,39 @@ class Loop:
                 self._world.say(status.WARNING, text)
                 self._news = True
         self._trouble = trouble
+        # The health checks answer from the status file, so each renewal and each sample has to be in it.
+        port, replica = self._routing.write_port, self._routing.replica
+        for_checks = (self._lease_until(facts), port and port.status(facts.now), replica and replica.status)
         since_published = facts.now - self._published_at
-        if self._news or not 0 <= since_published < STATUS_EVERY:
-            self._news, self._published_at = False, facts.now
+        if self._news or for_checks != self._published or not 0 <= since_published < STATUS_EVERY:
+            self._news, self._published, self._published_at = False, for_checks, facts.now
             self._world.publish(self.status(facts, mine))
 
     def status(self, facts: lease.Facts, mine: lease.Claim) -> dict[str, Any]:
         """The status file's values. Documented in ``roles/vip/README.md``."""
         seen, beat = facts.seen, facts.beat
         addresses = {str(watched.vip): self._address_status(watched, facts.now) for watched in self.watched}
-        return {
+        routing, until = self._routing, self._lease_until(facts)
+        port = routing.write_port.status(facts.now) if routing.write_port else None
+        held = [entry["holding"] for entry in addresses.values()] + ([port["open"]] if port else [])
+        values = {
             "addresses": addresses,
+            "clock": facts.now,
             "conflict": any(entry["conflict"] for entry in addresses.values()),
             "fence": self._fence_status(seen),
             "heartbeat_sequence": beat.sequence if beat else None,
-            "holding": bool(addresses) and all(entry["holding"] for entry in addresses.values()),
+            "holding": all(held) if held else until is not None,
+            "hook": routing.hook.status() if routing.hook else None,
             "kernel_bound": self._timing.kernel_bound,
             "bound": self._timing.bound,
             "lease": self._timing.lease,
             "lease_age": round(facts.now - beat.sent_at, 3) if beat else None,
+            "lease_until": until,
             "witnesses": self._circle.said() if self._circle else {},
             "primary_uuid": seen.primary_uuid if seen else None,
             "reason": mine.text,
             "reason_code": mine.code,
+            "replica": routing.replica.status if routing.replica else None,
             "server_uuid": seen.server_uuid if seen else None,
             "standing": mine.standing,
             "started_at": round(self._started_at, 3),
@@ -408,7 +449,10 @@ class Loop:
             "trouble": list(self._trouble),
             "updated_at": round(self._world.wall(), 3),
             "writable": seen.writable if seen else None,
+            "write_port": port,
         }
+        problems = routing.self_check.assess(values) if routing.self_check else []
+        return {**values, "problems": [dataclasses.asdict(problem) for problem in problems]}
 
     def _fence_status(self, seen: Optional[lease.Seen]) -> Optional[dict[str, Any]]:
         if self._orders is None:

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """The keeper as a process: ``python3 -m ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.service``.
 
-``--check`` reads the configuration and says what is wrong with it; ``--release`` takes the addresses off this host and
-ends (systemd runs it after the service has ended, however it ended). Otherwise it runs until SIGTERM.
+``--check`` validates the configuration. ``--release`` removes the VIPs and closes the write port; systemd runs it after
+the service has ended, however it ended. Without either it runs until SIGTERM.
 """
 
 from __future__ import annotations
@@ -16,20 +16,32 @@ import socket
 import time
 from typing import Any, Callable, Mapping, Optional, Sequence
 
-from ..errors import HaError
+from ..errors import HaError, together
 from ..server.session import Session
 from ..server.state import Member
-from . import acknowledgers, address, config, fencing, heartbeat, loop, neighbour, resets, status
+from . import (
+    acknowledgers,
+    address,
+    config,
+    fencing,
+    health_service,
+    heartbeat,
+    loop,
+    neighbour,
+    resets,
+    self_check,
+    status,
+    write_port,
+)
 from .address import Vip
+from .hook import HookRunner
+from .port_lease import PortLease
+from .replica import ReplicaMonitor
 from .restart import Restart
+from .status import clock
 
 EXIT_CONFIG = 78
 """EX_CONFIG of sysexits.h: the unit does not start it again, for it would fail again."""
-
-
-def clock() -> float:
-    """Seconds since boot, counted on while the host sleeps: a lease must not sleep with it."""
-    return time.clock_gettime(time.CLOCK_BOOTTIME)
 
 
 class Kernel:
@@ -58,7 +70,7 @@ class Kernel:
             self._close(next(vip for vip, own in self._doors.items() if own is door))
 
     def _open(self, vip: Vip) -> None:
-        if vip in self._doors:
+        if vip.routed or vip in self._doors:
             return
         try:
             door = resets.Door(vip.interface, vip.address)
@@ -114,6 +126,22 @@ class OpenWhenUsed:
             wire.close()
 
 
+class NoLink:
+    """The link of a routed VIP: there are no neighbours to ask or to tell."""
+
+    def probe(self) -> None:
+        """Do nothing."""
+
+    def announce(self) -> None:
+        """Do nothing: the routing daemon announces the address."""
+
+    def claims(self) -> tuple[str, ...]:
+        return ()
+
+    def close(self) -> None:
+        """Do nothing."""
+
+
 class Alarm:
     """Wakes the loop from other threads and from signals: a byte in a socket that the loop waits for."""
 
@@ -147,12 +175,14 @@ class Alarm:
 
 
 def run(settings: config.Config) -> None:
-    """Keep the addresses until a signal says stop."""
+    """Keep the lease, the VIPs and the write port until a signal says stop."""
     selector = selectors.DefaultSelector()
     alarm = Alarm(selector)
     journal = status.Journal()
     systemd = status.Systemd(os.environ)
-    links = {vip: OpenWhenUsed(vip, selector) for vip in settings.addresses}
+    links: dict[Vip, loop.Link] = {
+        vip: NoLink() if vip.routed else OpenWhenUsed(vip, selector) for vip in settings.addresses
+    }
     notes = heartbeat.Notes(alarm.ring)
     kernel = Kernel(selector, journal.say)
     world = loop.World(
@@ -165,9 +195,12 @@ def run(settings: config.Config) -> None:
     )
     orders = fencing.Orders(alarm.ring) if settings.self_fence else None
     circle = acknowledgers.Circle(alarm.ring)
-    keeper = loop.Loop(settings.addresses, settings.timing, notes, world, orders, circle)
+    routing = _routing(settings, notes, journal)
+    keeper = loop.Loop(settings.addresses, settings.timing, notes, world, orders, circle, routing)
     # Signals first: a stop during the start must still let go.
     alarm.catch_signals()
+    for interface in {vip.interface for vip in settings.addresses if vip.routed}:
+        address.ensure_dummy_interface(interface)
     keeper.begin()
     timing = settings.timing
     observer = heartbeat.Observer(
@@ -189,11 +222,10 @@ def run(settings: config.Config) -> None:
     _start_asking(settings, circle)
     if orders is not None:
         _start_fencing(settings, orders, journal)
-    journal.say(
-        status.INFO,
-        f"keeping {', '.join(map(str, settings.addresses))}: without an acknowledged commit the address goes after"
-        f" {timing.bound:g} s, and after {timing.kernel_bound:g} s even if this process is killed or frozen",
-    )
+    for worker in (routing.hook, routing.replica, routing.self_check):
+        if worker is not None:
+            worker.start()
+    journal.say(status.INFO, _describe(settings))
     systemd.notify("READY=1")
     alive_at = clock()
     try:
@@ -215,6 +247,63 @@ def run(settings: config.Config) -> None:
         if orders is not None:
             orders.stop()
         keeper.end()
+        if routing.hook is not None:
+            routing.hook.stop()
+
+
+def _describe(settings: config.Config) -> str:
+    """Return the first line of the journal."""
+    timing, parts = settings.timing, ["keeping the lease"]
+    if settings.addresses:
+        parts.append(
+            f"VIP {', '.join(map(str, settings.addresses))} is removed {timing.bound:g} s after the last"
+            f" acknowledgement, or {timing.kernel_bound:g} s if this process is killed or frozen"
+        )
+    if settings.write_port:
+        parts.append(f"{settings.write_port} closes {timing.lease:g} s after the last acknowledgement")
+    return "; ".join(parts)
+
+
+def _routing(settings: config.Config, notes: heartbeat.Notes, journal: status.Journal) -> loop.Routing:
+    port, timeout = settings.write_port, self_check.TIMEOUT
+    tests: dict[str, Callable[[], str]] = {}
+    if port is not None:
+        host = settings.host or "127.0.0.1"
+        through_port = heartbeat.opener(str(port), host, port.number, lambda: settings.peer_login, timeout, {})
+        tests["write_port"] = self_check.connect_test(through_port)
+    if settings.health_port:
+        tests["health"] = functools.partial(
+            health_service.probe, settings.health_address, settings.health_port, timeout
+        )
+    local = _opener(settings, timeout, heartbeat.SETTINGS)
+    return loop.Routing(
+        write_port=PortLease(write_port.Nftables(port), settings.timing, time.time, journal.say) if port else None,
+        hook=HookRunner(settings.hook, clock, journal.say) if settings.hook else None,
+        replica=ReplicaMonitor(notes, local, clock) if settings.health_port else None,
+        self_check=self_check.SelfCheck(notes, local, clock, tests),
+    )
+
+
+def release(settings: config.Config, journal: status.Journal) -> None:
+    """Close the write port and remove the VIPs, for a keeper that was killed. Try every step."""
+    errors = []
+    steps: list[Callable[[], None]] = [functools.partial(_remove_vip, vip, journal) for vip in settings.addresses]
+    if settings.write_port is not None:
+        port = write_port.Nftables(settings.write_port)
+        steps = [port.close, *steps, port.reset_connections]
+    for step in (*steps, write_port.remove_rules):
+        try:
+            step()
+        except HaError as error:
+            errors.append(error)
+    if errors:
+        raise together(errors)
+
+
+def _remove_vip(vip: Vip, journal: status.Journal) -> None:
+    # The interface of a routed VIP does not exist before the keeper's first start.
+    if any(link.name == vip.interface for link in address.links()) and address.absent(vip):
+        journal.say(status.WARNING, f"{vip} removed from {vip.interface}: no keeper holds it")
 
 
 def _start_asking(settings: config.Config, circle: acknowledgers.Circle) -> None:
@@ -244,19 +333,19 @@ def _opener(settings: config.Config, within: float, variables: Mapping[str, Any]
 
 
 def main(arguments: Optional[Sequence[str]] = None) -> int:
-    parser = argparse.ArgumentParser(prog="keeper", description="Keeps virtual addresses with the MySQL primary.")
+    parser = argparse.ArgumentParser(
+        prog="keeper", description="Keep the lease, the VIPs and the write port with the MySQL primary."
+    )
     parser.add_argument("--config", default=config.PATH, help=f"the configuration file (default {config.PATH})")
     action = parser.add_mutually_exclusive_group()
     action.add_argument("--check", action="store_true", help="only check the configuration")
-    action.add_argument("--release", action="store_true", help="take the addresses off this host, and end")
+    action.add_argument("--release", action="store_true", help="remove the VIPs, close the write port, and end")
     options = parser.parse_args(arguments)
     journal = status.Journal()
     try:
         settings = config.load(options.config)
         if options.release:
-            for vip in settings.addresses:
-                if address.absent(vip):
-                    journal.say(status.WARNING, f"{vip} removed from {vip.interface}: no keeper holds it")
+            release(settings, journal)
         elif not options.check:
             run(settings)
     except HaError as error:

@@ -11,8 +11,15 @@ import time
 from pathlib import Path
 from typing import Any, Mapping, Optional, TextIO
 
+PATH = "/run/lossless-mysql-ha/keeper.json"
+
 INFO, WARNING, ERROR = 6, 4, 3
 """Priorities as syslog counts them; journald reads them from the line's ``<6>``."""
+
+
+def clock() -> float:
+    """Return the seconds since boot, including suspend: a lease must not sleep with its host."""
+    return time.clock_gettime(time.CLOCK_BOOTTIME)
 
 
 class Journal:

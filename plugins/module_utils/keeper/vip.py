@@ -140,7 +140,7 @@ def managed_by(path: str, vip: Vip) -> Optional[Managed]:
         ) from error
     if vip.address not in kept:
         return None
-    said = status.read(str(data.get("status_file", config.STATUS_PATH)))
+    said = status.read(str(data.get("status_file", status.PATH)))
     age = status.age(said)
     entry = said.get("addresses", {}).get(str(vip), {})
     return Managed(running=age is not None and age < _ALIVE_WITHIN, holding=bool(entry.get("holding")))

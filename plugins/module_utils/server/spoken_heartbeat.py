@@ -29,12 +29,13 @@ SAY = f"SET @{VARIABLE} = %s"
 
 # From the accounts to their threads to that one variable, each by an index: going through all variables of all threads
 # would stop each of them for a moment.
-HEAR = f"""SELECT v.VARIABLE_VALUE AS word
+_KEEPER_VARIABLE = f"""SELECT v.VARIABLE_VALUE AS word
     FROM (SELECT DISTINCT User AS name FROM mysql.tables_priv
         WHERE Db = '{schema.SCHEMA}' AND Table_name = 'heartbeat' AND FIND_IN_SET('Insert', Table_priv)) AS writer
     STRAIGHT_JOIN performance_schema.threads AS t ON t.PROCESSLIST_USER = writer.name
     STRAIGHT_JOIN performance_schema.user_variables_by_thread AS v
-        ON v.THREAD_ID = t.THREAD_ID AND v.VARIABLE_NAME = '{VARIABLE}'"""
+        ON v.THREAD_ID = t.THREAD_ID AND v.VARIABLE_NAME = '{{}}'"""
+HEAR = _KEEPER_VARIABLE.format(VARIABLE)
 
 _REFUSED = frozenset({1044, 1142, 1143, 1146})
 """An account from before this existed may not ask who writes: then nothing was heard, and the rows alone testify."""
@@ -60,14 +61,19 @@ def say(session: Session, word: Word, *, within: float) -> None:
 
 def hear(session: Session, *, within: float) -> tuple[Word, ...]:
     """All that was said on this server."""
+    words = map(parse, keeper_variable(session, VARIABLE, within=within))
+    return tuple(word for word in words if word is not None)
+
+
+def keeper_variable(session: Session, name: str, *, within: float) -> list[str]:
+    """Return the values of a user variable in the sessions of accounts that may write the heartbeat row."""
     try:
-        rows = session.query(HEAR, within=within)
+        rows = session.query(_KEEPER_VARIABLE.format(name), within=within)
     except StatementFailed as error:
         if error.errno in _REFUSED:
-            return ()
+            return []
         raise
-    words = (parse(str(row["word"])) for row in rows)
-    return tuple(word for word in words if word is not None)
+    return [str(row["word"]) for row in rows]
 
 
 def parse(text: str) -> Optional[Word]:

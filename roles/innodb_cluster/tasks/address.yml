@@ -33,6 +33,8 @@
         state: "{{ 'present' if __innodb_cluster_holds else 'absent' }}"
         force: true
       loop: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_vip_addresses') }}"
+      # A routed VIP ends with the keeper, as the write port does.
+      when: lookup('lossless.mysql_ha.value', 'mysql_ha_vip_mode') == 'layer2'
       # Another host may be letting it go just now.
       retries: 3
       delay: 1

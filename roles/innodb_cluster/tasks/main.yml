@@ -25,9 +25,8 @@
       ansible.builtin.include_tasks: member.yml
       when: __innodb_cluster_stays
 
-    - name: The virtual addresses
+    - name: Stop the keeper, and place the VIPs
       ansible.builtin.include_tasks: address.yml
-      when: lookup('lossless.mysql_ha.value', 'mysql_ha_vip_addresses') | length > 0
 
     - name: The cluster
       ansible.builtin.include_tasks: cluster.yml

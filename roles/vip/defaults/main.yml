@@ -3,8 +3,18 @@
 # collection; setting them in group_vars is the usual way to configure this role.
 vip_addresses: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_vip_addresses') }}"
 vip_interface: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_vip_interface') }}"
+vip_mode: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_vip_mode') }}"
+
+# --- write port, health checks and hook (docs/routing.md) ---
+vip_write_port: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_write_port') }}"
+vip_health_port: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_health_port') }}"
+vip_health_address: ""
+vip_hook: []
+vip_hook_timeout: 30
+vip_hook_interval: 60
 
 # --- the local server ---
+vip_mysql_client_port: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_port') }}"
 vip_mysql_host: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_address') }}"
 vip_mysql_port: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_admin_port') }}"
 vip_keeper_user: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_keeper_user') }}"
@@ -32,6 +42,9 @@ vip_watchdog: 5
 
 # --- the host ---
 # What begins with __vip_ comes from vars/<family of operating systems>.yml, read after the arguments were checked.
-vip_packages: "{{ __vip_packages | default([]) }}"
+vip_packages: >-
+  {{ __vip_packages | default([])
+     + (__vip_write_port_packages | default([]) if __vip_write_port else [])
+     + (__vip_dns_hook_packages | default([]) if __vip_uses_dns_hook else []) }}
 vip_python: "{{ __vip_python | default('/usr/bin/python3') }}"
 vip_verify_timeout: 10

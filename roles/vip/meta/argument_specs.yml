@@ -2,24 +2,60 @@
 # The defaults are in defaults/main.yml, next to where they come from.
 argument_specs:
   main:
-    short_description: A virtual address that stays with the primary
+    short_description: The keeper, which routes clients to the primary by a VIP, a write port or a hook
     description:
-      - Installs the keeper on a database host, a small service that holds the virtual addresses while this host's
-        server is the primary and its commits are acknowledged.
-      - Checks first that the addresses belong to the interface's network, that nobody else has them, and that the
-        durations fit together.
+      - Installs the keeper on a database host. On the primary it writes the heartbeat that a failover's proof needs.
+        While that heartbeat is acknowledged, it holds the VIPs and keeps the write port open. It fences a primary
+        that was replaced.
+      - Installs the HTTP health checks for load balancers.
+      - Checks first that the ports are free, that the VIPs belong to the interface's subnet and are not in use, and
+        that the durations fit together.
       - Run it on all database hosts of a cluster in one play. Keepers that have to be restarted are restarted one
-        after the other, the one that holds the address last.
+        after the other, the primary's last.
     options:
       vip_addresses:
         description:
-          - The virtual addresses, IPv4 and IPv6, alone or with a prefix length. All stay with the primary.
+          - The VIPs, IPv4 and IPv6, alone or with a prefix length. All stay with the primary. May be empty.
         type: list
         elements: str
-        required: true
+      vip_mode:
+        description:
+          - C(layer2) moves the VIPs by ARP and neighbour discovery. C(routed) puts them on a dummy interface, from
+            which a routing daemon announces them.
+        type: str
+      vip_write_port:
+        description:
+          - The TCP port that leads to mysqld only while this host holds the lease; 0 for none.
+        type: int
+      vip_health_port:
+        description:
+          - The port of the HTTP health checks; 0 for none.
+        type: int
+      vip_health_address:
+        description:
+          - The address on which the health checks listen. Empty for all addresses.
+        type: str
+      vip_hook:
+        description:
+          - A program (absolute path) and its arguments, run on the host that has taken the lease, to update DNS or a
+            cloud API. It is retried until it succeeds. Keep secrets in files, not in the arguments.
+        type: list
+        elements: str
+      vip_hook_timeout:
+        description:
+          - Seconds after which a run of the hook is killed and counts as failed.
+        type: float
+      vip_hook_interval:
+        description:
+          - Seconds between repetitions of a hook that has succeeded; 0 for no repetition.
+        type: float
+      vip_mysql_client_port:
+        description:
+          - The client port of the local server, to which the write port leads.
+        type: int
       vip_interface:
         description:
-          - The interface for them. Empty for the one whose network contains each address.
+          - The interface for them. Empty for the one whose subnet contains each address; for routed VIPs, C(mysqlha0).
         type: str
       vip_mysql_host:
         description:
@@ -100,3 +136,8 @@ argument_specs:
         description:
           - Seconds until the keeper must have written its status after it was started.
         type: int
+  check:
+    short_description: Check the ports, the VIPs and the hook
+    description:
+      - Fails if this host could not run the keeper as configured. Installs the tools that the checks need, and
+        changes nothing else. Takes the variables of C(main).

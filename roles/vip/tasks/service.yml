@@ -49,10 +49,29 @@
     mode: "0644"
   register: __vip_boot_unit_written
 
+- name: Service | Install the unit of the health checks
+  ansible.builtin.template:
+    src: health.service.j2
+    dest: /etc/systemd/system/{{ __vip_health_unit }}.service
+    owner: root
+    group: root
+    mode: "0644"
+  register: __vip_health_unit_written
+
+- name: Service | Install the DNS hook
+  ansible.builtin.template:
+    src: update-dns.j2
+    dest: "{{ __vip_dns_hook }}"
+    owner: root
+    group: root
+    mode: "0755"
+  when: __vip_uses_dns_hook
+
 - name: Service | systemd reads it
   ansible.builtin.systemd_service:
     daemon_reload: true
-  when: __vip_unit_written is changed or __vip_boot_unit_written is changed  # noqa: no-handler - has to be before the start, not at the end of the play
+  # Not a handler: it has to come before the start.
+  when: "[__vip_unit_written, __vip_boot_unit_written, __vip_health_unit_written] | select('changed') | list | length > 0"
 
 # Not started here: at boot there is no keeper yet that it could take the address from.
 - name: Service | the address is cleared at boot
@@ -71,6 +90,7 @@
       - "*.py"
       - "{{ __vip_config | basename }}"
       - "{{ __vip_unit }}.service"
+      - "{{ __vip_health_unit }}.service"
     recurse: true
   register: __vip_files
 
@@ -94,3 +114,9 @@
     enabled: true
   throttle: 1
   when: __vip_holding and not (ansible_check_mode and __vip_unit_written is changed)
+
+- name: Service | Start or stop the health checks
+  ansible.builtin.systemd_service:
+    name: "{{ __vip_health_unit }}"
+    state: "{{ 'started' if __vip_health_port | int else 'stopped' }}"
+  when: not (ansible_check_mode and __vip_health_unit_written is changed)

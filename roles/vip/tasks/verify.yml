@@ -9,7 +9,11 @@
         >= (__vip_files.files | map(attribute='ctime') | max | float)
     and ((__vip_verified.content | b64decode | from_json).reason_code != 'starting'
          or (__vip_verified.content | b64decode | from_json).trouble | length > 0)
-  retries: "{{ vip_verify_timeout | int }}"
+    and not __vip_hook_runs
+  retries: "{{ vip_verify_timeout | int + (vip_hook_timeout | int if __vip_hook else 0) }}"
+  vars:
+    __vip_hook_state: "{{ (__vip_verified.content | b64decode | from_json).hook or {'term': none} }}"
+    __vip_hook_runs: "{{ __vip_hook_state.term is not none and not (__vip_hook_state.applied or __vip_hook_state.failures) }}"
   delay: 1
   when: not ansible_check_mode
 
@@ -17,9 +21,22 @@
   ansible.builtin.assert:
     that: __vip_now.writable is not none
     fail_msg: >-
-      The keeper of {{ inventory_hostname }} does not reach its server, so the address cannot come here:
+      The keeper of {{ inventory_hostname }} does not reach its server, so this host cannot serve as the primary:
       {{ __vip_now.trouble | join('; ') }}. See: journalctl -u {{ __vip_unit }}
     success_msg: "{{ inventory_hostname }}: {{ __vip_now.standing }}, {{ __vip_now.reason }}"
   vars:
     __vip_now: "{{ __vip_verified.content | b64decode | from_json }}"
+  when: not ansible_check_mode
+
+- name: Verify | Check the write port and the hook
+  ansible.builtin.assert:
+    that: __vip_problems | length == 0
+    fail_msg: >-
+      Clients could not reach {{ inventory_hostname }} as the primary: {{ __vip_problems | map(attribute='message') | join('; ') }}.
+      See: journalctl -u {{ __vip_unit }}
+    quiet: true
+  vars:
+    __vip_problems: >-
+      {{ (__vip_verified.content | b64decode | from_json).problems
+         | selectattr('code', 'in', ['write_port_failed', 'hook_failed']) | list }}
   when: not ansible_check_mode

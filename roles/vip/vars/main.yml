@@ -5,9 +5,37 @@ __vip_config: /etc/lossless-mysql-ha/keeper.json
 __vip_password: /etc/lossless-mysql-ha/keeper.password
 __vip_status: /run/lossless-mysql-ha/keeper.json
 __vip_library: /usr/lib/lossless-mysql-ha
-__vip_module: ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.service
+__vip_package: ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper
+__vip_module: "{{ __vip_package }}.service"
+__vip_health_unit: lossless-mysql-ha-health
+__vip_dns_hook: /usr/local/bin/mysql-ha-update-dns
 
 __vip_addresses: "{{ lookup('lossless.mysql_ha.value', 'vip_addresses') }}"
+__vip_routed: "{{ lookup('lossless.mysql_ha.value', 'vip_mode') == 'routed' }}"
+__vip_write_port: "{{ lookup('lossless.mysql_ha.value', 'vip_write_port') }}"
+__vip_hook: "{{ lookup('lossless.mysql_ha.value', 'vip_hook') }}"
+__vip_uses_dns_hook: "{{ __vip_hook[:1] == [__vip_dns_hook] }}"
+
+# With only a VIP, nothing depends on the health checks: another program on their default port is no reason to refuse.
+__vip_health_optional: "{{ not __vip_write_port and lookup('lossless.mysql_ha.value', 'vip_health_port') == 8008 }}"
+__vip_health_port: >-
+  {{ 0 if __vip_ports.code | default('') == 'port_in_use' else lookup('lossless.mysql_ha.value', 'vip_health_port') }}
+
+__vip_entries: >-
+  {%- set entries = [] -%}
+  {%- for address in (__vip_addresses if __vip_routed else []) -%}
+  {%-   set _ = entries.append({'address': address, 'interface': vip_interface or 'mysqlha0', 'routed': true}) -%}
+  {%- endfor -%}
+  {%- for probe in __vip_probed.results -%}
+  {%-   set _ = entries.append({'address': probe.__vip_item, 'interface': probe.interface}) -%}
+  {%- endfor -%}
+  {{ entries }}
+
+__vip_conflicts: >-
+  {{ (['A routed VIP is a host route: write mysql_ha_vip_addresses without a prefix length.']
+      if __vip_routed and __vip_addresses | select('search', '/') | reject('search', '^[0-9.]+/32$|:.*/128$') | list else [])
+     + (['vip_hook is a list: the absolute path of a program, then its arguments.']
+        if __vip_hook and __vip_hook[0] is not match('/') else []) }}
 
 # Who answered for an address, and is no interface of a host of this play.
 __vip_known_macs: >-

@@ -21,6 +21,7 @@ def built() -> Iterator[scratch.Site]:
         site.up()
         for host in site.databases:
             host.watch_addresses()
+            host.start_health_checks()
         yield site
     finally:
         site.close()
@@ -40,7 +41,7 @@ def site(built: scratch.Site) -> Iterator[scratch.Site]:
 
 
 STATE = """
-echo "$(ps -o stat= -p "$(cat /run/keeper.pid)" | head -c 1) $(nft list ruleset | wc -l)"
+echo "$(ps -o stat= -p "$(cat /run/keeper.pid)" | head -c 1) $(nft list tables | grep -cv lossless_mysql_ha)"
 ip -o addr show dev eth0 | awk '{ print $4 }' | xargs
 tr -d '\\n' </run/lossless-mysql-ha/keeper.json; echo
 timeout -s KILL 3 mysql -uroot -S/tmp/mysqld.sock -BN -e "SELECT CONCAT_WS(' ', @@super_read_only, @@offline_mode,
@@ -70,6 +71,9 @@ def host_is_whole(site: scratch.Site, host: scratch.Host) -> bool:
     return (
         runs in ("S 0", "R 0")
         and all((f"{vip}/" in addresses) == first for vip in site.vips)
+        and set(status["addresses"]) == set(site.vips)
+        and status["hook"] is None
+        and status["write_port"]["open"] == first
         and not status["conflict"]
         and status["fence"]["action"] == "nothing"
         and server == (f"0 0 1 {primary}" if first else f"1 0 0 {primary} {primary} ON ON")

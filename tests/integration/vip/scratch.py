@@ -26,9 +26,10 @@ from .commands import Commands
 CHECKOUT = Path(__file__).resolve().parents[3]
 NAME = os.environ.get("VIP_SCRATCH", "vipscratch")
 LIBRARY = "/usr/lib/lossless-mysql-ha"
-SERVICE = "ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.service"
+PACKAGE = "ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper"
 V6 = ipaddress.IPv6Network((0xFD5A7C1E << 96 | zlib.crc32(NAME.encode()) << 64, 64))
 DATABASES = ("db1", "db2", "db3")
+WRITE_PORT, HEALTH_PORT = 3307, 8008
 
 MYSQLD = """[mysqld]
 user=mysql
@@ -94,13 +95,15 @@ sock.send(b"\xff" * 6 + mac + bytes.fromhex("0806") + arp)
 
 BUYER = r"""
 import json, select, sys, time, pymysql
-address, number, connection = sys.argv[1], int(sys.argv[2]), None
+address, number, port, connection = sys.argv[1], int(sys.argv[2]), int(sys.argv[3]), None
 def say(what, error=None):
     print(json.dumps({"at": time.time(), "what": what, "error": error, "number": number}), flush=True)
 while not select.select([sys.stdin], [], [], 0.02)[0]:
     try:
         if connection is None:
-            connection = pymysql.connect(host=address, user="app", password="app", connect_timeout=1, autocommit=True)
+            connection = pymysql.connect(
+                host=address, port=port, user="app", password="app", connect_timeout=1, autocommit=True
+            )
             say("connected")
         number += 1
         with connection.cursor() as cursor:
@@ -180,13 +183,14 @@ class Host:
         self.number = number
         self.container = f"{NAME}-{name}"
         self.address = str(site.v4[10 + number])
+        self.address6 = str(V6[10 + number])
         self.commands = Commands(self.container)
 
     def create(self) -> None:
         docker("rm", "-f", "-v", self.container, check=False)
         docker(
             *("run", "-d", "--init", "--name", self.container, "--hostname", self.name, "--network", NAME),
-            *("--ip", self.address, "--ip6", str(V6[10 + self.number]), "--tmpfs", "/run", "-v", "/var/lib/mysql"),
+            *("--ip", self.address, "--ip6", self.address6, "--tmpfs", "/run", "-v", "/var/lib/mysql"),
             *("--cap-add", "NET_ADMIN", "--cap-add", "NET_RAW", "--cap-add", "SYS_NICE"),
             # A database host does not forward. Where it does, what comes for an address that has left finds its way.
             *("--sysctl", "net.ipv4.ip_forward=0", "--sysctl", "net.ipv6.conf.all.forwarding=0"),
@@ -242,13 +246,16 @@ class Host:
         return self.run("mysql", "-uroot", "-S/tmp/mysqld.sock", "-BN", stdin=text)
 
     # --- keeper ---------------------------------------------------------------------------------------------------
-    def start_keeper(self) -> None:
+    def start_keeper(self, **changes: Any) -> None:
         vips = [{"address": vip, "interface": "eth0"} for vip in self.site.vips]
         settings = {
             "addresses": vips,
             "unix_socket": "/tmp/mysqld.sock",
             "user": "lossless_keeper",
             "password": "k'\"\\%",
+            "write_port": WRITE_PORT,
+            "health_port": HEALTH_PORT,
+            **changes,
         }
         self.put("/etc/keeper.json", json.dumps(settings, indent=1))
         # As its unit does.
@@ -257,9 +264,17 @@ class Host:
         newer = ("find", "/run/lossless-mysql-ha/keeper.json", "-newer", "/run/keeper.pid")
         eventually("the keeper is at work", lambda: self.run(*newer, check=False))
 
+    def start_health_checks(self) -> None:
+        self.start("health", *self.program("health_service", "--port", str(HEALTH_PORT)), log="/var/log/health.log")
+
+    @classmethod
+    def keeper(cls, *arguments: str) -> tuple[str, ...]:
+        return cls.program("service", *arguments)
+
     @staticmethod
-    def keeper(*arguments: str) -> tuple[str, ...]:
-        return ("env", f"PYTHONPATH={LIBRARY}", "PYTHONPYCACHEPREFIX=/tmp/pyc", "python3", "-m", SERVICE, *arguments)
+    def program(name: str, *arguments: str) -> tuple[str, ...]:
+        python = ("env", f"PYTHONPATH={LIBRARY}", "PYTHONPYCACHEPREFIX=/tmp/pyc", "python3")
+        return (*python, "-m", f"{PACKAGE}.{name}", *arguments)
 
     def stop_keeper(self) -> None:
         if self.runs("keeper"):
@@ -397,10 +412,10 @@ class Site:
         """On the application host: ``served`` and ``nothing``, as new connections to the address see it."""
         return self.client(WATCHER, vip)
 
-    def buy(self, host: Host) -> Client:
+    def buy(self, host: Host, port: int = 3306) -> Client:
         """On the application host: writing to that server's own address."""
         self.bought += 100_000
-        return self.client(BUYER, host.address, str(self.bought))
+        return self.client(BUYER, host.address, str(self.bought), str(port))
 
     def client(self, program: str, *arguments: str) -> Client:
         """Another program on the application host; it ends with the test."""

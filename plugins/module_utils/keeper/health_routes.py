@@ -1,0 +1,95 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""Map HTTP requests to health checks, with the paths and status codes of Patroni's REST API."""
+
+from __future__ import annotations
+
+import dataclasses
+import re
+import urllib.parse
+from typing import Optional
+
+from .. import prometheus
+from ..errors import HaError
+from ..http_service import Reply, Request, as_json, failure
+from .health import Status, check_health, check_primary, check_replica, replica_lag
+
+METHODS = ("GET", "HEAD", "OPTIONS")
+_PRIMARY = ("/", "/primary", "/read-write", "/leader")
+PATHS = (*_PRIMARY, "/replica", "/read-only", "/health", "/metrics")
+
+_DURATION = re.compile(r"([0-9]{1,9}(?:\.[0-9]{1,9})?) ?(ms|s|m|min|h)?", re.IGNORECASE)
+_UNITS = {"ms": 0.001, "s": 1.0, "m": 60.0, "min": 60.0, "h": 3600.0}
+
+
+def answer(request: Request, status: Status, now: float) -> Reply:
+    """Answer one request. ``now`` is on the keeper's clock, and was read after the status."""
+    path, _separator, query = request.target.partition("?")
+    path = path.rstrip("/") or "/"
+    if path not in PATHS:
+        return failure(HaError("not_found", "there is no such path", next_step=f"Use one of {', '.join(PATHS)}."))
+    if request.method not in METHODS:
+        allowed = ", ".join(METHODS)
+        return failure(
+            HaError(
+                "method_not_allowed",
+                "health checks are read-only",
+                evidence={"allowed": allowed},
+                next_step=f"Use one of {allowed}.",
+            )
+        )
+    if path == "/metrics":
+        return Reply(200, prometheus.CONTENT_TYPE, _metrics(status, now).encode())
+    try:
+        max_lag = parse_lag(query)
+    except HaError as error:
+        return failure(error)
+    primary, replica = check_primary(status, now), check_replica(status, now, max_lag)
+    if path == "/health":
+        check = check_health(status, now)
+    else:
+        check = primary if path in _PRIMARY or (path == "/read-only" and primary.passed) else replica
+    body = {
+        "role": "primary" if primary.passed else "replica" if check_replica(status, now).passed else "none",
+        "term": status.get("term"),
+        "lag": replica_lag(status, now),
+        "reason": check.text,
+        "reason_code": check.code,
+    }
+    reply = as_json(body, 200 if check.passed else 503)
+    return dataclasses.replace(reply, body=b"") if request.method == "OPTIONS" else reply
+
+
+def parse_lag(query: str) -> Optional[float]:
+    """Return the parameter ``lag`` in seconds. Others are refused: a misspelt limit must not pass as no limit.
+
+    :raises HaError: ``request_invalid``.
+    """
+    parameters = urllib.parse.parse_qsl(query, keep_blank_values=True)
+    if not parameters:
+        return None
+    match = _DURATION.fullmatch(parameters[0][1])
+    if match is None or [name for name, _value in parameters] != ["lag"]:
+        raise HaError(
+            "request_invalid",
+            "the only parameter is lag, and it is a duration, not a size in bytes",
+            next_step="Write it like lag=5, lag=5s, lag=500ms or lag=2m.",
+        )
+    return float(match[1]) * _UNITS[(match[2] or "s").lower()]
+
+
+def _metrics(status: Status, now: float) -> str:
+    health = check_health(status, now)
+    up = health.code != "keeper_down"
+    gauges = (
+        ("up", "1 while the keeper runs.", up),
+        ("mysqld_up", "1 while /health answers 200.", health.passed),
+        ("primary", "1 while /primary answers 200.", check_primary(status, now).passed),
+        ("replica", "1 while /replica answers 200.", check_replica(status, now).passed),
+        ("replica_lag_seconds", "Age of the last heartbeat that this replica applied.", replica_lag(status, now)),
+        ("term", "The newest term that the local server holds.", status["term"] if up else None),
+        ("problems", "Faults in client routing that the keeper reports.", len(status["problems"]) if up else None),
+    )
+    return "".join(
+        prometheus.family(f"mysql_ha_keeper_{name}", "gauge", text, [((), None if value is None else float(value))])
+        for name, text, value in gauges
+    )

@@ -1,0 +1,107 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""Check that this host can run the write port and the health checks: what the module ``mysql_port_check`` does."""
+
+from __future__ import annotations
+
+import dataclasses
+import re
+import shutil
+import subprocess
+from pathlib import Path
+from typing import Sequence
+
+from ..errors import HaError
+from . import port_rules, write_port
+
+_HEALTH_SERVICE = b"keeper.health_service"
+_LISTENER = re.compile(r'\("([^"]*)",pid=(\d+)')
+
+
+@dataclasses.dataclass(frozen=True)
+class Request:
+    """See the options of ``mysql_port_check``."""
+
+    write_port: int
+    health_port: int
+    mysql_port: int
+    admin_port: int
+
+
+def check(request: Request) -> list[str]:
+    """Check the ports, and return warnings.
+
+    :raises HaError: ``port_in_use``, ``write_port_unavailable``.
+    """
+    taken = {request.mysql_port: "mysql_ha_port", request.admin_port: "mysql_ha_admin_port"}
+    wanted = {"mysql_ha_write_port": request.write_port, "mysql_ha_health_port": request.health_port}
+    ports = {variable: number for variable, number in wanted.items() if number}
+    for variable, number in ports.items():
+        if number in taken:
+            raise HaError(
+                "port_in_use",
+                f"cannot use port {number} ({variable}): it is also {taken[number]}",
+                evidence={"port": number},
+                next_step=f"Set {variable} to a port of its own.",
+            )
+        taken[number] = variable
+        programs = _listeners(number)
+        if programs:
+            raise write_port.port_in_use(variable, number, f"{', '.join(programs)} listens on it")
+    if request.write_port:
+        port = port_rules.WritePort(request.write_port, request.mysql_port)
+        write_port.run(["nft", "--check", "-f", "-"], port_rules.open_script(port, 0, 1.0))
+        write_port.run(["conntrack", "--count"])
+        return _firewall_warnings(list(ports.values()))
+    return []
+
+
+def _listeners(number: int) -> list[str]:
+    """Return the programs that listen on a TCP port, except this collection's health check service."""
+    found = set()
+    for line in write_port.run(["ss", "-Hltnp", "sport", "=", f":{number}"]).splitlines():
+        owners = _LISTENER.findall(line)
+        found |= {name for name, pid in owners if not _is_health_service(pid)} if owners else {"another program"}
+    return sorted(found)
+
+
+def _is_health_service(pid: str) -> bool:
+    try:
+        return _HEALTH_SERVICE in Path("/proc", pid, "cmdline").read_bytes()
+    except FileNotFoundError:
+        return True  # it has ended, so it holds no port
+
+
+def _firewall_warnings(ports: Sequence[int]) -> list[str]:
+    """Name the ports that a running firewalld or ufw does not mention. The firewall is its owner's to change."""
+    firewalls = (
+        ("firewalld", ["firewall-cmd", "--list-all-zones"], "", "firewall-cmd --add-port={}/tcp, and with --permanent"),
+        ("ufw", ["ufw", "status"], "Status: active", "ufw allow {}/tcp"),
+    )
+    warnings = []
+    for name, command, active, remedy in firewalls:
+        rules = _output(command)
+        if rules and active in rules:
+            warnings += [
+                f"{name} is active and has no rule for port {number}. Open it for clients and load balancers:"
+                f" {remedy.format(number)}"
+                for number in ports
+                if not mentions(rules, number)
+            ]
+    return warnings
+
+
+def mentions(rules: str, number: int) -> bool:
+    """Return whether a listing of firewall rules has the port, alone or in a range. Pure."""
+    ranges = re.findall(r"(?<![\d.])(\d+)(?:[-:](\d+))?(?![\d.])", rules)
+    return any(int(first) <= number <= int(last or first) for first, last in ranges)
+
+
+def _output(command: Sequence[str]) -> str:
+    """Return the output of a firewall's command; "" if that firewall is not installed or not running."""
+    if not shutil.which(command[0]):
+        return ""
+    try:
+        done = subprocess.run(command, capture_output=True, text=True, timeout=10.0, check=False)
+    except (OSError, subprocess.TimeoutExpired):
+        return ""
+    return done.stdout if done.returncode == 0 else ""

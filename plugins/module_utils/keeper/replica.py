@@ -1,0 +1,140 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""Find out whether the local server may serve reads as a replica, and how far it lags, for the health checks."""
+
+from __future__ import annotations
+
+import dataclasses
+from typing import Any, Optional
+
+from ..errors import HaError
+from ..server import schema
+from ..server.session import Session, StatementFailed
+from ..server.state import OFF, ON, VERIFIED
+from .heartbeat import NO_SUCH_THING, Clock, Notes, Open, Worker
+
+POLL_EVERY = 0.5
+QUERY_TIMEOUT = 2.0
+
+_QUERY = f"""SELECT LOWER(@@GLOBAL.server_uuid) AS server_uuid, @@GLOBAL.read_only AS read_only,
+    @@GLOBAL.offline_mode AS offline, LOWER(t.primary_uuid) AS primary_uuid,
+    (SELECT MAX(m.reason <> '') FROM JSON_TABLE(t.members, '$[*]' COLUMNS (
+        uuid CHAR(36) CHARACTER SET ascii PATH '$.server_uuid', reason TEXT PATH '$.out')) m
+        WHERE m.uuid = @@GLOBAL.server_uuid) AS out_of_service,
+    (SELECT r.state FROM {schema.SCHEMA}.rejoin r WHERE r.server_uuid = @@GLOBAL.server_uuid
+        ORDER BY r.term DESC LIMIT 1) AS rejoin,
+    c.SERVICE_STATE AS receiver, LOWER(c.SOURCE_UUID) AS source_uuid, a.SERVICE_STATE AS applier,
+    d.DESIRED_DELAY AS delay, h.sequence, UNIX_TIMESTAMP(NOW(6)) - UNIX_TIMESTAMP(h.written_at) AS heartbeat_age,
+    (SELECT VARIABLE_VALUE FROM performance_schema.global_status WHERE VARIABLE_NAME = 'Uptime') AS uptime
+    FROM (SELECT primary_uuid, members FROM {schema.SCHEMA}.term ORDER BY revision DESC LIMIT 1) t
+    LEFT JOIN {schema.SCHEMA}.heartbeat h ON h.server_uuid = t.primary_uuid
+    LEFT JOIN performance_schema.replication_connection_status c ON c.CHANNEL_NAME = ''
+    LEFT JOIN performance_schema.replication_applier_status a ON a.CHANNEL_NAME = ''
+    LEFT JOIN performance_schema.replication_applier_configuration d ON d.CHANNEL_NAME = ''"""
+
+
+@dataclasses.dataclass(frozen=True)
+class Sample:
+    """One answer of the local server. ``primary_uuid`` is from its newest term row; empty without one.
+
+    ``sequence`` and ``heartbeat_age`` describe the last applied heartbeat of that primary; the age compares the clocks
+    of two hosts. ``rejoin``: the state of this server's last rejoin, empty if it never had one.
+    """
+
+    server_uuid: str = ""
+    primary_uuid: str = ""
+    read_only: bool = True
+    offline: bool = False
+    out_of_service: bool = False
+    rejoin: str = ""
+    receiver: str = OFF
+    source_uuid: str = ""
+    applier: str = OFF
+    delay: int = 0
+    sequence: int = 0
+    heartbeat_age: Optional[float] = None
+    uptime: float = 0.0
+
+
+def obstacle(sample: Sample) -> Optional[tuple[str, str]]:
+    """Return code and text of what keeps this server from serving reads as a replica, or None. Pure.
+
+    A receiver that is reconnecting is no obstacle: the lag shows how stale the data may be.
+    """
+    # A rewound server is marked "pending" on the primary before it starts, so a later heartbeat implies that mark.
+    caught_up = sample.heartbeat_age is not None and sample.heartbeat_age <= sample.uptime
+    obstacles = (
+        (not sample.primary_uuid, "no_term", "replication is not set up"),
+        (sample.primary_uuid == sample.server_uuid, "primary", "its newest term names it as the primary"),
+        (not sample.read_only, "writable", "it is not read-only"),
+        (sample.offline, "offline", "it is in offline_mode"),
+        (sample.out_of_service, "out_of_service", "an operator took it out of service"),
+        (sample.rejoin not in ("", VERIFIED), "unverified", f"its rejoin is not verified ({sample.rejoin})"),
+        (sample.delay > 0, "delayed", f"it is a delayed replica ({sample.delay} s)"),
+        (sample.receiver == OFF, "receiver_stopped", "its receiver (I/O thread) is stopped"),
+        (sample.applier != ON, "applier_stopped", "its applier (SQL thread) is stopped"),
+        (sample.source_uuid != sample.primary_uuid, "wrong_source", "its source is not the primary of its newest term"),
+        (not caught_up, "catching_up", "it has applied no heartbeat written since it started"),
+    )
+    return next(((code, text) for applies, code, text in obstacles if applies), None)
+
+
+class ReplicaMonitor(Worker):
+    """Samples the local server twice a second. ``status`` is the entry ``replica`` of the status file."""
+
+    def __init__(self, notes: Notes, open_session: Open, clock: Clock) -> None:
+        super().__init__("replica", open_session, clock)
+        self._notes = notes
+        self._heartbeat: tuple[str, int] = ("", 0)
+        self._heartbeat_seen_at = 0.0
+        self.status: Optional[dict[str, Any]] = None
+
+    def run(self) -> None:
+        while not self._notes.stopped:
+            try:
+                asked_at = self._clock()
+                self.record(read_sample(self.session()), asked_at)
+            except HaError:
+                # The observer talks to the same server and reports why. The last sample expires by its age.
+                pass
+            self._notes.wait_for_stop(POLL_EVERY)
+
+    def record(self, sample: Sample, asked_at: float) -> None:
+        """Turn a sample into the status."""
+        if (sample.primary_uuid, sample.sequence) != self._heartbeat:
+            self._heartbeat, self._heartbeat_seen_at = (sample.primary_uuid, sample.sequence), asked_at
+        # A primary whose clock is ahead must not hide that nothing new has been applied.
+        lag = max(sample.heartbeat_age or 0.0, asked_at - self._heartbeat_seen_at)
+        code, text = obstacle(sample) or ("replicating", "it replicates from the primary")
+        self.status = {
+            "lag": None if sample.heartbeat_age is None else round(lag, 3),
+            "reason": text,
+            "reason_code": code,
+            "sampled_at": asked_at,
+            "serving": code == "replicating",
+        }
+
+
+def read_sample(session: Session) -> Sample:
+    try:
+        row = session.one(_QUERY, within=QUERY_TIMEOUT)
+    except StatementFailed as error:
+        if error.errno not in NO_SUCH_THING:
+            raise
+        row = {}
+    if not row:
+        return Sample()
+    return Sample(
+        server_uuid=str(row["server_uuid"]),
+        primary_uuid=str(row["primary_uuid"]),
+        read_only=bool(row["read_only"]),
+        offline=bool(row["offline"]),
+        out_of_service=bool(row["out_of_service"]),
+        rejoin=str(row["rejoin"] or ""),
+        receiver=str(row["receiver"] or OFF),
+        source_uuid=str(row["source_uuid"] or ""),
+        applier=str(row["applier"] or OFF),
+        delay=int(row["delay"] or 0),
+        sequence=int(row["sequence"] or 0),
+        heartbeat_age=None if row["heartbeat_age"] is None else float(row["heartbeat_age"]),
+        uptime=float(row["uptime"]),
+    )

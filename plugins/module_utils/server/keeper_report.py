@@ -1,0 +1,67 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""Publish and read the keeper's report on client routing, through the keeper's own session on the local server.
+
+The report is a user variable, so it needs no commit and no further port, and it disappears with the keeper. As with
+the out-of-band heartbeat, only the accounts that may write the heartbeat row are believed.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+from typing import Mapping, Optional, Sequence
+
+from . import spoken_heartbeat
+from .session import Session
+
+VARIABLE = "lossless_ha_keeper_report"
+
+OK_LOCK = "lossless_ha.keeper_ok"
+"""A named lock that the keeper holds while it has no problem. Cheap to poll; only a hint to read the report."""
+
+
+@dataclasses.dataclass(frozen=True)
+class Problem:
+    """A fault in client routing on one host. ``blocks_writes``: as the primary, clients could not reach this host."""
+
+    code: str
+    message: str
+    blocks_writes: bool = True
+
+
+Reports = Mapping[str, Optional[tuple[Problem, ...]]]
+"""By member name; None where no keeper reports."""
+
+
+def publish(session: Session, problems: Sequence[Problem], *, within: float) -> None:
+    """Replace the report in this session."""
+    text = json.dumps([dataclasses.asdict(problem) for problem in problems])
+    session.execute(f"SET @{VARIABLE} = %s", (text,), within=within)
+    take = f"IS_USED_LOCK('{OK_LOCK}') <=> CONNECTION_ID() OR GET_LOCK('{OK_LOCK}', 0)"
+    session.execute(f"DO RELEASE_LOCK('{OK_LOCK}')" if problems else f"DO {take}", within=within)
+
+
+def read(session: Session, *, within: float) -> Optional[tuple[Problem, ...]]:
+    """Return the problems that this server's keeper reports; None if no keeper reports."""
+    for text in spoken_heartbeat.keeper_variable(session, VARIABLE, within=within):
+        try:
+            return tuple(Problem(str(e["code"]), str(e["message"]), bool(e["blocks_writes"])) for e in json.loads(text))
+        except (KeyError, TypeError, ValueError):
+            continue
+    return None
+
+
+def findings(reports: Reports, primary: str) -> tuple[tuple[str, ...], tuple[str, ...]]:
+    """Return what keeps clients from the primary now, and the other problems, as sentences. Pure.
+
+    A missing report counts only where another member has one: keepers of earlier releases publish none.
+    """
+    expected = any(report is not None for report in reports.values())
+    missing = (Problem("keeper_down", "its keeper is not running; run `systemctl start lossless-mysql-ha-keeper`"),)
+    outages, risks = [], []
+    for name, report in sorted(reports.items()):
+        for problem in (missing if expected else ()) if report is None else report:
+            # The role restarts the primary's keeper last, so an older one may still run there.
+            down = name == primary and problem.blocks_writes and report is not None
+            (outages if down else risks).append(f"{name}: {problem.message}")
+    return tuple(outages), tuple(risks)
