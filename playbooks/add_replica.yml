@@ -37,6 +37,12 @@
   gather_facts: true
   become: true
   any_errors_fatal: true
+  pre_tasks:
+    - name: Check the write port, the health port and the VIPs
+      ansible.builtin.include_role:
+        name: lossless.mysql_ha.vip
+        tasks_from: check
+      when: not lookup('lossless.mysql_ha.value', 'mysql_ha_innodb_cluster')
   roles:
     - role: lossless.mysql_ha.server
   tasks:
@@ -84,7 +90,7 @@
   any_errors_fatal: true
   roles:
     - role: lossless.mysql_ha.vip
-      when: lookup('lossless.mysql_ha.value', 'mysql_ha_vip_addresses') | length > 0
+      when: not lookup('lossless.mysql_ha.value', 'mysql_ha_innodb_cluster')
 
 - name: Add the new member to HAProxy
   hosts: "{{ query('lossless.mysql_ha.hosts', 'haproxy', optional=true, skippable=true) }}"

@@ -54,6 +54,12 @@
   gather_facts: true
   become: true
   any_errors_fatal: true
+  pre_tasks:
+    - name: Check the write port, the health port and the VIPs
+      ansible.builtin.include_role:
+        name: lossless.mysql_ha.vip
+        tasks_from: check
+      when: not lookup('lossless.mysql_ha.value', 'mysql_ha_innodb_cluster')
   roles:
     - role: lossless.mysql_ha.server
   tasks:
@@ -128,7 +134,7 @@
   any_errors_fatal: true
   roles:
     - role: lossless.mysql_ha.vip
-      when: lookup('lossless.mysql_ha.value', 'mysql_ha_vip_addresses') | length > 0
+      when: not lookup('lossless.mysql_ha.value', 'mysql_ha_innodb_cluster')
 
 - name: Replace the member in HAProxy
   hosts: "{{ query('lossless.mysql_ha.hosts', 'haproxy', optional=true, skippable=true) }}"

@@ -27,6 +27,11 @@
         fail_msg: >-
           mysql_ha_innodb_cluster is set: run the playbook lossless.mysql_ha.innodb_cluster. Nothing was changed.
         quiet: true
+
+    - name: Check the write port, the health port and the VIPs
+      ansible.builtin.include_role:
+        name: lossless.mysql_ha.vip
+        tasks_from: check
   roles:
     - role: lossless.mysql_ha.server
 
@@ -74,7 +79,7 @@
         (__server_accounts_made | default({})).results | default([])
         | selectattr('pending', 'defined') | selectattr('pending') | list | length > 0
 
-- name: Keepers, which hold the virtual address on the primary
+- name: Deploy the keepers, which hold the lease, the write port and the VIPs
   hosts: "{{ query('lossless.mysql_ha.hosts', 'database', skippable=true) }}"
   gather_facts: true
   become: true
@@ -84,7 +89,6 @@
       ansible.builtin.include_tasks: tasks/foretold.yml
   roles:
     - role: lossless.mysql_ha.vip
-      when: lookup('lossless.mysql_ha.value', 'mysql_ha_vip_addresses') | length > 0
 
 - name: The manager, where the inventory has hosts for it
   hosts: "{{ query('lossless.mysql_ha.hosts', 'manager', optional=true, stand_in=false, skippable=true) }}"
