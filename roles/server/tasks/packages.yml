@@ -1,5 +1,22 @@
 ---
 # An entry point of its own: packages, for all roles. Variable: server_install.
+- name: Packages | look for missing Debian packages
+  ansible.builtin.command:
+    argv: "{{ ['dpkg-query', '--show', '--showformat', '${db:Status-Status} '] + server_install }}"
+    expand_argument_vars: false
+  register: __server_dpkg
+  changed_when: false
+  failed_when: false
+  check_mode: false
+  when: ansible_facts.os_family == 'Debian'
+
+# A new host may have no package index yet. The mirror is contacted only if something is missing.
+- name: Packages | update the package index
+  ansible.builtin.apt:
+    update_cache: true
+  changed_when: false
+  when: ansible_facts.os_family == 'Debian' and (__server_dpkg.rc != 0 or __server_dpkg.stdout.split() | difference(['installed']) | length > 0)
+
 # On RHEL 8 the library of dnf is in a Python that is too old for Ansible, whose modules for packages do not work there.
 - name: Packages | by their module
   ansible.builtin.package:

@@ -56,7 +56,7 @@ def test_each_release_has_its_names(release: str, python: str, packages: list[st
 
 def test_packages_are_installed_where_ansible_has_no_module_for_them() -> None:
     """Ansible 2.17 and later needs Python 3.8, and the library of dnf on RHEL 8 is in 3.6."""
-    by_module, asked, by_hand = tasks("server", "packages").values()
+    *_debian, by_module, asked, by_hand = tasks("server", "packages").values()
     for release, there, expected in (
         ("8", 1, [False, True, True]),
         ("8", 0, [False, True, False]),
@@ -71,6 +71,16 @@ def test_packages_are_installed_where_ansible_has_no_module_for_them() -> None:
     for path in (CHECKOUT / "roles").glob("*/tasks/*.yml"):
         if path.name != "packages.yml":
             assert not re.search(r"ansible\.builtin\.(package|dnf|yum):", path.read_text()), path
+
+
+@pytest.mark.parametrize(
+    ("status", "output", "updated"),
+    [(0, "installed installed ", False), (1, "installed ", True), (0, "installed not-installed ", True)],
+)
+def test_the_package_index_is_updated_only_for_a_missing_package(status: int, output: str, updated: bool) -> None:
+    update = tasks("server", "packages")["Packages | update the package index"]
+    assert applies(update, __server_dpkg={"rc": status, "stdout": output}) is updated
+    assert not applies(update, **given("9"))
 
 
 def test_the_repository_of_percona_is_enough_for_its_packages() -> None:
