@@ -142,7 +142,7 @@ argument_specs:
     short_description: Install the timers that compare
     options: {}
   failover_drill:
-    short_description: Make a fault under load; pause the manager for any but switchover
+    short_description: Inject a fault under load and judge the failover
     options:
       drill_scenario:
         description: The fault
