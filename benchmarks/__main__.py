@@ -17,6 +17,7 @@ from benchmarks import (
     emergency_failover,
     false_failover,
     group_replication,
+    haproxy_outage,
     innodb_cluster,
     large_transaction,
     manager_clusters,
@@ -29,6 +30,7 @@ from benchmarks import (
     rewind,
     session,
     topology_info,
+    write_port_cost,
 )
 from benchmarks.result import Result
 from harness import manager
@@ -62,6 +64,10 @@ BENCHMARKS: Mapping[str, Entry] = {
     manager_failover.NAME: Entry(
         manager_failover.run, "the manager by itself: write outage, five faults and the switchover", 3
     ),
+    haproxy_outage.NAME: Entry(
+        haproxy_outage.run, "write outage through HAProxy beside the VIP: crash, lost host, switchover", 3
+    ),
+    write_port_cost.NAME: Entry(write_port_cost.run, "throughput through the write port against MySQL's own port"),
     group_replication.NAME: Entry(
         group_replication.run, "the same, in turn with Group Replication's own failover (only by its name)", 0
     ),

@@ -11,7 +11,8 @@ which shows what a verdict compares with its threshold, and ten times a second, 
 that lie between two ticks as well (``standstill.py``).
 
 ``false_failover_*`` are ratios: the threshold over the 99.9th percentile, and 2 is asked for. Any failover, and any
-verdict of death of either watcher, makes the command fail.
+verdict of death of either watcher, makes the command fail. So does any mark-down by HAProxy's checks for the writer
+endpoint. Those for the reader endpoint are only reported: under full load a replica may really lag.
 """
 
 from __future__ import annotations
@@ -43,6 +44,7 @@ from benchmarks import session
 from benchmarks.figures import HIGHER, Series, percentile
 from benchmarks.result import Result
 from benchmarks.standstill import Seen
+from drills.balancer.instance import Instance
 from harness import access
 from harness.cluster import Cluster
 from harness.errors import HarnessError
@@ -174,6 +176,21 @@ def ratio_result(one: Quantity, condition: Condition, version: str, started_at: 
     )
 
 
+def mark_downs(before: Mapping[str, Any], after: Mapping[str, Any]) -> dict[str, int]:
+    """Return the mark-downs between two statuses of HAProxy, by backend.
+
+    :raises HarnessError: HAProxy was reloaded or restarted, which resets its counters.
+    """
+    if before["pid"] != after["pid"]:
+        raise HarnessError("HAProxy was reloaded or restarted during the measurement")
+
+    def total(status: Mapping[str, Any], backend: str) -> int:
+        # A standby server only repeats the state of its entry in the backend hosts.
+        return sum(one["mark_downs"] for name, one in status["backends"][backend].items() if ":" not in name)
+
+    return {backend: total(after, backend) - total(before, backend) for backend in before["backends"]}
+
+
 def lines(found: Sequence[Quantity]) -> str:
     """The table of gaps and thresholds."""
     rows = [("quantity", "number", "p99.9", "worst", "threshold", "", "ratio")]
@@ -237,7 +254,9 @@ def measure(cluster: Cluster, minutes: float) -> list[Result]:
     primary = cluster.primary()
     manager.ready(primary.name)
     known = [entry["id"] for entry in manager.history()]
-    started_at = time.time()
+    haproxy = Instance(cluster)
+    haproxy.wait_for(primary.name)
+    started_at, routing = time.time(), haproxy.status()
     with contextlib.ExitStack() as stack:
         prefix = cluster.hosts.network_of(APPLICATION_HOST)
         writer = stack.enter_context(Writer(cluster.access, prefix=prefix, load=LOAD))
@@ -248,6 +267,7 @@ def measure(cluster: Cluster, minutes: float) -> list[Result]:
         with Watch() as watch:
             _until(writer, minutes)
         found = _ended(process)
+        marked = mark_downs(routing, haproxy.status())
         commits = len(writer.acknowledged(primary.server_uuid)) - before
     seen, entries = found["seen"], manager.since(known)
     journal = cluster.hosts.run(
@@ -277,7 +297,22 @@ def measure(cluster: Cluster, minutes: float) -> list[Result]:
         started_at,
         must=True,
     )
-    return [count, *(ratio_result(one, watch.condition, version, started_at, notes[:1]) for one in every)]
+    false_mark_downs = Result(
+        f"{NAME}_mark_downs",
+        Series("1", (float(marked["writer"] + marked["hosts"]),)),
+        [watch.condition],
+        version,
+        0.0,
+        {backend: Series("1", (float(number),)) for backend, number in marked.items()},
+        notes[:1],
+        started_at,
+        must=True,
+    )
+    return [
+        count,
+        false_mark_downs,
+        *(ratio_result(one, watch.condition, version, started_at, notes[:1]) for one in every),
+    ]
 
 
 def _asked(seen: Mapping[str, Any]) -> int:

@@ -26,7 +26,7 @@ from benchmarks.phases import Phases
 from benchmarks.result import Result
 from harness.cluster import Cluster
 from harness.errors import HarnessError
-from harness.hosts import KILLED
+from harness.hosts import KILLED, Hosts
 from harness.manager import APPLICATION_HOST, BY, PROMOTED, Manager
 from harness.writer import Writer
 
@@ -116,7 +116,7 @@ class Outages:
                 raise HarnessError(f"{error}; {_told(manager.since(known))}") from error
             last = writer.acknowledged(old.server_uuid)[-1]
             if kind.faults:
-                self._fence(old.name, kind.faults)
+                fence(cluster.hosts, old.name, kind.faults)
         entries = manager.since(known)
         promoted = [entry for entry in entries if entry["outcome"] == PROMOTED]
         if len(promoted) != 1:
@@ -139,13 +139,13 @@ class Outages:
         outage = float(first["ended"] - last["ended"])
         return outage * (1000 if kind.unit == "ms" else 1), phases.last()
 
-    def _fence(self, old: str, faults: Sequence[str]) -> None:
-        """A deposed primary with waiting commits is killed before anything reaches it again; only that ends them."""
-        hosts = self._cluster.hosts
-        if KILLED not in faults and hosts.runs(old) and hosts.mysqld_runs(old):
-            hosts.kill(old)
-        for fault in reversed(faults):
-            hosts.heal(old, fault)
+
+def fence(hosts: Hosts, old: str, faults: Sequence[str]) -> None:
+    """A deposed primary with waiting commits is killed before anything reaches it again; only that ends them."""
+    if KILLED not in faults and hosts.runs(old) and hosts.mysqld_runs(old):
+        hosts.kill(old)
+    for fault in reversed(faults):
+        hosts.heal(old, fault)
 
 
 def _told(entries: Sequence[dict[str, object]]) -> str:

@@ -51,7 +51,7 @@ def run(cluster: Cluster, runs: int, quick: bool) -> Sequence[Result]:
     seconds = QUICK_SECONDS if quick else SECONDS
     measured: dict[tuple[Mode, int], _Measured] = defaultdict(lambda: _Measured([], [], []))
     started_at = time.time()
-    with switched(cluster, primary.name, others) as switch, _table(cluster, member):
+    with switched(cluster, primary.name, others) as switch, bench_table(cluster, member):
         for count in CLIENTS:
             with _connected(switch, member, cluster, count) as sets:
                 for clients in sets.values():
@@ -118,7 +118,7 @@ def _result(mode: Mode, clients: int, one: _Measured, version: str, started_at: 
 
 
 @contextmanager
-def _table(cluster: Cluster, primary: Member) -> Iterator[None]:
+def bench_table(cluster: Cluster, primary: Member) -> Iterator[None]:
     """Made by the account that uses it, and gone afterwards."""
     session = Session.connect(
         primary.name, primary.host, primary.replication_port, cluster.access.writer, within=STATEMENT
