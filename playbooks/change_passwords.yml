@@ -1,6 +1,25 @@
 ---
 # Passwords of the collection's accounts are changed while everybody stays logged in: write the new ones into the vault,
 # then run this. Until its end each account has both. Safe to run again.
+- name: Check the inventory
+  hosts: all
+  gather_facts: false
+  any_errors_fatal: true
+  tasks:
+    - name: Refuse while a replica is delayed
+      run_once: true
+      ansible.builtin.assert:
+        that: change_passwords_delayed | length == 0
+        fail_msg: >-
+          {{ change_passwords_delayed | join(', ') }} would get the new passwords only after the replication delay, and
+          could not be managed until then. Nothing was changed. Remove the delay with site and the old passwords, let the
+          replica catch up, change the passwords, then set the delay again.
+        quiet: true
+      vars:
+        change_passwords_delayed: >-
+          {{ query('lossless.mysql_ha.members') | selectattr('replication_delay', 'defined')
+             | selectattr('replication_delay') | map(attribute='name') | list }}
+
 - name: The servers, their replicas and keepers
   ansible.builtin.import_playbook: site.yml
 

@@ -61,8 +61,21 @@ options:
       acknowledges:
         description:
           - Whether the server's acknowledgement counts while it is a replica.
+          - V(false) makes it an asynchronous read replica, which is never promoted.
         type: bool
         default: true
+      replication_delay:
+        description:
+          - Seconds by which the server applies transactions late (C(SOURCE_DELAY)).
+          - A delayed replica needs O(members[].acknowledges=false).
+        type: int
+        default: 0
+      never_promote:
+        description:
+          - Whether the server is excluded from elections and switchovers. It may still acknowledge.
+          - Only an emergency failover that names the server promotes it.
+        type: bool
+        default: false
 attributes:
   action_group:
     description: Use C(group/lossless.mysql_ha.all) in C(module_defaults) to set the connection once.

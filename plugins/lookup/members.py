@@ -38,7 +38,7 @@ from typing import Any
 from ansible.errors import AnsibleLookupError
 from ansible.plugins.lookup import LookupBase
 
-from ..plugin_utils.inventory import inventory, member, names
+from ..plugin_utils.inventory import completed, inventory, member, names
 from ..plugin_utils.variables import value_here
 
 
@@ -52,7 +52,7 @@ class LookupModule(LookupBase):
         if hosts is None:
             given = value_here("mysql_ha_members", variables, self._templar)
             if given is not None:
-                return [{**member("", {}), **each} for each in given]
+                return [completed(each) for each in given]
             pattern = value_here("mysql_ha_hosts", variables, self._templar)
             hosts = names(inventory(self._loader, variables["groups"]), pattern)
             if not hosts:

@@ -59,6 +59,8 @@ MEMBERS_SPEC: dict[str, Any] = {
             "city": {"type": "str", "default": ""},
             "priority": {"type": "int", "default": 100},
             "acknowledges": {"type": "bool", "default": True},
+            "replication_delay": {"type": "int", "default": 0},
+            "never_promote": {"type": "bool", "default": False},
         },
     },
 }

@@ -28,6 +28,8 @@ MEMBER_OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
     "city": (str, ""),
     "priority": (int, 100),
     "acknowledges": (bool, True),
+    "replication_delay": (int, 0),
+    "never_promote": (bool, False),
 }
 """What each service may be told of a server."""
 

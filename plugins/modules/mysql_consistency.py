@@ -38,7 +38,7 @@ options:
     default: ""
   replicas:
     description:
-      - The members to compare, by name. Without it, all others.
+      - The members to compare, by name. Without it, all others that are not delayed.
     type: list
     elements: str
     default: []

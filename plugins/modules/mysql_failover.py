@@ -179,6 +179,14 @@ errant:
   description: GTID sets that only one server has, by its name.
   returned: success
   type: dict
+read_replicas:
+  description:
+    - What became of each read replica that is in service, by its name. None of these fails the run.
+    - V(follows), V(ahead) (it has errant transactions and was stopped), V(stopped) (its applier was not running, so it
+      was left alone), V(unreachable) or V(failed).
+  returned: success
+  type: dict
+  sample: {db4: follows, db5: ahead}
 notes:
   description: What else a person should know.
   returned: success

@@ -22,7 +22,10 @@ description:
     Only when the promotion was proven, semi-sync had not degraded, and every transaction that is cut was only
     prepared. Afterwards the service C(lossless-mysql-ha-rejoin) compares it with the primary.
   - >-
-    Clone: when neither is possible. Everything on it is replaced by a copy of another server.
+    Discard: a replica that was ahead of the new primary, and has applied none of it. Its relay logs are archived and
+    deleted, and it keeps its data. This is the usual way for a delayed replica.
+  - >-
+    Clone: when none of these is possible. Everything on it is replaced by a copy of another server.
   - >-
     Transactions that a client may have been told OK for are never undone by themselves: the module archives them,
     stops, and names them. A person gives them up with O(given_up).
@@ -133,7 +136,7 @@ state:
   type: str
   sample: start_needed
 way:
-  description: How it comes back, V(none) (nothing extra), V(rewind) or V(clone).
+  description: How it comes back, V(none) (nothing extra), V(rewind), V(discard) or V(clone).
   returned: success
   type: str
   sample: rewind

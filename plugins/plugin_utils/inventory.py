@@ -20,6 +20,8 @@ _MEMBER = {
     "priority": "mysql_ha_priority",
     "acknowledges": "mysql_ha_acknowledges",
 }
+_WHEN_SET = {"replication_delay": "mysql_ha_replication_delay", "never_promote": "mysql_ha_never_promote"}
+"""Left out at their defaults, so that the services' configuration files change only where these are used."""
 
 
 def inventory(loader: Any, groups: Mapping[str, Iterable[str]]) -> InventoryManager:
@@ -40,4 +42,10 @@ def names(manager: InventoryManager, pattern: Any) -> list[str]:
 def member(name: str, its: Variables) -> dict[str, Any]:
     """A database host in the form that the modules take (``members:``)."""
     said = {option: value_there(variable, its, name) for option, variable in _MEMBER.items()}
-    return {"name": name, **said, "host": said["host"] or name}
+    optional = {option: value for option, variable in _WHEN_SET.items() if (value := value_there(variable, its, name))}
+    return {"name": name, **said, **optional, "host": said["host"] or name}
+
+
+def completed(given: Mapping[str, Any]) -> dict[str, Any]:
+    """An entry of ``mysql_ha_members`` with the defaults that a host would have."""
+    return {**member("", {"mysql_ha_replication_delay": given.get("replication_delay")}), **given}

@@ -89,6 +89,8 @@ _MEMBERS = values.mappings(
     city=values.text,
     priority=values.number(),
     acknowledges=values.yes_no,
+    replication_delay=_DELAY,
+    never_promote=values.yes_no,
 )
 
 WRITE_PORT = 3307

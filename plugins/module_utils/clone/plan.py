@@ -153,6 +153,7 @@ def donors_in_order(
         if (spare or s.name not in acknowledging)
         and s.applier
         and s.applier.state == ON
+        and not s.applier.delay
         and primary.purged <= s.executed
         and not incomplete(s, primary)
     ]

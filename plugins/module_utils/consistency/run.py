@@ -65,7 +65,7 @@ class Request:
     """What is compared.
 
     :param primary: empty: the one that a group has elected or the newest term names, else the only writable one.
-    :param replicas: empty: all other members.
+    :param replicas: empty: all other members that are not delayed.
     :param include: patterns ``schema.table`` or ``schema``; empty: every table. ``exclude``: those not.
     :param recent: for the modes ``recent_time`` and ``recent_binlog``.
     :param assertions: for mode ``business``.
@@ -251,7 +251,8 @@ class _Run:
         names = [member.name for member in self._pool.members]
         for name in self._request.replicas:
             self._pool.member(name)
-        wanted = [name for name in dict.fromkeys(self._request.replicas or names) if name != primary.name]
+        current = [member.name for member in self._pool.members if not member.replication_delay]
+        wanted = [name for name in dict.fromkeys(self._request.replicas or current) if name != primary.name]
         if not wanted:
             raise HaError(
                 "nothing_to_compare",

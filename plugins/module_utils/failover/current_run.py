@@ -17,7 +17,7 @@ from ..topology import diagnose as verdicts
 from ..topology.diagnose import Diagnosis, diagnose
 from ..topology.proof import Proof
 from ..topology.testimony import Testimony
-from . import plan
+from . import plan, read_replicas
 from .faults import reach
 from .plan import EMERGENCY, Elected, NextTerm, Request, Start
 from .report import Refused, Report
@@ -45,6 +45,10 @@ class Effects(Protocol):
 
     def follow(
         self, states: Sequence[ServerState], target: Member, *, acknowledge: bool
+    ) -> dict[str, Optional[HaError]]: ...
+
+    def follow_unless_ahead(
+        self, states: Sequence[ServerState], target: Member, primary: ServerState
     ) -> dict[str, Optional[HaError]]: ...
 
     def connected(self, names: Sequence[str], enough: Optional[int] = None) -> dict[str, Optional[HaError]]: ...
@@ -117,7 +121,10 @@ class Run:
         reach(f"{name}:after")
 
     def look(self) -> tuple[Observation, Diagnosis]:
-        observation = self.effects.observe()
+        if self.request.mode == EMERGENCY:
+            observation = read_replicas.observe_without(self.effects, self.members, self.request.primary)
+        else:
+            observation = self.effects.observe()
         diagnosis = diagnose(observation, acknowledgement=self._acknowledgement)
         if not self.report.topology_before:
             self.report.topology_before = {name: s.verdict for name, s in diagnosis.servers.items()}
@@ -177,6 +184,7 @@ class Run:
             self.request,
             proof=proof,
             run_id=self.journal.run_id,
+            inherited=elected.received,
         )
 
     def write_promotion(self, start: Start, elected: Elected, proof: Proof) -> None:
@@ -193,11 +201,12 @@ class Run:
         )
 
     def verify(self, new_primary: str, row: TermRow) -> Report:
-        """Events come home, and a last look says what the cluster is now. This ends the run."""
+        """Enable events, check what the cluster is now, and re-point the read replicas. This ends the run."""
         with self.phase("verify"):
             self.report.events, failures = self.effects.enable_events(new_primary)
             self.report.notes += failures
-            after = diagnose(self.effects.observe(), acknowledgement=row.acknowledgement)
+            seen = self.effects.observe()
+            after = diagnose(seen, acknowledgement=row.acknowledgement)
             self.report.topology_after = {name: s.verdict for name, s in after.servers.items()}
             if after.primary != new_primary or after.servers[new_primary].verdict != verdicts.PRIMARY:
                 raise HaError(
@@ -207,8 +216,19 @@ class Run:
                     next_step="Run again.",
                 )
             self.report.errant.update({name: str(gtids) for name, gtids in after.errant.items()})
+        names = read_replicas.in_service(self.members, row)
+        if names:
+            with self.phase("read_replicas"):
+                self._repoint_read_replicas(names, seen, new_primary, row)
         self.journal.write(END, how="promoted", report=self.report.as_result())
         return self.report
+
+    def _repoint_read_replicas(self, names: Sequence[str], seen: Observation, new_primary: str, row: TermRow) -> None:
+        changed = read_replicas.repoint(self.effects, names, seen, new_primary, self.report)
+        if changed:
+            now = dataclasses.replace(seen, answers={**seen.answers, **self.effects.observe(changed).answers})
+            after = diagnose(now, acknowledgement=row.acknowledgement)
+            self.report.topology_after.update({name: after.servers[name].verdict for name in changed})
 
 
 def require_behind(elected: Elected, row: TermRow, outcome: Mapping[str, Optional[HaError]]) -> None:

@@ -14,7 +14,7 @@ import time
 from typing import Any, Callable, Optional, Sequence
 
 from ..errors import HaError, defect, together
-from ..gtid import GtidSet
+from ..gtid import EMPTY, GtidSet
 from ..replication import repoint, semi_sync
 from ..server import applier, client_sessions, schema
 from ..server import budget as budgets
@@ -27,6 +27,7 @@ from ..server.locks import KEEP_EVERY, Locks
 from ..server.pool import in_parallel
 from ..server.session import Session, StatementFailed, identifier
 from ..server.state import Member, Observation, ServerState, TermRow
+from ..topology import lineage
 from ..topology.observe import Members
 
 FREEZE_SECONDS = 8.0
@@ -231,7 +232,29 @@ class LiveEffects:
         self, states: Sequence[ServerState], target: Member, *, acknowledge: bool
     ) -> dict[str, Optional[HaError]]:
         """Make these servers follow the target, in parallel, without losing a relay log."""
+        return self._follow(states, target, acknowledge, self._deadline, lambda received: EMPTY)
 
+    def follow_unless_ahead(
+        self, states: Sequence[ServerState], target: Member, primary: ServerState
+    ) -> dict[str, Optional[HaError]]:
+        """The same for read replicas. One with transactions that the primary lacks is stopped instead, and its error
+        is ``errant_transactions``.
+
+        :raises HaError: the primary's history could not be read; nothing was changed.
+        """
+        promotions = schema.read_promotions(self._session(primary.name), within=self._deadline)
+        return self._follow(
+            states, target, False, FREEZE_SECONDS, lambda received: lineage.ahead(received, primary, promotions)
+        )
+
+    def _follow(
+        self,
+        states: Sequence[ServerState],
+        target: Member,
+        acknowledge: bool,
+        within: float,
+        errant: Callable[[GtidSet], GtidSet],
+    ) -> dict[str, Optional[HaError]]:
         def one(state: ServerState) -> Callable[[Session], bool]:
             def work(session: Session) -> bool:
                 repoint.repoint(
@@ -244,14 +267,15 @@ class LiveEffects:
                     connect_retry=self._login.connect_retry,
                     heartbeat_period=self._login.heartbeat_period,
                     acknowledge=acknowledge,
-                    within=self._deadline,
+                    errant=errant,
+                    within=within,
                 )
                 return True
 
             return work
 
         work = {s.name: (lambda s=s: one(s)(self._session(s.name))) for s in states}
-        outcome = in_parallel(work, within=self._deadline * 1.5)
+        outcome = in_parallel(work, within=within * 1.5)
         late = HaError("deadline_exceeded", "not done in time")
         return {n: (v if isinstance(v, HaError) else None if v else late) for n, v in outcome.items()}
 

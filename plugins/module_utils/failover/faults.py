@@ -22,6 +22,7 @@ PHASES = (
     "term",
     "demote",
     "verify",
+    "read_replicas",
 )
 POINTS = tuple(f"{phase}:{moment}" for phase in PHASES for moment in ("before", "after"))
 

@@ -11,7 +11,7 @@ import dataclasses
 from types import MappingProxyType
 from typing import Any, Mapping, Optional, Sequence, Union
 
-from ..gtid import GtidSet, union
+from ..gtid import EMPTY, GtidSet, union
 from ..refusal import Reason, Refusal, names_a_person
 from ..server.settings import unfit_to_serve
 from ..server.state import NOT_SUPPORTED, ON, REFUSED, Member, NoAnswer, Observation, ServerState, TermRow
@@ -105,6 +105,22 @@ def registered_names(term: TermRow, observation: Observation) -> dict[str, str]:
     """
     uuids = {m.server_uuid for m in term.acknowledgers}
     return {s.name: s.server_uuid for s in observation.states.values() if s.server_uuid in uuids}
+
+
+def is_read_replica(member: Member, term: TermRow) -> bool:
+    """Whether no failover depends on this member: the term row does not count it, and it is not meant to be counted.
+
+    The configuration decides for rows from releases that did not record read replicas.
+    """
+    entries = [m for m in term.members if m.name == member.name or (m.host, m.port) == (member.host, member.port)]
+    if any(m.acknowledges or m.server_uuid == term.primary_uuid for m in entries):
+        return False
+    return bool(entries) and (not member.acknowledges or any(m.read_replica for m in entries))
+
+
+def _marked_never(term: TermRow, members: Sequence[Member]) -> frozenset[str]:
+    """The members marked ``never_promote`` by the caller or by the term row: a caller's list may be out of date."""
+    return frozenset(m.name for m in (*members, *term.members) if m.never_promote or m.replication_delay)
 
 
 def may_start(request: Request, observation: Observation, diagnosis: Diagnosis) -> Union[Start, Refusal]:
@@ -291,6 +307,7 @@ def _fit(
         silent = observation.silent.get(name)
         state = observation.states.get(name)
         out = state is not None and state.server_uuid in term.out_of_service
+        read_replica = is_read_replica(observation.member(name), term)
         return [
             _reason(
                 "not_an_acknowledger",
@@ -300,6 +317,8 @@ def _fit(
                 if silent
                 else "Bring it back into service first (mysql_member, or mysql-ha member bring-back)."
                 if out
+                else "It is a read replica. Name another server."
+                if read_replica
                 else "Converge it with the replication role, then run again.",
                 verdict=verdict.verdict,
                 reasons=list(verdict.reasons),
@@ -322,6 +341,15 @@ def _fit(
                 f"{name} applies {state.applier.delay} s late on purpose",
                 "Name another server.",
                 delay=state.applier.delay,
+            )
+        ]
+    if name in _marked_never(term, observation.members):
+        return [
+            _reason(
+                "never_promoted",
+                f"{name} is marked never_promote",
+                "Name another server; or remove mysql_ha_never_promote and run the playbook lossless.mysql_ha.site.",
+                member=name,
             )
         ]
     return []
@@ -521,6 +549,7 @@ def elect(
 
     :param excluded: servers whose applier was stuck on the way, and why.
     """
+    request = dataclasses.replace(request, never=(*request.never, *_marked_never(start.term, members)))
     sound = [s for s in servers if not errant.get(s.name)]
     if not sound:
         return _refuse(
@@ -615,11 +644,13 @@ def next_term(
     *,
     proof: str,
     run_id: str,
+    inherited: GtidSet = EMPTY,
 ) -> Union[NextTerm, Refusal]:
     """The term row of the new primary: who may acknowledge from now on, and k.
 
     :param following: the names of the servers that are made to follow the elected one and may acknowledge.
     :param uuids: server_uuid by name, of the servers that answered.
+    :param inherited: what the elected server holds at its promotion.
     """
     old = {m.server_uuid: m for m in start.term.members}
     rows = []
@@ -630,7 +661,19 @@ def next_term(
         acknowledges = member.name in following or uuid == elected_uuid
         # Who was taken out of service stays out: it is nobody's follower here.
         out = old[uuid].out if uuid in old and not acknowledges else ""
-        rows.append(dataclasses.replace(member, server_uuid=uuid, acknowledges=acknowledges, out=out))
+        # Only convergence changes a member's role.
+        role = old.get(uuid, member)
+        rows.append(
+            dataclasses.replace(
+                member,
+                server_uuid=uuid,
+                acknowledges=acknowledges,
+                out=out,
+                replication_delay=role.replication_delay,
+                never_promote=role.never_promote,
+                read_replica=role.read_replica or is_read_replica(member, start.term),
+            )
+        )
     kept = {m.server_uuid for m in rows}
     rows += [dataclasses.replace(m, acknowledges=False) for uuid, m in old.items() if uuid not in kept]
     n = len([m for m in rows if m.acknowledges and m.server_uuid != elected_uuid])
@@ -662,6 +705,7 @@ def next_term(
         proof=proof,
         run_id=run_id,
         reason=f"{start.mode}: {start.old_primary} to {elected}",
+        inherited=str(inherited),
     )
     return NextTerm(row, tuple(notes))
 
@@ -701,6 +745,11 @@ def may_promote(proof: Proof, request: Request) -> Optional[Refusal]:
 
 def sentences(start: Start, observation: Observation) -> list[str]:
     """The plan in words, for check mode and the report."""
+    read_replicas = ", ".join(m.name for m in start.term.read_replicas if not m.out)
+    return _promotion_sentences(start) + ([f"re-point the read replicas {read_replicas}"] if read_replicas else [])
+
+
+def _promotion_sentences(start: Start) -> list[str]:
     who = ", ".join(start.acknowledgers)
     if start.mode == EMERGENCY:
         return [

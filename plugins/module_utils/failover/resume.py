@@ -192,6 +192,7 @@ def _still_holds(run: Run, begun: _Begun, observation: Observation, state: Serve
         for s in observation.states.values()
         # What a fenced primary alone has was never acknowledged: it waited when it was closed, or died.
         if not (fenced and s.server_uuid == start.old_primary_uuid)
+        and not plan.is_read_replica(run.member(s.name), start.term)
         and (surplus := (s.received - state.received).of([start.old_primary_uuid]))
     }
     if beyond or (old is not None and old.writable and not (fenced and start.cut)):

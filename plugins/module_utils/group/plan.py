@@ -138,6 +138,10 @@ class _Planner:
 
     def _objections(self) -> Iterator[Reason]:
         snapshot, wish, source = self.snapshot, self.wish, self.source
+        special = ", ".join(m.name for m in snapshot.members if m.never_promote or m.replication_delay)
+        if special:
+            message = f"{special}: a group may elect any member, so never_promote and replication_delay cannot be kept"
+            yield Reason("cluster_option_invalid", message, {}, "Remove them; a low priority makes election unlikely.")
         if not snapshot.formed:
             yield from preflight.of_new_group(snapshot, wish, source)
             yield from preflight.of_server(source, source)

@@ -34,6 +34,8 @@ seconds since the epoch, durations are in seconds unless a key ends in ``_ms``; 
         members      {name: {address, zone, city, role (primary|replica|none), answer (ok|refused|timed_out|...),
                       answered_at, writable, receiver (ON|CONNECTING|OFF|""), source, lag_s, message,
                       acknowledges (registered to, and switched on; None for the primary, and without an answer),
+                      read_replica (configured not to acknowledge), replication_delay_s (lag_s is what exceeds it),
+                      never_promote, errant (its errant transactions at the last full look, or ""),
                       out_of_service (why a person took it out, or ""),
                       stuck (why it receives nothing though it is attached, or ""),
                       applies_nothing_s (for how long it has received and applied nothing, or None),

@@ -336,7 +336,7 @@ def _members(document: Document, place: Place, entries: list[Any]) -> tuple[tupl
         if values.pop("never"):
             never.append(values["name"])
         members.append(Member(**values))
-    if len(never) == len(members):
+    if all(m.name in never or m.never_promote for m in members):
         raise document.invalid(where, "every member is never to be promoted: set automatic to false instead")
     return tuple(members), tuple(never)
 

@@ -217,7 +217,21 @@ def idle_members(watched: Watched, primary: str) -> dict[str, float]:
     moved = own.answer.asked_at - own.beat_from
     # Who receives nothing has nothing to apply.
     deaf = stuck_members(watched, primary)
-    return {name: still for name, still in found.items() if still - moved > APPLIES_WITHIN and name not in deaf}
+    idle = {name: still for name, still in found.items() if still - moved > APPLIES_WITHIN and name not in deaf}
+    return {name: still for name, still in idle.items() if not _waits_for_its_delay(watched, name, own.answer)}
+
+
+def delay_of(watched: Watched, name: str) -> int:
+    """The replication delay of a member by the term row; none for the primary."""
+    term = watched.term
+    return next((m.replication_delay for m in term.read_replicas if m.name == name), 0) if term else 0
+
+
+def _waits_for_its_delay(watched: Watched, name: str, primary: Sample) -> bool:
+    delay, sample = delay_of(watched, name), watched.marks[name].sample
+    if not delay or sample is None:
+        return False
+    return primary.beat_written_at - sample.beat_written_at <= delay + APPLIES_WITHIN
 
 
 def obstacles(watched: Watched, found: Verdict, lower_k: str) -> tuple[str, ...]:

@@ -110,7 +110,8 @@ def _promotion(
     heard = testimony.judge(start.term, state, held)
     facts = proof.gather(start.term, state, held, heard, at=frozen.wall)
     refusal = plan.may_promote(proof.prove(start.term, state, held, heard, facts), request)
-    others = [s for s in frozen.states.values() if s.name != elected.name and not surplus.get(s.name)]
+    registered = [frozen.states[name] for name in start.acknowledgers]
+    others = [s for s in registered if s.name != elected.name and not surplus.get(s.name)]
     following = [s.name for s in others if s.received <= state.received and s.name not in ill]
     uuids = {name: s.server_uuid for name, s in frozen.states.items()}
     term = plan.next_term(

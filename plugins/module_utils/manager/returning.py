@@ -12,6 +12,8 @@ A receiver that has ended with an error is started again: what ended it may be o
 that somebody stopped is left alone, unless so few are left that nobody can write.
 
 A replica whose semi-sync is set up as a primary's applies nothing: that is switched off.
+
+A read replica that missed a change of primary is re-pointed, or stopped if it is ahead of the new primary.
 """
 
 from __future__ import annotations
@@ -35,11 +37,27 @@ def returned(term: TermRow, answers: Mapping[str, Answer], members: Sequence[Mem
         if not isinstance(answer, Sample) or name not in wanted or answer.server_uuid == term.primary_uuid:
             continue
         entry = by_uuid.get(answer.server_uuid)
-        if entry is None or entry.acknowledges or entry.out:
+        if entry is None or entry.acknowledges or entry.out or entry.read_replica:
             continue
         if answer.attached_to(term.primary_uuid) and not answer.writable and not answer.offline:
             found.append(name)
     return tuple(sorted(found))
+
+
+STRAYED_AGAIN = 30.0
+"""The longest pause between two checks of a read replica that cannot follow."""
+
+
+def strayed(term: TermRow, answers: Mapping[str, Answer]) -> tuple[str, ...]:
+    """The read replicas whose source is not the primary, or whose receiver has an error; by name."""
+    in_service = {member.server_uuid for member in term.read_replicas if not member.out}
+    return tuple(
+        name
+        for name, answer in sorted(answers.items())
+        if isinstance(answer, Sample) and answer.server_uuid in in_service and answer.receiver
+        if not answer.writable and not answer.attached_to(term.primary_uuid)
+        if answer.source_uuid != term.primary_uuid or answer.error_number
+    )
 
 
 OPEN_AGAIN = 5.0

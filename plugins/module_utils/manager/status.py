@@ -40,6 +40,7 @@ def cluster_status(
     acting = view.decision.action
     stuck = readiness.stuck_members(view.watched, view.verdict.primary)
     doing = survey.doing if survey is not None else {}
+    errant = survey.errant if survey is not None else {}
     idle = readiness.idle_members(view.watched, view.verdict.primary)
     return {
         "verdict": view.verdict.verdict,
@@ -66,6 +67,7 @@ def cluster_status(
                 "stuck": stuck.get(m.name, ""),
                 "applies_nothing_s": idle.get(m.name),
                 "doing": doing.get(m.name, ""),
+                "errant": errant.get(m.name, ""),
             }
             for m in view.config.members
         },
@@ -130,6 +132,9 @@ def _member(view: View, name: str, now: float, monotonic: float) -> dict[str, An
         "receiver": sample.receiver if sample and not silent else "",
         "source": _source(view, sample) if sample and not silent else "",
         "lag_s": _lag(view, name, sample) if not silent else None,
+        "read_replica": _is_read_replica(view, name),
+        "replication_delay_s": readiness.delay_of(view.watched, name),
+        "never_promote": member.never_promote or name in view.config.never,
         "acknowledges": _acknowledges(view, name, sample) if sample and not silent else None,
         "message": message,
         "out_of_service": _out_of_service(view, name, sample),
@@ -143,7 +148,12 @@ def _returning(view: View, sample: Sample) -> bool:
     term = view.watched.term
     entry = next((m for m in term.members if m.server_uuid == sample.server_uuid), None) if term else None
     wanted = any(m.name == sample.name and m.acknowledges for m in view.config.members)
-    return entry is not None and wanted and not entry.acknowledges and not entry.out
+    return entry is not None and wanted and not (entry.acknowledges or entry.out or entry.read_replica)
+
+
+def _is_read_replica(view: View, name: str) -> bool:
+    term = view.watched.term
+    return term is not None and name in {m.name for m in term.read_replicas}
 
 
 def _out_of_service(view: View, name: str, sample: Optional[Sample]) -> str:
@@ -164,13 +174,15 @@ def _source(view: View, sample: Sample) -> str:
 
 
 def _lag(view: View, name: str, sample: Optional[Sample]) -> Optional[float]:
-    """By how much this member's heartbeat row is older than the primary's; both times are of the primary's clock."""
+    """By how much this member's heartbeat row is older than the primary's, beyond its replication delay; both times
+    are of the primary's clock."""
     primary = view.watched.marks.get(view.verdict.primary)
     if sample is None or primary is None or primary.sample is None or sample.beat_sequence < 0:
         return None
     if name == view.verdict.primary:
         return None
-    return round(max(primary.sample.beat_written_at - sample.beat_written_at, 0.0), 3)
+    behind = primary.sample.beat_written_at - sample.beat_written_at
+    return round(max(behind - readiness.delay_of(view.watched, name), 0.0), 3)
 
 
 def _acknowledges(view: View, name: str, sample: Sample) -> Optional[bool]:

@@ -46,6 +46,7 @@ class Survey:
 
     ``elected``: who would be promoted; ``reasons``: why nobody would be. ``risks``: sentences about what hinders no
     failover, and is not as it should be. ``doing``: members that are being cloned or compared, and how far that is.
+    ``errant``: the errant transactions of each member that has some.
     """
 
     at: float
@@ -54,6 +55,7 @@ class Survey:
     reasons: tuple[Reason, ...] = ()
     risks: tuple[str, ...] = ()
     doing: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    errant: Mapping[str, str] = dataclasses.field(default_factory=dict)
 
 
 Ask = Callable[[ClusterConfig, Mapping[str, str]], Survey]
@@ -70,7 +72,8 @@ def by_asking(config: ClusterConfig, stuck: Mapping[str, str]) -> Survey:
         pool.close()
     rehearsed = rehearse(config, observation, stuck)
     revision = observation.term.revision if observation.term else 0
-    return Survey(observation.wall, revision, rehearsed.elected, rehearsed.reasons, risks(found), doing)
+    errant = {name: str(gtids) for name, gtids in found.errant.items()}
+    return Survey(observation.wall, revision, rehearsed.elected, rehearsed.reasons, risks(found), doing, errant)
 
 
 def risks(found: Diagnosis) -> tuple[str, ...]:

@@ -10,6 +10,7 @@ from __future__ import annotations
 import concurrent.futures
 import contextlib
 import dataclasses
+import functools
 import heapq
 import itertools
 import math
@@ -22,7 +23,7 @@ from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
 from ..errors import HaError
 from ..failover.interrupted import Interrupted
-from ..replication.member import BRING_BACK, START
+from ..replication.member import BRING_BACK, FOLLOW, START
 from ..replication.reopen import REOPEN
 from ..topology.observe import Members
 from . import policy, readiness, returning, verdict
@@ -33,6 +34,7 @@ from .groups import Groups, explained
 from .history import History
 from .maintenance import Asked, IsDue, Maintain, Maintenance, by_plan, is_due
 from .policy import Act, Rest, Situation
+from .read_replicas import ReadReplicas
 from .recover import Cause, FailOver, Recovery, by_procedure, say
 from .status import cluster_status, explain
 from .survey import Ask, Surveys, by_asking
@@ -141,6 +143,7 @@ class Manager:
         self._surveys = Surveys(lambda name, error: self._say(WARNING, f"{name}: no full look: {error}"), ask=survey)
         self._backups = backups or Backups(lambda name, why: self._say(WARNING, f"{name}: backups: {why}"))
         self._groups = Groups(lambda line: self._say(WARNING, line))
+        self._read_replicas = ReadReplicas(lambda line: self._say(WARNING, line), clock=clock)
         self._ended: list[tuple[str, concurrent.futures.Future[Mapping[str, Any]]]] = []
         self._next_config: Optional[Config] = None
         self._stopped = False
@@ -204,6 +207,7 @@ class Manager:
         self._hooks.shutdown(wait=True)
         self._journals.shutdown(wait=True)
         self._surveys.close()
+        self._read_replicas.close()
         self._backups.close()
         self._groups.take_over(())
         self._links.close()
@@ -288,6 +292,7 @@ class Manager:
             self._look_at_journals(cluster, found, now)
             self._look_at_returns(cluster, found, tick, now)
             self._look_at_closed(cluster, found, tick, now)
+            self._check_read_replicas(cluster, found, tick, now)
             self._surveys.tick(cluster.view)
 
     def _show(self, cluster: _Cluster, watched: Watched, found: Verdict, decision: policy.Decision, now: float) -> None:
@@ -435,6 +440,25 @@ class Manager:
         cluster.returns[asked.member] = (refused + 1, self._clock() + returning.pause(refused + 1))
         if why and not refused:
             self._say(WARNING, f"{cluster.config.name}: {asked.member}: {asked.reason}; not in service yet: {why}")
+
+    def _check_read_replicas(self, cluster: _Cluster, found: Verdict, tick: Tick, now: float) -> None:
+        """Re-point the read replicas that missed a change of primary, while the primary is healthy."""
+        term, config = cluster.view.watched.term, cluster.config
+        allowed = found.verdict == verdict.HEALTHY and config.rules.rejoin and not self._config.dry_run
+        names = returning.strayed(term, tick.answers) if term is not None and allowed else ()
+        if names and self._standing_holds(cluster, now):
+            names = ()
+        self._read_replicas.tick(config.name, names, functools.partial(self._follow, cluster))
+
+    def _follow(self, cluster: _Cluster, member: str) -> str:
+        asked = Asked(member, FOLLOW, MANAGER, "it is a read replica and does not follow the primary")
+        try:
+            why = self._is_due(cluster.config, asked.request)
+        except HaError as error:
+            why = str(error)
+        if why or cluster.view.verdict.verdict != verdict.HEALTHY or not self._take(cluster.config.name):
+            return why
+        return self._by_itself(cluster, asked, lambda _config, _request: "")
 
     def _look_at_closed(self, cluster: _Cluster, found: Verdict, tick: Tick, now: float) -> None:
         """Open a primary that was restarted, where its own host does not, in a thread of its own."""

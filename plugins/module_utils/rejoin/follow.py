@@ -7,6 +7,7 @@ again while the peers do not answer. What it finds is one of these:
 * it takes writes: nothing to do here;
 * it is the primary of the newest term: it takes writes again as soon as that is safe (``reopen.py``);
 * it has transactions that the primary lacks: they are archived, and it stays alone, until it is cloned;
+* it has them in its relay logs only, and no client was told OK: they are archived, the relay logs deleted; it follows;
 * it has none: it follows, by auto-position. It acknowledges if it is registered, which a deposed server is not.
 
 A server that was rewound is then compared: it has nothing that the primary has not, and every row that the archived
@@ -31,15 +32,14 @@ from ..server.accounts import replication_user
 from ..server.locks import Locks
 from ..server.read import read_state
 from ..server.session import Login, Session
-from ..server.state import DIFFERENT, ON, PENDING, TO_BE_CLONED, VERIFIED, Member, Rejoin, ServerState, TermRow
+from ..server.state import DIFFERENT, ON, PENDING, TO_BE_CLONED, VERIFIED, Member, Rejoin, ServerState
 from ..topology.observe import Members
-from . import config, peers, record, reopen
+from . import config, errant, peers, record, reopen
 from .announce import announce, row_of
 from .compare import DIFFERENT as NOT_EQUAL
 from .compare import EQUAL, UNKNOWN, compare
 from .config import Config
 from .plan import surplus
-from .rewind import archive_surplus
 from .verdict import Replica, Unknown, Verdict
 
 STATEMENT_WITHIN = 10.0
@@ -136,30 +136,40 @@ class Returning:
         # What this server has is read before what the primary has, or what arrives in between would look like surplus.
         state = read_state(self._session, within=STATEMENT_WITHIN)
         primary = read_state(self._peers.session(found.primary.name), within=STATEMENT_WITHIN)
-        extra = surplus(state.executed, primary.executed, primary.server_uuid)
+        found = dataclasses.replace(found, primary=primary)
+        extra = errant.find(state, peers.successor(self._peers, found, state.server_uuid, within=STATEMENT_WITHIN))
         gap = primary.purged - state.received
-        if extra:
-            self._alone(state, found.term, primary, extra)
-        elif gap:
+        if extra.gtids and not self._undo(state, found, extra):
+            return ""
+        if gap:
             self._say(f"{primary.name} has no more binary logs of {gap}: this server has to be cloned (mysql_rejoin)")
         else:
-            return self._follow(state, found.term, primary)
+            return self._follow(state, found)
         return ""
 
     # --- with surplus ------------------------------------------------------------------------------------------------
-    def _alone(self, state: ServerState, term: TermRow, primary: ServerState, extra: GtidSet) -> None:
-        given = self._given
-        made = archive_surplus(extra, given.place, given.evidence(self._host), now=self._now())
-        self._say(f"this server has {extra}, which the primary lacks: archived in {made}. It follows nobody")
-        why = "mysqld has committed it; run mysql_rejoin (playbook rejoin), which clones this server"
-        self._tell(Rejoin(state.server_uuid, term.term, TO_BE_CLONED, str(extra), made, why), primary)
+    def _undo(self, state: ServerState, found: Replica, extra: errant.Errant) -> bool:
+        """Archive its errant transactions. Whether they are gone as well, so that it can follow."""
+        given, gtids = self._given, extra.gtids
+        made = errant.archive(
+            extra, self._session, given.place, given.evidence(self._host), now=self._now(), apply=True
+        )
+        if errant.can_discard(extra, state, found) and not errant.doubts(extra, state, self._peers, found):
+            repoint.discard_relay_logs(self._session, within=STATEMENT_WITHIN)
+            self._say(f"this server had received {gtids}, which was never acknowledged: archived in {made}, discarded")
+            return True
+        self._say(f"this server has {gtids}, which the primary lacks: archived in {made}. It follows nobody")
+        if extra.applied:
+            why = "mysqld has committed it; run mysql_rejoin (playbook rejoin), which clones this server"
+            self._tell(Rejoin(state.server_uuid, found.term.term, TO_BE_CLONED, str(gtids), made, why), found.primary)
+        return False
 
     # --- without -----------------------------------------------------------------------------------------------------
-    def _follow(self, state: ServerState, term: TermRow, primary: ServerState) -> str:
-        pending = self._pending(state)
+    def _follow(self, state: ServerState, found: Replica) -> str:
+        primary, pending = found.primary, self._pending(state)
         if pending is not None:
             self._tell(row_of(pending, PENDING, "rewound; not compared yet"), primary)
-        acknowledge = _is_registered(state, term) and pending is None
+        acknowledge = errant.is_registered(state, found) and pending is None
         if not _follows_already(state, primary.server_uuid, acknowledge):
             self._attach(state, primary, acknowledge=acknowledge)
         return f"follows {primary.name}" + (", and acknowledges" if acknowledge else "")
@@ -223,10 +233,6 @@ def _follows_already(state: ServerState, primary_uuid: str, acknowledge: bool) -
         and applier.state == ON
         and state.semi_sync.replica_enabled == acknowledge
     )
-
-
-def _is_registered(state: ServerState, term: TermRow) -> bool:
-    return any(m.server_uuid == state.server_uuid for m in term.acknowledgers)
 
 
 def still_pending(done: Optional[record.Record], server_uuid: str, cloned_at: float) -> Optional[record.Record]:

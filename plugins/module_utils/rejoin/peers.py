@@ -58,14 +58,18 @@ _OWN_TERM = schema.SELECT_TERM.replace("ORDER BY", "WHERE primary_uuid = %s ORDE
 _UNPROVEN = schema.SELECT_TERM.replace("ORDER BY revision DESC", "WHERE term > %s AND proof <> %s ORDER BY revision")
 
 
-def successor(peers: Members, found: Replica, own_uuid: str, *, within: float) -> Successor:
+def successor(
+    peers: Members, found: Replica, own_uuid: str, *, within: float, since: Optional[int] = None
+) -> Successor:
     """What the primary has, and knows of the server that returns.
 
+    :param since: a term after which every promotion counts, also if the server was primary again later.
     :raises HaError: it could not be asked.
     """
     primary = found.primary
     session = peers.session(primary.name)
     before = _row(session, _OWN_TERM, (own_uuid,), within)
+    last = before.term if before else 0
     return Successor(
         primary.name,
         primary.server_uuid,
@@ -73,7 +77,8 @@ def successor(peers: Members, found: Replica, own_uuid: str, *, within: float) -
         primary.executed,
         before,
         next((beat for beat in primary.heartbeats if beat.server_uuid == own_uuid), None),
-        _row(session, _UNPROVEN, (before.term if before else 0, PROVEN), within),
+        _row(session, _UNPROVEN, (last if since is None else min(last, since), PROVEN), within),
+        schema.read_promotions(session, within=within),
     )
 
 

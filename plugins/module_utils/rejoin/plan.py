@@ -57,6 +57,7 @@ class Successor:
     :param before: the last term row that named the returning server as primary; None when none did.
     :param unproven: the first term row after that one whose promotion was not proven; None when all were.
     :param heartbeat: the returning server's last testimony that reached its successor.
+    :param promotions: ``schema.read_promotions``.
     """
 
     name: str
@@ -66,6 +67,7 @@ class Successor:
     before: Optional[TermRow] = None
     heartbeat: Optional[Heartbeat] = None
     unproven: Optional[TermRow] = None
+    promotions: tuple[TermRow, ...] = ()
 
 
 @dataclasses.dataclass(frozen=True)

@@ -7,6 +7,7 @@ One run does as much as can be done now, and says what comes next; running again
   Then it has to be started: that is the caller's, who knows the service.
 * mysqld runs, and has what the primary lacks: archived; then all its data are replaced by a clone. If a client may have
   been told OK for any of it, only once a person has given those transactions up, by name.
+* mysqld runs, and has it in its relay logs only: archived under the same rule; then the relay logs are deleted.
 * mysqld runs, and has nothing extra: it follows, is registered, and acknowledges.
 """
 
@@ -20,7 +21,7 @@ from ..binlog import archive
 from ..errors import HaError
 from ..gtid import EMPTY, GtidSet
 from ..refusal import Reason, Refusal
-from ..replication import member
+from ..replication import member, repoint
 from ..replication import run as converge
 from ..replication.effects import Means
 from ..replication.plan import Decide
@@ -29,11 +30,11 @@ from ..replication.situation import Wish
 from ..server import schema
 from ..server.read import read_state
 from ..server.session import ConnectFailed, Login
-from ..server.state import DIFFERENT, PENDING, REFUSED, TO_BE_CLONED, Member, ServerState
+from ..server.state import DIFFERENT, ON, PENDING, REFUSED, TO_BE_CLONED, Member, ServerState
 from ..topology.observe import Members
-from . import peers, record, rewind, stopped_server
+from . import errant, peers, record, rewind, stopped_server
 from .announce import announce, row_of
-from .plan import Nothing, Rewind, Successor, Way, plan_rewind, promised, surplus
+from .plan import Nothing, Rewind, Successor, Way, plan_rewind
 from .rewind import Evidence
 from .stopped_server import Place
 from .verdict import Patience, Replica, Unknown
@@ -42,6 +43,8 @@ STATEMENT_WITHIN = 10.0
 
 AUTO, REWIND, CLONE = "auto", "rewind", "clone"
 WAYS = (AUTO, REWIND, CLONE)
+DISCARD = "discard"
+"""A way that ``auto`` may take: only relay logs are deleted."""
 
 PRIMARY, START_NEEDED, REJOINED = "primary", "start_needed", "rejoined"
 """How a run ends: it is the primary; mysqld has to be started now; it is back."""
@@ -64,8 +67,8 @@ class Request:
 
 @dataclasses.dataclass(frozen=True)
 class Result:
-    """``way``: how it comes back: ``none`` (nothing extra), ``rewind`` or ``clone``; ``why``: the reasons against a
-    better one. ``steps``: what was done, or in check mode would be, in sentences."""
+    """``way``: how it comes back: ``none`` (nothing extra), ``rewind``, ``discard`` or ``clone``; ``why``: the reasons
+    against a better one. ``steps``: what was done, or in check mode would be, in sentences."""
 
     changed: bool
     state: str
@@ -138,10 +141,7 @@ class Rejoin:
                     raise
                 return self._stopped(peers.successor(self._peers, found, own, within=STATEMENT_WITHIN))
             primary = read_state(self._peers.session(found.primary.name), within=STATEMENT_WITHIN)
-            knows = peers.successor(
-                self._peers, dataclasses.replace(found, primary=primary), own, within=STATEMENT_WITHIN
-            )
-            return self._running(state, own, knows)
+            return self._running(state, own, dataclasses.replace(found, primary=primary))
         finally:
             self._peers.close()
             self._pool.close()
@@ -206,7 +206,7 @@ class Rejoin:
         announce(row, self._peers.member(primary), self._login)
 
     # --- mysqld runs -------------------------------------------------------------------------------------------------
-    def _running(self, state: ServerState, own: str, knows: Successor) -> Result:
+    def _running(self, state: ServerState, own: str, found: Replica) -> Result:
         if state.server_uuid != own:
             raise HaError(
                 "another_server",
@@ -214,7 +214,8 @@ class Rejoin:
                 evidence={"answers": state.server_uuid, "data_directory": self._request.place.data_directory},
                 next_step="Run this on the host of the server that returns.",
             )
-        extra = surplus(state.executed, knows.executed, knows.server_uuid)
+        knows = peers.successor(self._peers, found, own, within=STATEMENT_WITHIN)
+        extra = errant.find(state, knows).gtids
         if not extra:
             return self._back(own, knows)
         if self._request.way == REWIND:
@@ -224,15 +225,35 @@ class Rejoin:
                 evidence={"member": state.name, "gtids": str(extra)},
                 next_step="Let it be cloned (way: auto).",
             )
-        why = tuple(promised(knows))
-        request = self._request
-        archived = rewind.archive_surplus(
-            extra, request.place, request.evidence, now=self._now, apply=not self._check_only
+        if state.receiver is not None and not errant.is_registered(state, found) and not self._check_only:
+            state = self._at_rest(state)
+        return self._undo(state, found, knows)
+
+    def _at_rest(self, state: ServerState) -> ServerState:
+        """Stop replication, so that what is archived is all there is and stays where it is."""
+        session, stall = self._pool.session(state.name), self._means.stall
+        repoint.set_aside(session, state, within=stall)
+        if state.applier and state.applier.state == ON and not state.applier.delay:
+            repoint.wait_executed(session, within=STATEMENT_WITHIN, stall=stall)
+        return read_state(session, within=STATEMENT_WITHIN)
+
+    def _undo(self, state: ServerState, found: Replica, knows: Successor) -> Result:
+        request, session = self._request, self._pool.session(state.name)
+        its_own = errant.find(state, knows)
+        extra, why = its_own.gtids, errant.doubts(its_own, state, self._peers, found)
+        archived = errant.archive(
+            its_own, session, request.place, request.evidence, now=self._now, apply=not self._check_only
         )
         if why and not extra <= request.given_up:
             raise _may_be_acknowledged(state.name, extra, archived, why)
-        report = self._converge(knows, None, frozenset({state.name}))
-        return self._result(report, CLONE, knows, extra, archived, why, f"archive {extra}")
+        if request.way == CLONE or not errant.can_discard(its_own, state, found):
+            report = self._converge(knows, None, frozenset({state.name}))
+            return self._result(report, CLONE, knows, extra, archived, why, f"archive {extra}")
+        steps: tuple[str, ...] = (f"archive {extra}", f"delete the relay logs of {state.name}")
+        if not self._check_only:
+            repoint.discard_relay_logs(session, within=STATEMENT_WITHIN)
+            steps += self._back(state.server_uuid, knows).steps
+        return Result(True, REJOINED, DISCARD, knows.name, extra, archived, why, steps)
 
     def _back(self, uuid: str, knows: Successor) -> Result:
         returned = schema.read_returns(self._peers.session(knows.name), within=STATEMENT_WITHIN)
@@ -253,10 +274,19 @@ class Rejoin:
         return self._result(self._converge(knows, None, frozenset()), CLONE, knows, EMPTY, "", ())
 
     def _converge(self, knows: Successor, decide: Optional[Decide], expendable: frozenset[str]) -> Report:
-        """A clone needs all of convergence: it takes the server out of the row first, and chooses the donor."""
+        """A clone needs all of convergence: it takes the server out of the row first, and chooses the donor.
+
+        Other members that do not acknowledge are left alone: two with errant transactions would block each other.
+        """
         term = knows.term
+        counted = {m.name for m in term.acknowledgers} | {knows.name, self._request.name}
         wish = dataclasses.replace(
-            self._wish, k=term.k, acknowledgement=term.acknowledgement, primary="", expendable=expendable
+            self._wish,
+            k=term.k,
+            acknowledgement=term.acknowledgement,
+            primary="",
+            expendable=expendable,
+            untouched=frozenset(m.name for m in term.members) - counted,
         )
         return converge.converge(
             self._members,

@@ -92,7 +92,8 @@ def judge(
             waited,
             patience,
         )
-    frozen = sorted(s.name for s in states.values() if _was_stopped(s))
+    read_replicas = {member.server_uuid for member in term.read_replicas} if term else set()
+    frozen = sorted(s.name for s in states.values() if _was_stopped(s) and s.server_uuid not in read_replicas)
     if term is not None and frozen:
         # Stopped receivers are a failover at work; they may as well be a replica under repair.
         return (

@@ -47,6 +47,7 @@ class _AttachLook(Look):
             or self._attach([state], last=True)
             or self._connect([state], 1)
             or self._lift_fences([state])
+            or self._set_delays([state])
         )
         return decision or Settled(self.primary.name)
 

@@ -20,6 +20,7 @@ from ..server.dialect import SUPER_READ_ONLY
 from ..server.pool import in_parallel
 from ..server.session import Row, Session, StatementFailed
 from ..server.state import OFF, ON, PENDING, ServerState
+from ..topology import lineage
 from ..topology.observe import Members
 from . import repoint, semi_sync, steps
 from .facts import DUMP_THREADS
@@ -289,6 +290,8 @@ class Procedure:
             schema.was_cloned(there, step.server_uuid, step.donor, within=self._means.statement)
 
     def _do_Repoint(self, step: steps.Repoint, session: Session, state: ServerState, situation: Situation) -> None:
+        primary = situation.observation.states[step.primary]
+        promotions = situation.facts_of(step.primary).promotions
         repoint.repoint(
             session,
             state,
@@ -300,10 +303,19 @@ class Procedure:
             heartbeat_period=self._wish.heartbeat_period,
             acknowledge=step.acknowledge,
             still_locked=self._still_locked,
+            errant=lambda received: lineage.ahead(received, primary, promotions),
             within=self._means.stall,
             stall=self._means.stall,
         )
-        self._connected(session, situation)
+        if step.wait:
+            self._connected(session, situation)
+
+    def _do_SetDelay(self, step: steps.SetDelay, session: Session, state: ServerState, situation: Situation) -> None:
+        repoint.guard(session, step.server_uuid, within=self._means.statement)
+        repoint.set_delay(session, step.seconds, within=self._means.stall)
+
+    def _do_SetAside(self, step: steps.SetAside, session: Session, state: ServerState, situation: Situation) -> None:
+        repoint.set_aside(session, state, within=self._means.connect)
 
     def _do_GoOnline(self, step: steps.GoOnline, session: Session, state: ServerState, situation: Situation) -> None:
         seen = self._same_server(session, step.server_uuid)

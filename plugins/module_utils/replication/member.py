@@ -7,6 +7,8 @@ left as they are. The primary must answer and be as the term row says: what a cl
 * *Taken out*: locked out on the primary, its dump thread gone, everything committed received by the acknowledgers that
   stay, then the row. So it need not answer. If it does, it stops acknowledging and may follow again.
 * *Brought back*: it follows, has nothing that the primary has not, has caught up; the row counts it; it acknowledges.
+* *Follow*: what a manager does by itself for a read replica that missed a change of primary. It is re-pointed, or set
+  aside if it has errant transactions. Nothing is waited for, because a failover cannot begin meanwhile.
 
 No operation skips a transaction.
 """
@@ -26,6 +28,7 @@ from .situation import Primary, Situation, Wish, account_of, find_primary
 
 TAKE_OUT, BRING_BACK, REPOINT, START, STOP = "take_out", "bring_back", "repoint", "start", "stop"
 OPERATIONS = (TAKE_OUT, BRING_BACK, REPOINT, START, STOP)
+FOLLOW = "follow"
 
 CAUGHT_UP = 5.0
 """Seconds. A member that has applied all but these counts as caught up, whatever the number of transactions."""
@@ -77,9 +80,10 @@ def _as_registered(request: Request, situation: Situation, wish: Wish) -> Wish:
         state = situation.state(member.name)
         return state.server_uuid in uuids if state else member.name in names
 
+    read_replicas = {m.name for m in term.read_replicas}
     members = tuple(
         m
-        if m.name == request.member and request.operation == BRING_BACK
+        if m.name == request.member and request.operation == BRING_BACK and m.name not in read_replicas
         else dataclasses.replace(m, acknowledges=counts(m))
         for m in situation.observation.members
     )
@@ -198,8 +202,15 @@ class _MemberLook(Look):
                     member=state.name,
                     user=seen.user,
                 )
-        if operation in (TAKE_OUT, STOP):
+        if operation in (TAKE_OUT, STOP) or (operation == FOLLOW and self._set_aside()):
             return
+        if operation == FOLLOW and self._is_stopped_on_purpose(state):
+            yield _reason(
+                "replica_stopped",
+                f"{state.name} is out of service or its applier is stopped, so it is not re-pointed automatically",
+                "Repoint it when it is to replicate again.",
+                member=state.name,
+            )
         found = list(refusals.of_replica(self.situation, self.wish, state, self.primary))
         if operation == START:
             # Whoever mended what had stopped the applier starts it; it says so if it stops again.
@@ -223,6 +234,10 @@ class _MemberLook(Look):
                 member=state.name,
             )
 
+    def _is_stopped_on_purpose(self, state: ServerState) -> bool:
+        out = self.entry is not None and bool(self.entry.out)
+        return out or state.applier is None or state.applier.state == OFF
+
     # --- the plans ---------------------------------------------------------------------------------------------------
     def decide(self) -> Decision:
         stages = {
@@ -231,6 +246,7 @@ class _MemberLook(Look):
             REPOINT: (self._follow, self._acknowledge_if_registered),
             START: (self._run_again, self._acknowledge_if_registered),
             STOP: (self._stop,),
+            FOLLOW: (self._follow_without_waiting,),
         }
         for stage in stages[self.request.operation]:
             decision = stage()
@@ -272,6 +288,24 @@ class _MemberLook(Look):
             or self._lift_fences([state])
         )
 
+    def _set_aside(self) -> Optional[Decision]:
+        state = self._state
+        surplus = refusals.errant(self.situation, state, self.primary)
+        receives = state.receiver is not None and state.receiver.state != OFF
+        will_apply = state.applier is not None and state.applier.state != OFF and state.applier.delay > 0
+        if surplus and (receives or will_apply) and state.server_uuid not in self.registered:
+            return steps.SetAside(state.name, state.server_uuid, surplus)
+        return None
+
+    def _follow_without_waiting(self) -> Optional[Decision]:
+        state = self._state
+        decision = self._set_aside() or self._hygiene_of(state) or self._attach([state], last=True)
+        if isinstance(decision, steps.StartThreads):
+            account, registered = account_of(self.wish, state), state.server_uuid in self.registered
+            why = "its receiver had ended"
+            decision = steps.Repoint(state.name, state.server_uuid, self.primary.name, account, registered, why)
+        return dataclasses.replace(decision, wait=False) if isinstance(decision, steps.Repoint) else decision
+
     def _run_again(self) -> Optional[Decision]:
         state, account = self._state, account_of(self.wish, self._state)
         if self._is_locked(account):
@@ -283,6 +317,8 @@ class _MemberLook(Look):
         if self.request.member == self.primary.name or self._entry.server_uuid in self.registered:
             return None
         state = self._state
+        if state.applier and state.applier.delay:
+            return None
         behind = lag(state, self.primary, self.primary.server_uuid)
         if len(self.primary.executed - state.executed) <= LAG_ALLOWED or (behind is not None and behind <= CAUGHT_UP):
             return None

@@ -83,8 +83,8 @@ class Look:
         wanted = {m.name: m for m in wish.members}
         self.replicas = [s for s in self.others if s.name in wanted]
         # Who was taken out of service is left as it is.
-        self.served = [s for s in self.replicas if not wanted[s.name].out]
-        self.acknowledgers = [s for s in self.replicas if wanted[s.name].acknowledges]
+        self.served = [s for s in self.replicas if not wanted[s.name].out and s.name not in wish.untouched]
+        self.acknowledgers = [s for s in self.served if wanted[s.name].acknowledges]
 
     def decide(self) -> Decision:
         stages = (self._lift_own_fence, self._hygiene, *(self._registered() if self.term else self._first()))
@@ -113,7 +113,8 @@ class Look:
         """A term row is in force: what it says is made true first, then it is changed towards the wish."""
         if self.term is None:
             raise defect("no term row")
-        kept = [s for s in self.replicas if s.server_uuid in self.registered and not self._must_go(s)]
+        registered = [s for s in self.replicas if s.server_uuid in self.registered]
+        kept = [s for s in registered if not self._must_go(s) and not self._is_leaving(s)]
         return (
             self._restore_count,
             lambda: self._attach(kept),
@@ -123,12 +124,14 @@ class Look:
             self._prove,
             self._open,
             self._lower_k,
-            self._shrink,
+            lambda: None if self._replacement_comes_first() else self._shrink(),
             self._strangers,
             lambda: self._attach(self.served, last=True),
             lambda: self._connect(self.served, len(self.served)),
             lambda: self._lift_fences(self.served),
+            lambda: self._set_delays(self.served),
             self._grow,
+            self._shrink,
             self._raise_k,
             self._describe,
         )
@@ -230,6 +233,18 @@ class Look:
         ]
         if stopped:
             return steps.StartThreads(state.name, state.server_uuid, " and the ".join(stopped))
+        return None
+
+    def _set_delays(self, states: Iterable[ServerState]) -> Optional[Decision]:
+        """A registered acknowledger is never delayed, nor is a rewound server before it is compared."""
+        returns = self.situation.facts_of(self.primary.name).returns
+        for state in states:
+            member = self.wish.member(state.name)
+            if member is None or state.applier is None or state.applier.delay == member.replication_delay:
+                continue
+            needed_now = state.server_uuid in self.registered or returns.get(state.server_uuid) == PENDING
+            if not (member.replication_delay and needed_now):
+                return steps.SetDelay(state.name, state.server_uuid, member.replication_delay)
         return None
 
     def _is_locked(self, account: str) -> bool:
@@ -483,6 +498,17 @@ class Look:
             return steps.Arm(self.primary.name, self.primary.server_uuid, max(self._k, self.wish.k))
         return None
 
+    def _is_leaving(self, state: ServerState) -> bool:
+        """It is to become a read replica and is locked out already: it stays so until the row no longer counts it."""
+        return not self._wants_acknowledger(state.name) and self._is_locked(account_of(self.wish, state))
+
+    def _replacement_comes_first(self) -> bool:
+        """Whether an acknowledger can become a read replica only after a newcomer has taken its place."""
+        leaving = [s for s in self.served if s.server_uuid in self.registered and s not in self.acknowledgers]
+        newcomers = [s for s in self.acknowledgers if s.server_uuid not in self.registered]
+        staying = self._active(s.server_uuid for s in self.acknowledgers if s.server_uuid in self.registered)
+        return bool(leaving and newcomers) and len(staying) < self._k and not any(map(self._is_leaving, leaving))
+
     def _shrink(self) -> Optional[Decision]:
         stay = {s.server_uuid for s in self.acknowledgers if s.server_uuid in self.registered and not self._must_go(s)}
         for uuid, member in self.registered.items():
@@ -647,6 +673,14 @@ class Look:
         for member in self.wish.members:
             if member.out:
                 yield f"{member.name} is out of service ({member.out}) and was left as it is"
+        if not self.own.promotable:
+            yield f"{self.own.name} is the primary, and is configured not to be promoted: switch over, then run again"
+        for member in self.wish.members:
+            if member.never_promote and member.acknowledges and member is not self.own:
+                yield (
+                    f"{member.name} acknowledges and is never promoted: if it alone receives the last transactions of a"
+                    " failed primary, the failover is refused until an operator names it"
+                )
         for state in self.served:
             if state.receiver and state.receiver.state != ON:
                 yield f"{state.name}: the receiver is {state.receiver.state}: {state.receiver.error or 'no error'}"

@@ -126,6 +126,13 @@ def _state(situation: Situation, wish: Wish, step: Step, state: ServerState) -> 
         )
     if isinstance(step, steps.Repoint):
         return _following(situation, wish, step, state)
+    if isinstance(step, (steps.SetDelay, steps.SetAside)):
+        if state.receiver is None or state.applier is None:
+            raise AssertionError("a replica without a channel")
+        if isinstance(step, steps.SetDelay):
+            return change(state, applier=change(state.applier, delay=step.seconds))
+        applier = change(state.applier, state=OFF) if state.applier.delay else state.applier
+        return change(state, receiver=change(state.receiver, state=OFF), applier=applier)
     if isinstance(step, steps.StopThreads):
         if state.receiver is None or state.applier is None:
             raise AssertionError("threads are stopped where a channel is")

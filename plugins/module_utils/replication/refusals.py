@@ -14,11 +14,14 @@ from ..refusal import Reason
 from ..server import settings
 from ..server.dialect import version_tuple
 from ..server.state import DIFFERENT, NOT_SUPPORTED, OFF, TO_BE_CLONED, Member, NoAnswer, ServerState
-from ..topology import diagnose, durability
+from ..topology import diagnose, durability, lineage
 from .situation import Primary, Situation, Wish, account_of
 
 LISTED = 50
 """Tables named in a reason; the rest is counted."""
+
+LONGEST_DELAY = 2**31 - 1
+"""Seconds: the range of SOURCE_DELAY."""
 
 
 def _reason(code: str, message: str, next_step: str, **evidence: Any) -> Reason:
@@ -34,11 +37,12 @@ def find(situation: Situation, wish: Wish, primary: Optional[Primary]) -> tuple[
         state = situation.state(primary.name)
         if state is None:
             raise AssertionError("the primary was found among the states")
+        reasons += _candidates(situation, wish, primary)
         reasons += _levels(situation, wish, primary)
         reasons += _data(situation, wish, primary)
         for member in wish.members:
             seen = situation.state(member.name)
-            if seen is not None and not member.out:
+            if seen is not None and not member.out and member.name not in wish.untouched:
                 reasons += of_server(situation, wish, member, seen)
                 if seen.server_uuid != primary.server_uuid:
                     reasons += of_replica(situation, wish, seen, state)
@@ -52,6 +56,7 @@ def _wishes(situation: Situation, wish: Wish) -> Iterator[Reason]:
     strangers = sorted(wish.expendable - wish.names)
     if strangers:
         yield _reason("unknown_expendable", f"not members: {', '.join(strangers)}", "Name members only.", members=names)
+    yield from _delays(wish)
     possible = sum(m.acknowledges for m in wish.members) - 1
     if not 1 <= wish.k <= max(possible, 0):
         yield _reason(
@@ -60,6 +65,45 @@ def _wishes(situation: Situation, wish: Wish) -> Iterator[Reason]:
             "Choose k between 1 and the number of replicas that acknowledge, or add replicas.",
             k=wish.k,
             n=max(possible, 0),
+        )
+
+
+def _delays(wish: Wish) -> Iterator[Reason]:
+    for member in wish.members:
+        if not 0 <= member.replication_delay <= LONGEST_DELAY:
+            yield _reason(
+                "replication_delay_invalid",
+                f"{member.name}: a replication delay of {member.replication_delay} s is out of range",
+                f"Give 0 to {LONGEST_DELAY} seconds.",
+                member=member.name,
+            )
+        elif member.replication_delay and not member.read_replica:
+            yield _reason(
+                "delayed_replica_acknowledges",
+                f"{member.name} is delayed and acknowledges: it could be the only server with an acknowledged"
+                " transaction, and a failover would have to wait for its delay",
+                "Set acknowledges (mysql_ha_acknowledges) to false for it, or remove the delay.",
+                member=member.name,
+            )
+
+
+def _candidates(situation: Situation, wish: Wish, primary: Primary) -> Iterator[Reason]:
+    """A member that is out of service counts: this is about the inventory."""
+    others = [m for m in wish.members if m.name != primary.name and not m.read_replica]
+    if others and all(m.never_promote for m in others):
+        yield _reason(
+            "nothing_promotable",
+            f"no replica could replace {primary.name}: every acknowledger is marked never_promote",
+            "Remove mysql_ha_never_promote from one of them, or add a replica.",
+            never=[m.name for m in others],
+        )
+    first = wish.member(wish.primary)
+    if situation.term is None and first is not None and (first.never_promote or first.replication_delay):
+        yield _reason(
+            "never_promoted",
+            f"{first.name} is named as the first primary, and is delayed or marked never_promote",
+            "Name another server, or remove the setting.",
+            member=first.name,
         )
 
 
@@ -399,7 +443,9 @@ def of_replica(situation: Situation, wish: Wish, state: ServerState, primary: Se
         yield _reason(
             "errant_transactions",
             f"only {state.name} has {surplus}",
-            f"Archive them from its binary logs and decide about the rows; then name {state.name} expendable.",
+            f"Archive them and bring it back: {lineage.rejoin_command(state.name)}"
+            if situation.term and state.server_uuid in {m.server_uuid for m in situation.term.read_replicas}
+            else f"Archive them from its binary logs and decide about the rows; then name {state.name} expendable.",
             member=state.name,
             gtids=str(surplus),
         )
@@ -457,6 +503,4 @@ def unlogged_tables(situation: Situation, state: ServerState) -> int:
 
 def errant(situation: Situation, state: ServerState, primary: ServerState) -> GtidSet:
     """What only this server has, received and not executed included."""
-    surplus = diagnose.errant(state, situation.observation, primary, primary.server_uuid)
-    waiting = state.received - state.executed - primary.executed
-    return surplus | (waiting - waiting.of([primary.server_uuid]))
+    return lineage.ahead(state.received, primary, situation.facts_of(primary.name).promotions)

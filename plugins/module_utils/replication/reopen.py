@@ -76,12 +76,16 @@ def _half_open(own: ServerState, term: TermRow) -> bool:
 
 
 def _traces_of_a_promotion(situation: Situation, own: ServerState) -> str:
-    """Transactions that began on one of the others and have reached a second one: it was followed."""
+    """Transactions that began on one of the others and have reached a second one: it was followed.
+
+    Read replicas prove nothing here: they follow a new primary last, and one may be ahead since an earlier failover.
+    """
+    read_replicas = {member.server_uuid for member in situation.term.read_replicas} if situation.term else set()
     uuids = {state.server_uuid for state in situation.observation.states.values()}
     uuids |= {member.server_uuid for member in situation.term.members} if situation.term else set()
     for state in situation.observation.states.values():
         foreign = (state.received - own.executed).of(uuids - {own.server_uuid, state.server_uuid})
-        if foreign:
+        if foreign and state.server_uuid not in read_replicas:
             return f"{state.name} holds {foreign}, which {own.name} lacks"
     return ""
 

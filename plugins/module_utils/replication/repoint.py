@@ -9,7 +9,8 @@ manual, "CHANGE REPLICATION SOURCE TO"; tried on 9.7.4). So:
 * a channel that uses auto-position already is changed with the receiver stopped, the applier running, receiver options
   only;
 * SOURCE_AUTO_POSITION=1 is given only to a server that has no channel yet, or after everything it received is executed;
-* RESET REPLICA is nowhere.
+* SOURCE_DELAY is changed the other way round: the applier stopped, the receiver running;
+* RESET REPLICA is nowhere, and only ``discard_relay_logs`` deletes relay logs on purpose.
 
 Everything that attaches a replica (convergence, failover, rejoin) comes through here. Default channel only.
 """
@@ -21,13 +22,14 @@ import time
 from typing import Any, Callable, Optional
 
 from ..errors import HaError
-from ..gtid import GtidSet
+from ..gtid import EMPTY, GtidSet
 from ..server import applier as applying
 from ..server.applier_progress import Pace
 from ..server.deadline import Deadline
 from ..server.dialect import RETRY_FOREVER, SUPER_READ_ONLY
 from ..server.session import Session, StatementFailed
 from ..server.state import CONNECTING, OFF, ON, Member, ServerState
+from ..topology.lineage import rejoin_command
 from . import semi_sync
 
 DEFAULT_CA = "/etc/lossless-mysql-ha/tls/ca.pem"
@@ -333,6 +335,7 @@ def repoint(
     heartbeat_period: float = 0.5,
     acknowledge: Optional[bool] = None,
     still_locked: Callable[[], None] = lambda: None,
+    errant: Callable[[GtidSet], GtidSet] = lambda received: EMPTY,
     within: float,
     stall: Optional[float] = None,
 ) -> Threads:
@@ -342,13 +345,24 @@ def repoint(
     :param acknowledge: switch the replica side of semi-sync while the receiver is stopped, so that it takes effect at
         the start; ``None`` leaves it as it is.
     :param still_locked: asked after a wait that may have been long; raises when the run is not to go on.
+    :param errant: which of the replica's transactions are not the target's. Asked once the receiver is stopped, because
+        the old source may send more until then. A replica that has any is set aside.
     :param stall: as in ``wait_executed``, where everything has to be applied first; then ``within`` begins anew.
     :raises HaError: ``another_server``, ``server_is_writable``, ``receiver_still_on``, ``applier_broken``,
-        ``not_applied``, ``relay_log_lost``.
+        ``not_applied``, ``relay_log_lost``, ``errant_transactions``.
     """
     deadline = Deadline(within)
     guard(session, state.server_uuid, within=deadline.left)
     before = stop_receiver(session, within=deadline.left)
+    surplus = errant(before.retrieved | before.executed)
+    if surplus:
+        set_aside(session, state, within=deadline.left)
+        raise HaError(
+            "errant_transactions",
+            f"{session.name} has {surplus}, which {target.name} lacks: replication is stopped there",
+            evidence={"member": session.name, "gtids": str(surplus)},
+            next_step=f"Run: {rejoin_command(session.name)}",
+        )
     options = receiver_options(
         target, user, password, ca=ca, connect_retry=connect_retry, heartbeat_period=heartbeat_period
     )
@@ -377,6 +391,45 @@ def repoint(
         semi_sync.set_acknowledge(session, acknowledge, within=deadline.left)
     start(session, within=deadline.left)
     return read_threads(session, within=deadline.left)
+
+
+def set_aside(session: Session, state: ServerState, *, within: float) -> None:
+    """Stop a replica that has errant transactions. A delayed one must not apply them: then it needs no clone."""
+    deadline = Deadline(within)
+    stop_receiver(session, within=deadline.left)
+    if state.applier and state.applier.delay:
+        stop_applier(session, within=deadline.left)
+
+
+def set_delay(session: Session, seconds: int, *, within: float) -> None:
+    """Change the replication delay. Only for a server that does not acknowledge, or to remove the delay.
+
+    :raises HaError: ``applier_still_on``, ``receiver_not_connected``, ``relay_log_lost``, ``applier_broken``.
+    """
+    deadline = Deadline(within)
+    before = stop_applier(session, within=deadline.left)
+    if before.receiver == OFF:
+        start_applier(session, within=deadline.left)
+        why = "the receiver is stopped, so changing the delay would delete the relay logs"
+        raise _not_so(session, before, "receiver_not_connected", why, _SEE_RECEIVER)
+    session.execute("CHANGE REPLICATION SOURCE TO SOURCE_DELAY = %s FOR CHANNEL ''", (seconds,), within=deadline.left)
+    after = start_applier(session, within=deadline.left)
+    if before.retrieved - (after.retrieved | after.executed):
+        raise _relay_log_lost(session.name, before, "was thrown away")
+
+
+def discard_relay_logs(session: Session, *, within: float) -> None:
+    """Delete what a stopped replica received and has not applied; its source and its delay stay.
+
+    Only for a server that is not a registered acknowledger, and once its errant transactions are archived.
+
+    :raises HaError: ``situation_changed`` when a thread runs, because MySQL then keeps the relay logs.
+    """
+    deadline = Deadline(within)
+    session.execute("CHANGE REPLICATION SOURCE TO SOURCE_AUTO_POSITION = 1 FOR CHANNEL ''", within=deadline.left)
+    after = read_threads(session, within=deadline.left)
+    if after.unapplied:
+        raise _not_so(session, after, "situation_changed", "the relay logs were not deleted", "Run again.")
 
 
 def guard(session: Session, server_uuid: str, *, within: float) -> None:

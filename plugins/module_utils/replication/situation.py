@@ -17,7 +17,8 @@ class Wish:
 
     ``members``: the servers that shall be in the cluster. ``primary``: used only when nothing names one. ``survive``:
     the disaster levels that must be survived without loss. ``expendable``: servers whose data may be wiped. ``ca``: on
-    the replicas. Seconds throughout.
+    the replicas. ``untouched``: members that do not acknowledge now, and are neither checked nor attached in this run.
+    Seconds throughout.
     """
 
     members: tuple[Member, ...]
@@ -30,6 +31,7 @@ class Wish:
     ca: str = ""
     connect_retry: int = 1
     heartbeat_period: float = 0.5
+    untouched: frozenset[str] = frozenset()
 
     @property
     def names(self) -> frozenset[str]:
@@ -50,7 +52,7 @@ class ServerFacts:
     a clone that failed has thrown its data away, whatever gtid_executed says. ``applier_error``: what the applier's
     worker says; the state holds only that some worker stopped. ``another_password``: the receiver logs in with another
     one than the replicas are to have, and its source takes that. ``returns``: of each server that was deposed once, how
-    its last return ended (``schema.Rejoin.state``), by server_uuid.
+    its last return ended (``schema.Rejoin.state``), by server_uuid. ``promotions``: ``schema.read_promotions``.
     """
 
     without_primary_key: tuple[str, ...] = ()
@@ -66,6 +68,7 @@ class ServerFacts:
     applier_error: str = ""
     another_password: bool = False
     returns: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    promotions: tuple[TermRow, ...] = ()
 
 
 @dataclasses.dataclass(frozen=True)
@@ -99,7 +102,8 @@ def find_primary(situation: Situation, wish: Wish) -> Optional[Primary]:
     """Who is primary: by observation; only where nothing names one, by the wish.
 
     By the newest term row, else the one that takes writes, else the one that is followed; else the one that holds
-    everything that anybody holds, among equals the one asked for, then the highest priority, then the first.
+    everything that anybody holds, among equals the one asked for, then a promotable one, then the highest priority,
+    then the first.
     """
     observation = situation.observation
     name, uuid = primary_of_record(observation)
@@ -118,13 +122,17 @@ def find_primary(situation: Situation, wish: Wish) -> Optional[Primary]:
         return None
     order = [m.name for m in wish.members]
     priority = {m.name: m.priority for m in wish.members}
-    chosen = min(full, key=lambda n: (n != wish.primary, -priority[n], order.index(n)))
+    promotable = {m.name for m in wish.members if m.promotable}
+    chosen = min(full, key=lambda n: (n != wish.primary, n not in promotable, -priority[n], order.index(n)))
     why = "all servers are empty" if not states[chosen].executed else "it holds everything that anybody holds"
     return Primary(chosen, states[chosen].server_uuid, why)
 
 
 def respecting(wish: Wish, situation: Situation) -> Wish:
-    """The wish, but for what a person decided since: who was taken out of service stays out until brought back."""
+    """The wish, but for what a person decided since: who was taken out of service stays out until brought back.
+
+    ``read_replica`` keeps what the configuration said of ``acknowledges``.
+    """
     out = situation.term.out_of_service if situation.term else {}
     uuids = {m.name: m.server_uuid for m in situation.term.members} if situation.term else {}
 
@@ -132,7 +140,10 @@ def respecting(wish: Wish, situation: Situation) -> Wish:
         state = situation.state(member.name)
         return out.get(state.server_uuid if state else uuids.get(member.name, ""), "")
 
-    members = tuple(dataclasses.replace(m, acknowledges=False, out=why(m)) if why(m) else m for m in wish.members)
+    members = tuple(
+        dataclasses.replace(m, acknowledges=m.acknowledges and not why(m), out=why(m), read_replica=not m.acknowledges)
+        for m in wish.members
+    )
     return dataclasses.replace(wish, members=members)
 
 

@@ -108,16 +108,47 @@ class Clone:
 
 @dataclasses.dataclass(frozen=True)
 class Repoint:
+    """``wait``: until the receiver is connected."""
+
     name: str
     server_uuid: str
     primary: str
     user: str
     acknowledge: bool
     why: str
+    wait: bool = True
 
     @property
     def sentence(self) -> str:
         return f"{self.name} follows {self.primary} as {self.user}: {self.why}"
+
+
+@dataclasses.dataclass(frozen=True)
+class SetDelay:
+    """Change SOURCE_DELAY while the receiver runs, which keeps the relay logs."""
+
+    name: str
+    server_uuid: str
+    seconds: int
+
+    @property
+    def sentence(self) -> str:
+        if not self.seconds:
+            return f"remove the replication delay of {self.name}"
+        return f"set the replication delay of {self.name} to {self.seconds} s"
+
+
+@dataclasses.dataclass(frozen=True)
+class SetAside:
+    """Stop replication on a read replica that has errant transactions; see ``repoint.set_aside``."""
+
+    name: str
+    server_uuid: str
+    gtids: GtidSet
+
+    @property
+    def sentence(self) -> str:
+        return f"stop replication on {self.name}: it has errant transactions ({self.gtids})"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -272,6 +303,8 @@ Step = Union[
     Readmit,
     Clone,
     Repoint,
+    SetDelay,
+    SetAside,
     GoOnline,
     StartThreads,
     StopThreads,

@@ -107,18 +107,31 @@ INSERT_TERM = f"""INSERT INTO {SCHEMA}.term
 _MEMBER_FIELDS = (
     *("name", "server_uuid", "host", "port", "replication_port", "zone", "city", "priority", "acknowledges", "out"),
 )
+_OPTIONAL_MEMBER_FIELDS = ("replication_delay", "never_promote", "read_replica")
+"""Stored only when set. Earlier releases ignore keys that they do not know."""
+_INHERITED = "inherited"
+"""Key of ``TermRow.inherited`` in the primary's entry of ``members``, which leaves the table's columns as released."""
 
 
 def member_as_dict(member: Member) -> dict[str, Any]:
-    return {field: getattr(member, field) for field in _MEMBER_FIELDS}
+    fields = (*_MEMBER_FIELDS, *(field for field in _OPTIONAL_MEMBER_FIELDS if getattr(member, field)))
+    return {field: getattr(member, field) for field in fields}
+
+
+def members_as_json(row: TermRow) -> str:
+    """The column ``members``."""
+    entries = [member_as_dict(m) for m in row.members]
+    for entry in entries:
+        if row.inherited and entry["server_uuid"] == row.primary_uuid:
+            entry[_INHERITED] = row.inherited
+    return json.dumps(entries, sort_keys=True)
 
 
 def term_from_row(row: Mapping[str, Any]) -> TermRow:
     """A row of ``SELECT_TERM``."""
-    members = tuple(
-        Member(**{field: entry[field] for field in _MEMBER_FIELDS if field in entry})
-        for entry in json.loads(row["members"])
-    )
+    entries = json.loads(row["members"])
+    known = (*_MEMBER_FIELDS, *_OPTIONAL_MEMBER_FIELDS)
+    members = tuple(Member(**{field: entry[field] for field in known if field in entry}) for entry in entries)
     return TermRow(
         revision=int(row["revision"]),
         term=int(row["term"]),
@@ -132,6 +145,7 @@ def term_from_row(row: Mapping[str, Any]) -> TermRow:
         run_id=row["run_id"],
         reason=row["reason"],
         written_at=float(row["written_at"]),
+        inherited=next((entry[_INHERITED] for entry in entries if _INHERITED in entry), ""),
     )
 
 
@@ -164,7 +178,7 @@ def write_term(session: Session, row: TermRow, *, within: float) -> None:
     Its commit waits for k acknowledgements like any other: that it returns proves progress. Two writers of one
     revision collide on the primary key: the second is refused by the server.
     """
-    members = json.dumps([member_as_dict(m) for m in row.members], sort_keys=True)
+    members = members_as_json(row)
     heartbeat = in_words_of(session, WRITE_HEARTBEAT, within=within)
     session.execute("START TRANSACTION", within=within)
     try:
@@ -215,6 +229,22 @@ def read_returns(session: Session, *, within: float) -> dict[str, str]:
             return {}
         raise
     return {str(row["server_uuid"]): str(row["state"]) for row in rows}
+
+
+_SELECT_PROMOTIONS = SELECT_TERM.replace(
+    "ORDER BY revision DESC LIMIT 1", f"WHERE JSON_CONTAINS_PATH(members, 'one', '$[*].{_INHERITED}') ORDER BY revision"
+)
+
+
+def read_promotions(session: Session, *, within: float) -> tuple[TermRow, ...]:
+    """The rows that record what their primary inherited, oldest first; none where the table is not there yet."""
+    try:
+        rows = session.query(_SELECT_PROMOTIONS, within=within)
+    except StatementFailed as error:
+        if error.errno in NO_SUCH_THING:
+            return ()
+        raise
+    return tuple(term_from_row(row) for row in rows)
 
 
 def was_cloned(session: Session, server_uuid: str, donor: str, *, within: float) -> None:

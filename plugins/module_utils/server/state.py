@@ -25,6 +25,9 @@ class Member:
     ``port`` is where the collection connects (the admin port); ``replication_port`` is where replicas and clients do.
     ``server_uuid`` is empty until the server was seen. ``acknowledges`` says that its ACK counts once it is a replica.
     ``out``: why a person took it out of service, empty while it is in service; only a term row says so.
+    ``replication_delay``: seconds by which it applies late. ``never_promote``: it is not elected.
+    ``read_replica``: it is configured not to acknowledge, as opposed to not being registered yet; only a term row says
+    so.
     """
 
     name: str
@@ -37,6 +40,14 @@ class Member:
     server_uuid: str = ""
     acknowledges: bool = True
     out: str = ""
+    replication_delay: int = 0
+    never_promote: bool = False
+    read_replica: bool = False
+
+    @property
+    def promotable(self) -> bool:
+        """Whether its configuration allows it to be elected."""
+        return self.acknowledges and not self.never_promote and not self.replication_delay
 
 
 @dataclasses.dataclass(frozen=True)
@@ -107,7 +118,8 @@ class TermRow:
     """The row of ``lossless_ha.term`` in force: who is primary, who may acknowledge, how many are waited for.
 
     ``no_tx_base`` is the primary's counter of unacknowledged commits that was proven harmless when it was armed.
-    ``proof`` is ``proven`` or ``unproven``: how this term came about.
+    ``proof`` is ``proven`` or ``unproven``: how this term came about. ``inherited``: the GTID set that the primary held
+    when it was promoted; only in the first row of a term (``topology/lineage.py``).
     """
 
     revision: int
@@ -122,6 +134,7 @@ class TermRow:
     run_id: str = ""
     reason: str = ""
     written_at: float = 0.0
+    inherited: str = ""
 
     @property
     def acknowledgers(self) -> tuple[Member, ...]:
@@ -131,6 +144,12 @@ class TermRow:
     @property
     def n(self) -> int:
         return len(self.acknowledgers)
+
+    @property
+    def read_replicas(self) -> tuple[Member, ...]:
+        """The members that are configured not to acknowledge, and do not."""
+        replicas = (m for m in self.members if m.server_uuid != self.primary_uuid)
+        return tuple(m for m in replicas if m.read_replica and not m.acknowledges)
 
     @property
     def out_of_service(self) -> Mapping[str, str]:

@@ -15,7 +15,7 @@ from ..refusal import Reason
 from ..server import dialect, settings
 from ..server.settings import Drift
 from ..server.state import CONNECTING, OFF, ON, REFUSED, Member, NoAnswer, Observation, ServerState, TermRow
-from . import durability
+from . import durability, lineage
 from .durability import DurabilityStatement
 from .testimony import FRESH_WITHIN
 
@@ -78,7 +78,10 @@ NO_ANSWER = "no_answer"
 
 @dataclasses.dataclass(frozen=True)
 class ServerVerdict:
-    """One server: ``verdict`` as above, ``reasons`` for a person, ``lag`` in seconds by heartbeat (None: not known)."""
+    """One server: ``verdict`` as above, ``reasons`` for a person, ``lag`` in seconds by heartbeat (None: not known).
+
+    The lag of a delayed replica is what exceeds its delay. ``read_replica``: the term row has it as one.
+    """
 
     name: str
     verdict: str
@@ -86,6 +89,7 @@ class ServerVerdict:
     errant: GtidSet = EMPTY
     drift: tuple[Drift, ...] = ()
     lag: Optional[float] = None
+    read_replica: bool = False
 
 
 @dataclasses.dataclass(frozen=True)
@@ -162,8 +166,7 @@ def errant(server: ServerState, observation: Observation, primary: Optional[Serv
     if not primary_uuid or server.server_uuid == primary_uuid:
         return EMPTY
     if primary:
-        surplus = server.executed - primary.executed
-        return surplus - surplus.of(primary.origins)
+        return lineage.ahead(server.received, primary, [primary.term] if primary.term else [])
     others = [
         s.received
         for s in observation.states.values()
@@ -248,11 +251,16 @@ def _server(
     drifted = settings.drift(answer.settings, acknowledgement)
     surplus = errant(answer, observation, primary, primary_uuid)
     late = lag(answer, primary, primary_uuid) if answer.server_uuid != primary_uuid else None
+    if late is not None and answer.applier:
+        late = round(max(late - answer.applier.delay, 0.0), 3)
     verdict, reasons = _answered(answer, primary_uuid, surplus)
     term = observation.term
+    read_replica = term is not None and answer.server_uuid in {m.server_uuid for m in term.read_replicas}
+    if read_replica and verdict == ERRANT:
+        reasons = [f"{reason} (archive them and bring it back: {lineage.rejoin_command(name)})" for reason in reasons]
     if term and answer.server_uuid in term.out_of_service:
         reasons.append(f"out of service: {term.out_of_service[answer.server_uuid]}")
-    return ServerVerdict(name, verdict, tuple(reasons), surplus, drifted, late)
+    return ServerVerdict(name, verdict, tuple(reasons), surplus, drifted, late, read_replica)
 
 
 def _silent(answer: NoAnswer, observation: Observation, is_primary: bool, primary_uuid: str) -> ServerVerdict:
@@ -444,7 +452,7 @@ def uncertain(
         f"{s.name}: {d.name} is {d.actual}, not {d.expected}: {d.why}"
         for s in servers.values()
         for d in s.drift
-        if d.safety and d.spoils != settings.LATER and s.name in _serving(term)
+        if d.safety and d.spoils != settings.LATER and s.name in _serving(term) and not s.read_replica
     ]
     beat = next((b for b in primary.heartbeats if b.server_uuid == primary.server_uuid), None)
     if beat is None or primary.clock - beat.written_at > FRESH_WITHIN:

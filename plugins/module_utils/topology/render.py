@@ -69,6 +69,7 @@ def _server(answer: Any, verdict: ServerVerdict) -> dict[str, Any]:
         applier=dataclasses.asdict(answer.applier) if answer.applier else None,
         semi_sync=dataclasses.asdict(answer.semi_sync),
         lag_s=verdict.lag,
+        read_replica=verdict.read_replica,
         errant=str(verdict.errant),
         drift=[dataclasses.asdict(d) for d in verdict.drift],
         uptime_s=answer.uptime,
@@ -108,6 +109,10 @@ def _details(answer: Any, verdict: ServerVerdict) -> str:
         return "; ".join(verdict.reasons)
     parts = []
     semi = answer.semi_sync
+    if verdict.read_replica:
+        parts.append("read replica")
+    if answer.applier and answer.applier.delay:
+        parts.append(f"delayed by {answer.applier.delay} s")
     if verdict.lag is not None:
         parts.append(f"lag {verdict.lag:.1f} s")
     if semi.source_enabled:

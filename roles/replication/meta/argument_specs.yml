@@ -57,6 +57,16 @@ argument_specs:
               - Whether the server's acknowledgement counts while it is a replica.
             type: bool
             default: true
+          replication_delay:
+            description:
+              - Seconds by which the server applies transactions late. A delayed replica does not acknowledge.
+            type: int
+            default: 0
+          never_promote:
+            description:
+              - Whether the server is excluded from elections and switchovers.
+            type: bool
+            default: false
       replication_admin_user:
         description:
           - The administrator's account on every server, made by the role server.
@@ -208,6 +218,16 @@ argument_specs:
               - Whether the server's acknowledgement counts while it is a replica.
             type: bool
             default: true
+          replication_delay:
+            description:
+              - Seconds by which the server applies transactions late. A delayed replica does not acknowledge.
+            type: int
+            default: 0
+          never_promote:
+            description:
+              - Whether the server is excluded from elections and switchovers.
+            type: bool
+            default: false
       replication_admin_user:
         description:
           - The administrator's account on every server, made by the role server.

@@ -37,6 +37,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
     ServerState,
     TermRow,
 )
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology import lineage
 
 
 class Killed(BaseException):
@@ -72,6 +73,8 @@ class Server:
     configured: bool = False
     applier_error: str = ""
     applier_slow: bool = False
+    delay: int = 0
+    """it applies nothing within a test"""
     source_enabled: bool = False
     wait_count: int = 1
     replica_enabled: bool = False
@@ -92,10 +95,13 @@ class Server:
 class Cluster:
     """``size`` servers, the first is primary of term 1, all others acknowledge; k acknowledgements are waited for."""
 
-    def __init__(self, size: int = 3, k: int = 1) -> None:
+    def __init__(self, size: int = 3, k: int = 1, **roles: dict[str, Any]) -> None:
+        """:param roles: fields of ``Member``, by name, for those that are not ordinary acknowledgers."""
         self.now = 1000.0
         self.servers = {f"db{i}": Server(f"db{i}", uuid_of(i)) for i in range(1, size + 1)}
-        self.members = tuple(Member(s.name, f"10.0.0.{i}") for i, s in enumerate(self.servers.values(), 1))
+        self.members = tuple(
+            Member(name, f"10.0.0.{i}", **roles.get(name, {})) for i, name in enumerate(self.servers, 1)
+        )
         self.payload: dict[tuple[str, int], Any] = {}
         self.acknowledged: list[tuple[str, int]] = []
         self.acknowledged_by: list[str] = []
@@ -109,14 +115,18 @@ class Cluster:
         primary.writable = True
         primary.source_enabled = True
         primary.wait_count = k
-        for server in list(self.servers.values())[1:]:
+        for member in self.members[1:]:
+            server = self.servers[member.name]
             server.source, server.receiver, server.configured = "db1", ON, True
-            server.replica_enabled = True
+            server.replica_enabled = member.acknowledges
         registered = tuple(
-            dataclasses.replace(m, server_uuid=self.servers[m.name].uuid, acknowledges=True) for m in self.members
+            dataclasses.replace(m, server_uuid=self.servers[m.name].uuid, read_replica=not m.acknowledges)
+            for m in self.members
         )
         self.commit("db1", TermRow(1, 1, primary.uuid, registered, k))
         self.beat("db1")
+        for member in self.members:
+            self.servers[member.name].delay = member.replication_delay
 
     # --- what servers do ----------------------------------------------------------------------------------------------
     def followers(self, name: str) -> list[Server]:
@@ -171,7 +181,7 @@ class Cluster:
 
     def apply(self, server: Server, *, slow_too: bool = False) -> None:
         in_vain = server.source_enabled and server.configured and not self.followers(server.name)
-        if in_vain:  # it waits for acknowledgements with each transaction that it applies
+        if in_vain or server.delay:  # in vain: it waits for acknowledgements with each transaction that it applies
             return
         if server.mysqld == "running" and not server.applier_error and (slow_too or not server.applier_slow):
             server.executed = server.executed | server.relay
@@ -245,7 +255,7 @@ class Cluster:
                 last_queued_at=server.last_queued_at,
                 last_queued_committed_at=server.last_queued_committed_at,
             )
-            applier = Applier(OFF if server.applier_error else ON, error=server.applier_error)
+            applier = Applier(OFF if server.applier_error else ON, server.delay, error=server.applier_error)
         return ServerState(
             name=server.name,
             server_uuid=server.uuid,
@@ -475,6 +485,18 @@ class LiveEffects:
             self.cluster.settle_waiting()
 
         return self._on_each([s.name for s in states], f"follow {target.name}:", work)
+
+    def follow_unless_ahead(
+        self, states: Sequence[ServerState], target: Member, primary: ServerState
+    ) -> dict[str, Any]:
+        def stop(server: Server) -> None:
+            server.receiver = OFF
+            surplus = lineage.ahead(server.executed | server.relay, primary, [primary.term] if primary.term else [])
+            if surplus:
+                raise HaError("errant_transactions", f"{server.name} is ahead", evidence={"gtids": str(surplus)})
+
+        outcome = self._on_each([s.name for s in states], "stop_receiver", stop)
+        return {**outcome, **self.follow([s for s in states if not outcome[s.name]], target, acknowledge=False)}
 
     def connected(self, names: Sequence[str], enough: Optional[int] = None) -> dict[str, Any]:
         def look(server: Server) -> None:

@@ -172,6 +172,13 @@ REFUSED: list[tuple[str, str, Observation, dict[str, Any], tuple[str, ...]]] = [
     ),
     ("the target is delayed", PLANNED, replaced(H, replica(T, 3, **LATE)), {"primary": "db3"}, ("target_delayed",)),
     (
+        "the target is never to be promoted",
+        PLANNED,
+        dataclasses.replace(H, members=(member(1), member(2), member(3, never_promote=True))),
+        {"primary": "db3"},
+        ("never_promoted",),
+    ),
+    (
         "no target fits",
         PLANNED,
         replaced(H, replica(T, 2, **STOPPED), replica(T, 3, **LATE)),

@@ -557,7 +557,7 @@ def test_status_has_the_shape_that_the_face_was_promised(tmp_path: Path) -> None
         assert set(members["db1"]) == {
             "address", "zone", "city", "role", "answer", "answered_at", "writable", "receiver", "source", "lag_s",
             "message", "acknowledges", "out_of_service", "stuck", "loose_since", "returning", "doing",
-            "applies_nothing_s",
+            "applies_nothing_s", "read_replica", "replication_delay_s", "never_promote", "errant",
         }  # fmt: skip
         for key in (*status["manager"], *cluster, *members["db1"], *cluster["writes"], *cluster["failover"]):
             assert re.search(rf"\b{key}\b", promised), f"{key} was not promised"

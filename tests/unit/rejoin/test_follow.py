@@ -13,7 +13,8 @@ import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.refusal import Reason
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import compare, config, follow, peers, record
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import compare, config, errant, follow, peers, record
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.plan import Successor
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.verdict import (
     Replica,
     StillPrimary,
@@ -24,6 +25,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
 from ansible_collections.lossless.mysql_ha.tests.unit.rejoin.test_gate import given_
 from ansible_collections.lossless.mysql_ha.tests.unit.topology.situations import (
     bare,
+    beat,
     gtids,
     primary,
     receiver,
@@ -70,7 +72,7 @@ def scene_(given: dict[str, Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatc
             self.members = tuple(members)
 
         def session(self, name: str) -> Any:
-            return SimpleNamespace(name=name)
+            return SimpleNamespace(name=name, one=lambda *_given, **_how: {"path": "/relay.index"})
 
         def member(self, name: str) -> Member:
             return next(m for m in self.members if m.name == name)
@@ -125,7 +127,21 @@ def scene_(given: dict[str, Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatc
         "announce",
         lambda row, there, _login, **_how: scene.log.append((there.name, row.state, row.gtids)),
     )
-    monkeypatch.setattr(follow, "archive_surplus", lambda *_given, **_how: "/archive/made")
+
+    def successor(_pool: Any, found: Replica, origin: str, **_how: Any) -> Successor:
+        """Only db3 has been primary before."""
+        before = term(3, 1, primary=3) if origin == uuid(3) else None
+        there = found.primary
+        return Successor(there.name, there.server_uuid, found.term, there.executed, before, before and beat(before))
+
+    def archive_surplus(_gtids: Any, place: Any, *_given: Any, **_how: Any) -> str:
+        if place.index == "/relay.index":
+            scene.log.append("archive relay logs")
+        return "/archive/made"
+
+    monkeypatch.setattr(peers, "successor", successor)
+    monkeypatch.setattr(errant, "archive_surplus", archive_surplus)
+    monkeypatch.setattr(follow.repoint, "discard_relay_logs", lambda *_given, **_how: scene.log.append("discard"))
     loaded = config.parse(json.dumps(given))
     scene.returning = follow.Returning(loaded, scene.said.append, now=lambda: 1.0, host="db1")
     return scene
@@ -206,6 +222,27 @@ def test_with_surplus_it_is_archived_and_follows_nobody(scene: Any) -> None:
     assert scene.returning.run() == 0
     assert scene.log == ["lock", ("db2", "to_be_cloned", str(gtids("1:101-102"))), "release"]
     assert "archived in /archive/made" in scene.said[-1]
+
+
+def received(scene: Any, text: str) -> None:
+    scene.own = replica(DEPOSED, 1, receiver=receiver(3, state="OFF", retrieved=gtids(text)), executed=gtids("1:1-100"))
+
+
+def test_unacknowledged_transactions_in_the_relay_logs_are_archived_then_discarded(scene: Any) -> None:
+    received(scene, "3:1")
+    assert scene.returning.run() == 0
+    assert scene.log == ["lock", "archive relay logs", "discard", ("repoint", "db2", "lossless_repl_1", False), "release"]
+
+
+@pytest.mark.parametrize("doubt", ["unproven promotion", "never a primary's", "binlogs purged"])
+def test_relay_logs_that_may_matter_are_archived_and_kept(scene: Any, doubt: str) -> None:
+    received(scene, "4:1" if doubt == "never a primary's" else "3:1")
+    if doubt == "unproven promotion":
+        scene.found = [Replica(dataclasses.replace(DEPOSED, proof="unproven"), scene.there)]
+    if doubt == "binlogs purged":
+        scene.there = dataclasses.replace(scene.there, purged=gtids("2:1"))
+    assert scene.returning.run() == 0
+    assert scene.log == ["lock", "archive relay logs", "release"]
 
 
 def test_what_comes_from_the_primary_is_no_surplus(scene: Any) -> None:

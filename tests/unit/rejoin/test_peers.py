@@ -52,6 +52,10 @@ class Asked:
     def __init__(self, rows: list[TermRow]) -> None:
         self._rows = sorted(rows, key=lambda row: row.revision)
 
+    def query(self, sql: str, *, within: float) -> list[dict[str, Any]]:
+        assert "inherited" in sql
+        return []
+
     def one(self, sql: str, values: Any, *, within: float) -> dict[str, Any]:
         if "primary_uuid = %s" in sql:
             found = [row for row in reversed(self._rows) if row.primary_uuid == values[0]]
@@ -81,3 +85,5 @@ def test_every_promotion_since_is_looked_at(middle: str, unproven: Any, monkeypa
     assert knows.before is not None and knows.before.term == BEFORE.term
     assert knows.heartbeat == beat(BEFORE)
     assert (knows.unproven.term if knows.unproven else None) == unproven
+    earlier = peers.successor(pool, Replica(NOW, there), uuid(2), within=1.0, since=BEFORE.term)
+    assert (earlier.unproven.term if earlier.unproven else None) == unproven

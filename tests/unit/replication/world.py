@@ -78,6 +78,7 @@ class Host:
     broken: bool = False
     restarted: bool = False
     old_password: bool = False
+    delay: int = 0
     tables: int = 0
     """Of its own, from before there were GTIDs."""
 
@@ -262,7 +263,7 @@ class World:
         yield
         host.offline = False
         host.got, host.errant, host.broken, host.tables = donor.got, 0, False, 0
-        host.source, host.login = 0, ""
+        host.source, host.login, host.delay = 0, "", 0
         host.replica_enabled = host.replica_active = False
         yield
         if uuid(host.number) in self.returns:
@@ -279,6 +280,24 @@ class World:
         host.replica_enabled = step.acknowledge
         yield
         yield from self._start(host)
+
+    def _SetDelay(self, step: Any, host: Host, wish: Wish) -> Iterator[None]:
+        row = self.row_of(self.p)
+        assert row and (not step.seconds or uuid(host.number) not in {m.server_uuid for m in row.acknowledgers})
+        host.applier = "OFF"
+        yield
+        assert host.receiver != "OFF", "with both threads stopped the relay logs are deleted"
+        host.delay = step.seconds
+        yield
+        host.applier = "ON"
+        yield
+
+    def _SetAside(self, step: Any, host: Host, wish: Wish) -> Iterator[None]:
+        host.receiver, host.replica_active = "OFF", False
+        yield
+        if host.delay:
+            host.applier = "OFF"
+            yield
 
     def _GoOnline(self, step: Any, host: Host, wish: Wish) -> Iterator[None]:
         follows = host in self.attached()
@@ -408,7 +427,10 @@ class World:
                 heartbeat_period=0.5,
             )
             applier = Applier(
-                "OFF" if host.broken else host.applier, error_number=1062 if host.broken else 0, error="duplicate"
+                "OFF" if host.broken else host.applier,
+                delay=host.delay,
+                error_number=1062 if host.broken else 0,
+                error="duplicate",
             )
         row = self.row_of(host)
         clock = 1000.0

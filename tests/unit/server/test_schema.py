@@ -45,11 +45,12 @@ def test_a_term_is_read_back_as_it_was_written() -> None:
     row = dataclasses.replace(
         term(4, 2), acknowledgement="memory", no_tx_base=3, proof="unproven", run_id="r-1", reason="planned: a to b"
     )
+    row = dataclasses.replace(row, inherited=f"{row.primary_uuid}:1-7")
     session = Writing()
     schema.write_term(session, row, within=2.5)  # type: ignore[arg-type]
     assert {within for _sql, _values, within in session.statements} == {2.5}
     assert schema.term_from_row({**session.inserted, "written_at": "0"}) == row
-    assert set(session.inserted) | {"written_at"} == {field.name for field in dataclasses.fields(row)}
+    assert set(session.inserted) | {"written_at", "inherited"} == {field.name for field in dataclasses.fields(row)}
 
 
 def test_a_term_begins_with_its_own_testimony_in_one_transaction() -> None:

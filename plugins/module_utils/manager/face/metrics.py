@@ -184,7 +184,7 @@ def _members(rows: Sequence[urgency.Row]) -> Iterator[Family]:
     yield (
         "mysql_ha_member_lag_seconds",
         "gauge",
-        "How far a member's data is behind.",
+        "How far a member's data is behind, beyond its replication delay.",
         [(labels, _number(member.get("lag_s"))) for labels, member, _primary in every],
     )
 

@@ -281,7 +281,7 @@ def _node(name: str, member: standing.Fields, role: str, attached: bool = True) 
     lag = real(member.get("lag_s"))
     counts = {True: "acknowledger", False: "does not acknowledge"}.get(member.get("acknowledges"), "")  # type: ignore[arg-type]
     kept = "out of service" if out else counts if role != "primary" else ""
-    words = [text(word) for word in (answer, writable, kept) if word]
+    words = [text(word) for word in (answer, writable, kept, *standing.traits(member)) if word]
     if lag is not None and role != "primary":
         words.append(f"{text(phrases.seconds(lag))} behind")
     told = member.get("out_of_service") or member.get("message")

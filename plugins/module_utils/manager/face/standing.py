@@ -6,6 +6,7 @@ from __future__ import annotations
 from typing import Any, Iterator, Mapping
 
 from ...plain_words import mapping, real
+from ...topology.lineage import rejoin_command
 from .phrases import age, natural, seconds
 
 Fields = Mapping[str, Any]
@@ -52,6 +53,16 @@ def members(cluster: Fields) -> tuple[tuple[str, Fields], ...]:
     return tuple(sorted(found, key=lambda entry: (entry[0] != primary, natural(entry[0]))))
 
 
+def traits(member: Fields) -> list[str]:
+    """How a replica is configured, where that is not the usual."""
+    delay = real(member.get("replication_delay_s"))
+    if delay:
+        return [f"read replica, delayed by {seconds(delay)}"]
+    if member.get("read_replica"):
+        return ["read replica"]
+    return ["never promoted"] if member.get("never_promote") else []
+
+
 def link(member: Fields, cluster: Fields) -> tuple[str, str]:
     """How a replica hangs on its source: ``(on | stuck | trying | off | astray | none, words)``.
 
@@ -87,6 +98,8 @@ def loose(cluster: Fields, now: float) -> Iterator[str]:
         since = f" for {seconds(lasted)}" if lasted is not None else ""
         if member.get("doing"):
             yield f"{name} {member['doing']}: it follows the primary by itself when that is done."
+        elif member.get("read_replica") and member.get("errant"):
+            yield f"Read replica {name} has errant transactions ({member['errant']}). Run: {rejoin_command(name)}"
         elif member.get("stuck"):
             yield f"{name} is attached to the primary and receives nothing: {member['stuck']}."
         elif lasted is not None and lasted < SETTLES:
@@ -108,7 +121,8 @@ def loose(cluster: Fields, now: float) -> Iterator[str]:
     for name, still in idle(cluster).items():
         yield (
             f"{name} receives and has applied nothing for {seconds(still)}: its disk may be full, or a lock or a long"
-            " transaction holds it up. Until then it cannot be promoted."
+            " transaction holds it up."
+            + ("" if found[name].get("read_replica") else " Until then it cannot be promoted.")
         )
     for name, member in found.items():
         if member.get("returning") and link(member, cluster)[0] == "on":

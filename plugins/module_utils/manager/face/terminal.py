@@ -145,6 +145,7 @@ def _members(found: standing.Fields, pen: Pen) -> Iterator[str]:
                 f"{phrases.seconds(lag)} behind" if lag is not None and not first else "",
                 "" if up else str(member.get("answer") or "no answer").replace("_", " "),
                 "out of service" if standing.is_out(member) else "",
+                *(f"({trait})" for trait in standing.traits(member) if not first),
             )
             if part
         )

@@ -61,7 +61,7 @@ _MAINTAINED: Mapping[str, str] = {
 }
 OPERATIONS: Mapping[str, str] = {operation.replace("_", "-"): operation for operation in _MAINTAINED}
 """Operations on one member: as a path and the command line call them, and as the api does."""
-_BY_ITSELF: Mapping[str, str] = {"reopen": "opened for writes again"}
+_BY_ITSELF: Mapping[str, str] = {"reopen": "opened for writes again", "follow": "reconciled with the primary"}
 """Operations that the manager alone begins."""
 NOT_LOOKED_AT_S = 10.0
 """A cluster whose last answer is older than this is shown as such: its verdict may be history."""

@@ -1,0 +1,95 @@
+"""The drill ``read_replicas``: its cases under one load, then every member as it was, then the rows."""
+
+from __future__ import annotations
+
+import functools
+import shutil
+import time
+from pathlib import Path
+from typing import Any
+
+from drills.comeback.judge import Check, check
+from drills.programs import checker
+from drills.read_replicas import cases, judge
+from drills.read_replicas.cases import CASES, MUTANTS, WHOLE_WITHIN
+from drills.read_replicas.stage import Stage, site
+from drills.rounds import carried_out, reported
+from drills.two_phase.run import RESULTS
+from drills.unattended.judge import passed, rows
+from drills.unattended.stage import Stage as UnattendedStage
+from harness import manager
+from harness.cluster import Cluster
+from harness.writer import Writer
+
+__all__ = ["DESCRIPTION", "MUTANTS", "NAME", "run"]
+
+NAME = "read_replicas"
+DESCRIPTION = "A read replica and a delayed replica through a switchover and two failovers, behind HAProxy"
+RESTORED = "restored"
+LOAD = {"connections": 3, "fresh_connections": 1, "pause_ms": 100, "read_timeout": 3.0}
+
+Outcome = tuple[list[Check], dict[str, Any]]
+
+
+def run(cluster: Cluster, mutant: str = "") -> int:
+    """
+    :returns: an exit status: 0 when everything holds.
+    :raises HarnessError: there is no manager.
+    :raises DrillError: the lab does not have five servers and HAProxy.
+    """
+    directory = RESULTS / NAME
+    shutil.rmtree(directory, ignore_errors=True)
+    directory.mkdir(parents=True)
+    first, began_at = cluster.primary(), time.time()
+    writer = Writer(cluster.access, directory, prefix=cluster.hosts.network_of(manager.APPLICATION_HOST), load=LOAD)
+    stage = Stage(cluster, writer, directory)
+    stage.manager.ready(first.name)
+    rounds: list[dict[str, Any]] = []
+    try:
+        with writer:
+            writer.wait(first.server_uuid, 20, 60)
+            for name, case in (MUTANTS[mutant] if mutant else CASES).items():
+                rounds.append(carried_out(name, functools.partial(_case, case, stage), judge.TITLES))
+                if not passed(rounds[-1]):
+                    break
+        if passed(rounds[-1]):
+            rounds.append(carried_out(RESTORED, functools.partial(_restored, cluster, writer, directory), judge.TITLES))
+    finally:
+        cluster.hosts.heal()
+        cluster.mend()
+    return reported(
+        rounds,
+        judge.TITLES,
+        scenario=NAME,
+        description=DESCRIPTION,
+        asked=[*(MUTANTS[mutant] if mutant else CASES), RESTORED],
+        all_cases=[*CASES, RESTORED],
+        mutant=mutant,
+        server_version=first.version,
+        began_at=began_at,
+    )
+
+
+def _case(case: cases.Case, stage: Stage) -> Outcome:
+    return case(stage), {}
+
+
+def _restored(cluster: Cluster, writer: Writer, directory: Path) -> Outcome:
+    """``site`` with the lab's own inventory makes acknowledgers of both again."""
+    site()
+    seconds = UnattendedStage(cluster, writer).whole_again(WHOLE_WITHIN)
+    reach, primary = cluster.access, cluster.primary().name
+    found = checker.check(
+        {
+            "writer_log": str(writer.program.lines_file),
+            "output": str(directory / "checked.json"),
+            "user": reach.writer.user,
+            "password": reach.writer.password,
+            "tls_ca": reach.ca,
+            "servers": [
+                {"name": m.name, "address": m.host, "role": "primary" if m.name == primary else "replica"}
+                for m in reach.members
+            ],
+        }
+    )
+    return [check("whole", [], f"all five acknowledge again after {seconds:.0f} s"), rows(found)], dict(found["counts"])

@@ -1,0 +1,50 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""Which transactions of a replica are not part of the primary's history. Pure.
+
+Subtracting GTID sets is not enough. A former primary that was rewound or cloned and is promoted again reuses the GTIDs
+of the transactions that it lost, so a replica that still holds the lost ones looks like a subset of the primary.
+
+Each promotion therefore records the GTID set that the new primary inherited. A replica receives in binlog order: it
+holds either a subset of that set, or the first transaction of the new term as well. If it holds more than the set
+without that transaction, the rest was never acknowledged and was not inherited.
+"""
+
+from __future__ import annotations
+
+from typing import Iterable
+
+from ..gtid import EMPTY, GtidSet
+from ..server.state import ServerState, TermRow
+
+
+def abandoned(received: GtidSet, executed: GtidSet, promotions: Iterable[TermRow]) -> GtidSet:
+    """What a replica holds beyond the first promotion that it has not followed.
+
+    :param received: everything that the replica holds, applied or not.
+    :param executed: the primary's ``gtid_executed``. Promotions outside it, as after a GTID reset, prove nothing.
+    :param promotions: term rows, oldest first.
+    """
+    for row in promotions:
+        inherited = GtidSet.parse(row.inherited)
+        first = _first_transaction(row.primary_uuid, inherited)
+        if inherited and inherited | first <= executed and not first & received:
+            return received - inherited
+    return EMPTY
+
+
+def _first_transaction(server_uuid: str, inherited: GtidSet) -> GtidSet:
+    """MySQL assigns the smallest unused number."""
+    used = next((interval for origin, interval in inherited if origin == (server_uuid, "")), (0, 0))
+    number = used[1] + 1 if used[0] == 1 else 1
+    return GtidSet({(server_uuid, ""): [(number, number)]})
+
+
+def ahead(received: GtidSet, primary: ServerState, promotions: Iterable[TermRow]) -> GtidSet:
+    """Every errant transaction of a replica. The primary's own may reach a replica before they commit there."""
+    lacking = received - primary.executed
+    return (lacking - lacking.of(primary.origins)) | abandoned(received, primary.executed, promotions)
+
+
+def rejoin_command(name: str) -> str:
+    """The command that archives a member's errant transactions and brings it back."""
+    return f"ansible-playbook -i inventory lossless.mysql_ha.rejoin -e mysql_ha_returning={name}"

@@ -1,0 +1,114 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What the manager does about read replicas, and what it says of them."""
+
+from __future__ import annotations
+
+import dataclasses
+import threading
+from typing import Any
+
+import pytest
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.effects import ReplicationLogin
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import returning
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.config import ClusterConfig
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.face import standing
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.policy import Rest
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.read_replicas import ReadReplicas
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.rehearsal import rehearse
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.sample import Sample
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.status import cluster_status
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.survey import Survey
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.verdict import HEALTHY, Mark, Verdict, Watched
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.view import View
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import TermRow
+from ansible_collections.lossless.mysql_ha.tests.unit.failover.simulated import Cluster
+from ansible_collections.lossless.mysql_ha.tests.unit.topology.situations import member, registered, uuid
+
+DELAYED = registered(3, acknowledges=False, read_replica=True, replication_delay=3600)
+TERM = TermRow(2, 2, uuid(1), (registered(1), registered(2), DELAYED), 1)
+MEMBERS = tuple(member(n) for n in (1, 2, 3))
+"""A configuration that is older than the term row."""
+FOLLOWS = Sample("db3", 100.0, 100.0, uuid(3), False, receiver="ON", source_uuid=uuid(1), beat_sequence=1)
+
+
+def config(members: Any = MEMBERS) -> ClusterConfig:
+    return ClusterConfig("ledger", members, Login("manager"), ReplicationLogin("repl_", "canary"))
+
+
+def test_a_read_replica_is_not_registered_again_by_an_older_configuration() -> None:
+    assert returning.returned(TERM, {"db3": FOLLOWS}, MEMBERS) == ()
+
+
+@pytest.mark.parametrize(
+    ("changes", "found"),
+    [
+        ({}, False),
+        ({"receiver": "OFF"}, False),
+        ({"source_uuid": uuid(2)}, True),
+        ({"source_uuid": uuid(2), "receiver": "CONNECTING"}, True),
+        ({"source_uuid": "", "receiver": "OFF"}, True),
+        ({"receiver": "OFF", "error_number": 13114}, True),
+        ({"source_uuid": "", "receiver": ""}, False),
+        ({"source_uuid": uuid(2), "writable": True}, False),
+        ({"source_uuid": uuid(9), "server_uuid": uuid(2)}, False),
+    ],
+)
+def test_who_has_strayed(changes: dict[str, Any], found: bool) -> None:
+    assert bool(returning.strayed(TERM, {"db3": dataclasses.replace(FOLLOWS, **changes)})) == found
+
+
+def test_it_is_tried_after_a_pause_and_the_loop_does_not_wait_for_it() -> None:
+    now, lines, tried, release = [0.0], [], threading.Semaphore(0), threading.Event()
+
+    def follow(name: str) -> str:
+        tried.release()
+        assert release.wait(10)
+        return "it is ahead"
+
+    replicas = ReadReplicas(lines.append, clock=lambda: now[0])
+    replicas.tick("ledger", ["db3"], follow)
+    assert not tried.acquire(timeout=0.1)
+    now[0] = returning.FIRST
+    for _tick in range(3):
+        replicas.tick("ledger", ["db3"], follow)
+    assert tried.acquire(timeout=10)
+    release.set()
+    replicas.close()
+    assert not tried.acquire(blocking=False)
+    assert lines == ["ledger: read replica db3 does not follow the primary: it is ahead"]
+
+
+def status(replica: Sample, behind: float, survey: Survey | None = None) -> dict[str, Any]:
+    """The replica has applied nothing for 100 s."""
+    primary = Sample("db1", 100.0, 100.0, uuid(1), True, beat_sequence=9, beat_written_at=behind)
+    marks = {
+        "db1": Mark(primary, primary, quiet_from=100.0, beat_from=100.0),
+        "db3": Mark(replica, replica, quiet_from=100.0),
+    }
+    view = View(config(), Watched(marks, TERM, frozenset({"db3"})), Verdict(HEALTHY, (), "db1"), Rest(), 0.0, 0.0)
+    return cluster_status(view, None, None, (), 100.0, 100.0, survey=survey)
+
+
+def test_a_delayed_replica_within_its_delay_raises_no_alarm() -> None:
+    cluster = status(FOLLOWS, 3600.0)
+    shown = cluster["members"]["db3"]
+    assert (shown["read_replica"], shown["replication_delay_s"], shown["lag_s"]) == (True, 3600, 0.0)
+    assert list(standing.loose(cluster, 100.0)) == []
+
+
+def test_a_delayed_replica_that_stands_still_beyond_its_delay_does() -> None:
+    shown = status(FOLLOWS, 3700.0)["members"]["db3"]
+    assert (shown["lag_s"], shown["applies_nothing_s"]) == (100.0, 100.0)
+
+
+def test_the_status_names_the_command_for_one_that_is_ahead() -> None:
+    cluster = status(dataclasses.replace(FOLLOWS, receiver="OFF"), 0.0, Survey(0.0, 2, errant={"db3": "a:1"}))
+    (advice,) = standing.loose(cluster, 100.0)
+    assert advice.endswith("lossless.mysql_ha.rejoin -e mysql_ha_returning=db3")
+
+
+def test_the_dry_run_of_a_failover_does_not_count_a_read_replica_as_an_acknowledger() -> None:
+    cluster = Cluster(3, 1, db3={"acknowledges": False})
+    found = rehearse(config(cluster.members), cluster.observe())
+    assert [reason.code for reason in found.reasons] == ["too_few_acknowledgers_left"]

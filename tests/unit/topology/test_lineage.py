@@ -1,0 +1,51 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Errant transactions of a replica, also with reused GTIDs; and how the term row stores what that takes."""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+
+import pytest
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import schema
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import TermRow
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.lineage import abandoned
+from ansible_collections.lossless.mysql_ha.tests.unit.topology.situations import gtids, registered, uuid
+
+# Server 1 died after 1:100 with 1:101 unacknowledged; server 2 wrote 2:1-50; then server 1 went on with 1:101.
+HISTORY = (
+    TermRow(2, 2, uuid(2), (), 1, inherited=str(gtids("1:1-100"))),
+    TermRow(3, 3, uuid(1), (), 1, inherited=str(gtids("1:1-100,2:1-50"))),
+)
+NOW = gtids("1:1-200,2:1-50")
+
+
+@pytest.mark.parametrize("held", ["", "1:1-7", "1:1-100", "1:1-100,2:1", "1:1-100,2:1-50", "1:1-101,2:1-50"])
+def test_a_prefix_of_the_history_has_none(held: str) -> None:
+    assert not abandoned(gtids(held), NOW, HISTORY)
+
+
+def test_a_reused_gtid_is_found_although_the_primary_has_it() -> None:
+    assert gtids("1:1-101") <= NOW
+    assert abandoned(gtids("1:1-101"), NOW, HISTORY) == gtids("1:101")
+
+
+def test_a_later_promotion_counts_as_well() -> None:
+    assert abandoned(gtids("1:1-100,2:1-52"), NOW, HISTORY) == gtids("2:51-52")
+
+
+def test_rows_from_before_a_gtid_reset_prove_nothing() -> None:
+    assert not abandoned(gtids("3:1-5"), gtids("3:1-9"), HISTORY)
+
+
+def test_the_term_row_keeps_roles_and_inheritance_in_keys_that_older_releases_ignore() -> None:
+    delayed = registered(2, acknowledges=False, read_replica=True, replication_delay=60, never_promote=True)
+    row = TermRow(2, 2, uuid(1), (registered(1), delayed, registered(3)), 1, inherited=str(NOW))
+    stored = schema.members_as_json(row)
+    assert schema.term_from_row({**dataclasses.asdict(row), "members": stored}) == row
+    released = {"name", "server_uuid", "host", "port", "replication_port", "zone", "city", "priority", "acknowledges"}
+    assert [set(entry) - released for entry in json.loads(stored)] == [
+        {"out", "inherited"},
+        {"out", "read_replica", "replication_delay", "never_promote"},
+        {"out"},
+    ]
