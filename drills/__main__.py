@@ -18,6 +18,7 @@ from drills.comeback.rewind import COMMITS
 from drills.errors import DrillError
 from drills.group import run as group
 from drills.large import MEGABYTES
+from drills.read_replicas import run as read_replicas
 from drills.reconcile import run as reconcile
 from drills.reconcile.cases import CASES, Options
 from drills.reconcile.mutants import MUTANTS
@@ -81,6 +82,8 @@ def parser() -> argparse.ArgumentParser:
         nine = commands.add_parser(name, help=BY_NAME[name].description)
         nine.add_argument("--seed", type=int, help="chosen and printed without it")
         nine.add_argument("--mutant", choices=list(broken), default="", help="break it: the drill must fail")
+    ten = commands.add_parser(read_replicas.NAME, help=read_replicas.DESCRIPTION)
+    ten.add_argument("--mutant", choices=list(read_replicas.MUTANTS), default="", help="break it: the drill must fail")
     for command in (one, two):
         command.add_argument("--seed", type=int, help="of the session; chosen and printed without it")
         command.add_argument(
@@ -138,6 +141,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
         if options.command in group.DRILLS:
             return group.run(options.command, options.cases, options.mutant)
         cluster = Cluster.open()
+        if options.command == read_replicas.NAME:
+            return read_replicas.run(cluster, options.mutant)
         if options.command in comeback.DRILLS:
             return comeback.run(cluster, options.command, options.cases, commits=options.commits, mutant=options.mutant)
         if options.command in backup.DRILLS:

@@ -13,7 +13,14 @@ import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.refusal import Reason
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import compare, config, errant, follow, peers, record
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import (
+    compare,
+    config,
+    errant,
+    follow,
+    peers,
+    record,
+)
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.plan import Successor
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.verdict import (
     Replica,
@@ -231,7 +238,13 @@ def received(scene: Any, text: str) -> None:
 def test_unacknowledged_transactions_in_the_relay_logs_are_archived_then_discarded(scene: Any) -> None:
     received(scene, "3:1")
     assert scene.returning.run() == 0
-    assert scene.log == ["lock", "archive relay logs", "discard", ("repoint", "db2", "lossless_repl_1", False), "release"]
+    assert scene.log == [
+        "lock",
+        "archive relay logs",
+        "discard",
+        ("repoint", "db2", "lossless_repl_1", False),
+        "release",
+    ]
 
 
 @pytest.mark.parametrize("doubt", ["unproven promotion", "never a primary's", "binlogs purged"])
