@@ -123,6 +123,14 @@ errant:
   description: GTID sets that only one server has, by the server's name.
   returned: always
   type: dict
+routing_problems:
+  description:
+    - What the keepers report about VIPs, write ports, health checks and hooks, and members whose keeper is not running.
+    - RV(verdict) is about the data, and does not include these. The account C(lossless_monitor) may not read them.
+  returned: always
+  type: list
+  elements: str
+  sample: ["db1: vip_hook fails: exit code 1"]
 summary:
   description: The same in a few lines.
   returned: always
@@ -149,6 +157,7 @@ slowest_ms:
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import ansible as glue
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import run as group
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import status
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import keeper_report
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.diagnose import diagnose, in_a_group
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.observe import Members
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.render import as_result
@@ -166,10 +175,14 @@ def look(params, check_mode, warn):
     pool = Members(glue.members(params), glue.login(params), connect_within=params["connect_timeout"])
     try:
         observation = pool.observe(within=params["deadline"])
+        reports = pool.keeper_reports(observation, within=params["deadline"])
     finally:
         pool.close()
     diagnosis = diagnose(observation, acknowledgement=params["acknowledgement"])
     found = as_result(observation, diagnosis)
+    outages, risks = keeper_report.findings(reports, diagnosis.primary)
+    found["routing_problems"] = [*outages, *risks]
+    found["summary"] += [f"Client routing: {problem}." for problem in found["routing_problems"]]
     if in_a_group(observation):
         cluster = group.Cluster(params["cluster"], pool.members, pool.login, params["connect_timeout"])
         found.update(status.as_result(group.look(cluster, within=params["deadline"])))

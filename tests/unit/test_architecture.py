@@ -109,6 +109,7 @@ IMPURE_CALLS = frozenset({"open", "print", "input", "exec", "eval"})
 
 # Where waiting is the work: (file, function): why.
 MAY_SLEEP = {
+    ("plugins/module_utils/keeper/health_service.py", "main"): "the interval of systemd's watchdog",
     ("plugins/module_utils/backup/stream/control.py", "start"): "a service that connects",
     ("plugins/module_utils/backup/repository.py", "_turn"): "another process that writes there",
     ("plugins/module_utils/backup/full/service.py", "take"): "handed in, so that tests do not wait",

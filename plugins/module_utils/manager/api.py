@@ -24,7 +24,8 @@ seconds since the epoch, durations are in seconds unless a key ends in ``_ms``; 
         maintenance  {reason, from, until} or None
         writes       {state (open|unsafe: too few acknowledgements are waited for|waiting: commits do not return|
                       closed: no server takes writes|unknown), since, wake_at (when a person is needed if it lasts, or
-                      None), large_transaction (the one that all commits wait for, or "")}
+                      None), large_transaction (the one that all commits wait for, or ""),
+                      unreachable [sentence] (closed, because the VIP, write port, health check or hook has failed)}
         failover     whether one would succeed, were the primary to die now: {possible (None: not known yet),
                       obstacles [sentence], held_by [sentence] (why it would not be automatic),
                       risks [sentence] (what is not as it should be), next_step (about the obstacles, or ""),

@@ -20,6 +20,7 @@ from typing import AbstractSet, Mapping, Optional, Sequence
 
 from ..server import disk_full
 from ..server.dialect import Dialect
+from ..server.keeper_report import OK_LOCK
 from ..server.schema import SCHEMA, term_from_row
 from ..server.state import TermRow
 from .sample import Sample
@@ -70,6 +71,7 @@ _COLUMNS: tuple[tuple[str, str], ...] = (
         "IF(c.SERVICE_STATE IS NULL, 0, (SELECT COUNT(*)"
         " FROM performance_schema.replication_applier_filters WHERE FILTER_RULE <> ''))",
     ),
+    ("keeper_ok", f"IS_USED_LOCK('{OK_LOCK}') IS NOT NULL"),
 )
 NAMES = tuple(name for name, _expression in _COLUMNS)
 
@@ -173,6 +175,7 @@ class Reader:
             int(row[25] or 0),
             row[26] == b"1",
             int(row[27] or 0),
+            row[28] == b"1",
         )
 
     def _term_of(self, row: Row) -> Optional[TermRow]:

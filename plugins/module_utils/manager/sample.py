@@ -24,6 +24,7 @@ class Sample:
     counters of the source side (``clients`` to ``no_tx``) and ``uptime`` are None where that side is off.
     ``waits``: on a primary whose heartbeat row has grown old, what the session that writes it says; ``sending``: to how
     many replicas it sends an event then. ``filters``: how many rules leave something out when this replica applies.
+    ``keeper_ok``: its keeper runs and reports no problem; only a hint that the report has changed.
     """
 
     name: str
@@ -57,6 +58,7 @@ class Sample:
     sending: int = 0
     no_space: bool = False
     filters: int = 0
+    keeper_ok: bool = False
 
     @property
     def progress(self) -> tuple[str, int, str, str, int]:

@@ -59,7 +59,7 @@ def cluster_status(
         "maintenance": _maintenance(view.config, now),
         "heard_by": view.verdict.evidence.get("heard_by"),
         "cooldown_until": cooldown(view.config.rules, attempts),
-        "writes": _writes(view),
+        "writes": _writes(view, survey),
         "failover": _failover(view, after_death, survey),
         "members": {
             m.name: {
@@ -77,14 +77,26 @@ def cluster_status(
     }
 
 
-def _writes(view: View) -> dict[str, Any]:
-    seen = view.outlook
+def _writes(view: View, survey: Optional[Survey]) -> dict[str, Any]:
+    seen, term = view.outlook, view.watched.term
+    if seen.writes == readiness.OPEN and survey and survey.outages and term and term.revision == survey.revision:
+        # Two surveys in a row have found it, and nothing repairs it automatically: there is no reason to wait.
+        since = survey.outage_since or survey.at
+        unreachable = list(survey.outages)
+        return {
+            "state": readiness.CLOSED,
+            "since": since,
+            "wake_at": since,
+            "large_transaction": "",
+            "unreachable": unreachable,
+        }
     late = seen.writes in (*readiness.NOBODY, readiness.UNSAFE)
     return {
         "state": seen.writes,
         "since": seen.since or None,
         "wake_at": seen.since + view.config.wake_after * seen.wake_after if late else None,
         "large_transaction": seen.large,
+        "unreachable": [],
     }
 
 

@@ -20,7 +20,7 @@ from ..clone.facts import is_alive, read_progress
 from ..clone.progress import LOCAL
 from ..errors import HaError
 from ..refusal import Reason
-from ..server import schema
+from ..server import keeper_report, schema
 from ..server.state import PENDING, Observation
 from ..topology.diagnose import ERRANT, LOSSLESS_UNCERTAIN, Diagnosis, diagnose
 from ..topology.observe import Members
@@ -47,6 +47,7 @@ class Survey:
     ``elected``: who would be promoted; ``reasons``: why nobody would be. ``risks``: sentences about what hinders no
     failover, and is not as it should be. ``doing``: members that are being cloned or compared, and how far that is.
     ``errant``: the errant transactions of each member that has some.
+    ``outages``: why clients cannot reach the primary although it commits, by its keeper's report.
     """
 
     at: float
@@ -56,6 +57,8 @@ class Survey:
     risks: tuple[str, ...] = ()
     doing: Mapping[str, str] = dataclasses.field(default_factory=dict)
     errant: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    outages: tuple[str, ...] = ()
+    outage_since: Optional[float] = None
 
 
 Ask = Callable[[ClusterConfig, Mapping[str, str]], Survey]
@@ -68,12 +71,14 @@ def by_asking(config: ClusterConfig, stuck: Mapping[str, str]) -> Survey:
         observation = pool.observe(within=WITHIN)
         found = diagnose(observation, acknowledgement=config.acknowledgement)
         doing = _doing(pool, observation, found)
+        outages, routing = keeper_report.findings(pool.keeper_reports(observation, within=WITHIN), found.primary)
     finally:
         pool.close()
     rehearsed = rehearse(config, observation, stuck)
     revision = observation.term.revision if observation.term else 0
     errant = {name: str(gtids) for name, gtids in found.errant.items()}
-    return Survey(observation.wall, revision, rehearsed.elected, rehearsed.reasons, risks(found), doing, errant)
+    all_risks = (*risks(found), *routing)
+    return Survey(observation.wall, revision, rehearsed.elected, rehearsed.reasons, all_risks, doing, errant, outages)
 
 
 def risks(found: Diagnosis) -> tuple[str, ...]:
@@ -177,7 +182,8 @@ class Surveys:
         # Who is attached, whether commits return, what is left out: when that changes, what was found is out of date.
         samples = [mark.answer for mark in watched.marks.values() if isinstance(mark.answer, Sample)]
         filters = {sample.name: sample.filters for sample in samples if sample.filters}
-        seen = (view.outlook.writes, watched.attached, watched.term.revision if watched.term else 0, filters)
+        keepers = {sample.name for sample in samples if sample.keeper_ok}
+        seen = (view.outlook.writes, watched.attached, watched.term.revision if watched.term else 0, filters, keepers)
         known = self._known.get(config.name)
         if known is None:
             known = self._known[config.name] = _Known(now + SOON / 2 + APART * len(self._known))
@@ -191,7 +197,10 @@ class Surveys:
         every = min(config.survey_every, SOON)
         try:
             found = self._ask(config, stuck)
-            good, confirmed = not found.reasons and not found.risks, known.doubtful
+            good, confirmed = not (found.reasons or found.risks or found.outages), known.doubtful
+            if found.outages:
+                since = known.found.outage_since if known.found else None
+                found = dataclasses.replace(found, outage_since=since or found.at)
             if good or confirmed:
                 known.found = found
                 every = config.survey_every if good else min(config.survey_every, 3 * SOON)

@@ -51,7 +51,7 @@ def read(session: Session, *, within: float) -> Optional[tuple[Problem, ...]]:
     return None
 
 
-def findings(reports: Reports, primary: str) -> tuple[tuple[str, ...], tuple[str, ...]]:
+def findings(reports: Reports, primary: Optional[str]) -> tuple[tuple[str, ...], tuple[str, ...]]:
     """Return what keeps clients from the primary now, and the other problems, as sentences. Pure.
 
     A missing report counts only where another member has one: keepers of earlier releases publish none.

@@ -13,6 +13,7 @@ import time
 from typing import Any, Mapping, Optional, Sequence
 
 from ..errors import HaError
+from ..server import keeper_report
 from ..server.deadline import Deadline
 from ..server.pool import Pool, in_parallel, no_answer
 from ..server.read import read_log, read_state
@@ -83,6 +84,15 @@ class Members(Pool):
             wall=wall,
             elapsed=ended - started,
         )
+
+    def keeper_reports(self, observation: Observation, *, within: float = 2.0) -> keeper_report.Reports:
+        """Read the keepers' reports from the members that answered. One that fails now is left out."""
+
+        def ask(name: str) -> tuple[Optional[tuple[keeper_report.Problem, ...]]]:
+            return (keeper_report.read(self.session(name), within=within),)
+
+        outcome = in_parallel({name: functools.partial(ask, name) for name in observation.states}, within=within)
+        return {name: answer[0] for name, answer in outcome.items() if isinstance(answer, tuple)}
 
     def _with_log(self, session: Session, state: ServerState, left: float) -> ServerState:
         """Add what is known of the binary log: asked once for each connection, and where nothing can come of it.

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import time
 from collections.abc import Callable, Mapping
 from typing import Any
@@ -10,7 +11,9 @@ from typing import Any
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.effects import ReplicationLogin
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.config import ClusterConfig
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.face import metrics, urgency
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.policy import Rest
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.status import cluster_status
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.survey import SOON, Survey, Surveys
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.view import View
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.refusal import Reason
@@ -125,3 +128,34 @@ def test_no_look_while_the_primary_is_silent_or_where_none_is_wanted() -> None:
     looking.story.reachable, looking.story.disk = True, False
     looking.story.watch(4)
     assert looking.pass_time(400) == 0, "commits that hang testify nothing"
+
+
+def test_a_primary_that_clients_cannot_reach_pages_within_half_a_minute_and_no_longer_than_it_lasts() -> None:
+    looking = Looking()
+    looking.story.changes["db1"] = {"keeper_ok": True}
+    looking.story.tick()
+    looking.pass_time(20)
+
+    def shown() -> tuple[urgency.Look, str]:
+        survey = dataclasses.replace(looking.surveys.of("ledger"), revision=looking.story.watched.term.revision)
+        cluster = cluster_status(view_of(looking.story), None, None, (), looking.now, 0.0, survey=survey)
+        cluster["updated_at"] = looking.now
+        text = metrics.render({"clusters": {"ledger": cluster}}, (), looking.now)
+        return urgency.look("ledger", cluster, looking.now), text
+
+    looking.found["outages"] = ("db1: write port 3307: `nft` failed",)
+    looking.story.changes["db1"] = {"keeper_ok": False}
+    looking.story.tick()
+    looking.pass_time(2 * SOON)
+    look, text = shown()
+    assert (look.level, look.headline) == (urgency.PERSON, "nobody can write: clients cannot reach the primary")
+    assert "db1: write port 3307: `nft` failed." in look.why and "mysql-ha switchover" in look.next_step
+    assert 'mysql_ha_cluster_writable{cluster="ledger"} 0' in text
+    since = looking.surveys.of("ledger").outage_since
+    assert looking.pass_time(90) and looking.surveys.of("ledger").outage_since == since
+
+    del looking.found["outages"]
+    looking.story.changes["db1"] = {"keeper_ok": True}
+    looking.story.tick()
+    looking.pass_time(SOON + 1)
+    assert shown()[0].level == urgency.WELL

@@ -235,6 +235,8 @@ def _state(cluster: Fields) -> str:
     verdict = cluster.get("verdict")
     if verdict not in ("degraded", "healthy"):
         return said(verdict)
+    if mapping(cluster.get("writes")).get("unreachable"):
+        return "clients cannot reach the primary"
     if mapping(cluster.get("writes")).get("large_transaction"):
         return "commits wait for a large transaction"
     words = {
@@ -284,6 +286,7 @@ def _about_writes(cluster: Fields, level: str, now: float) -> Iterator[str]:
         return
     if writes(cluster) == readiness.UNSAFE:
         yield "What clients are told is written may be lost in a crash: too few acknowledgements are waited for."
+    yield from (f"{cause}." for cause in sentences(found.get("unreachable")))
     large = found.get("large_transaction")
     if large:
         yield f"The acknowledgers receive transaction {large}, and all commits wait until they have it."
@@ -307,6 +310,11 @@ def _next_step(cluster: Fields, lack: Optional[kept.Kept]) -> str:
         " semi-sync off.",
         readiness.UNSAFE: "Run the playbook lossless.mysql_ha.site at once, and find out who changed semi-sync.",
     }
+    if found.get("unreachable"):
+        return (
+            "Fix the cause on the primary's host (journalctl -u lossless-mysql-ha-keeper), or move the primary to"
+            " another host with mysql-ha switchover."
+        )
     if found.get("large_transaction"):
         return ""
     first = steps.get(str(found.get("state"))) or str(mapping(cluster.get("failover")).get("next_step") or "")
