@@ -93,7 +93,7 @@ def test_an_ordinary_day(story):
     story.sql(db1, "CREATE DATABASE IF NOT EXISTS bank; CREATE TABLE IF NOT EXISTS bank.entry (id INT PRIMARY KEY)")
     story.shell(story.db3, "rm -rf /srv/copies; install -d -o mysql /srv/copies")
     story.run(
-        *(play(db1, module) for module in ("account", "vip")),
+        *(play(db1, module) for module in ("account", "vip", "port_check")),
         *(play(CONTROL, module) for module in ("topology_info", "consistency", "member")),
         play(CONTROL, "clone", 3),
     )

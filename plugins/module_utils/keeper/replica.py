@@ -15,6 +15,10 @@ from .heartbeat import NO_SUCH_THING, Clock, Notes, Open, Worker
 POLL_EVERY = 0.5
 QUERY_TIMEOUT = 2.0
 
+RECONNECT_GRACE = 10.0
+"""Seconds of lag up to which a replica that has lost its source still serves. That bridges a failover. Later it may be
+a replica that the failover did not reach, and hold transactions that the new primary has dropped."""
+
 _QUERY = f"""SELECT LOWER(@@GLOBAL.server_uuid) AS server_uuid, @@GLOBAL.read_only AS read_only,
     @@GLOBAL.offline_mode AS offline, LOWER(t.primary_uuid) AS primary_uuid,
     (SELECT MAX(m.reason <> '') FROM JSON_TABLE(t.members, '$[*]' COLUMNS (
@@ -55,11 +59,8 @@ class Sample:
     uptime: float = 0.0
 
 
-def obstacle(sample: Sample) -> Optional[tuple[str, str]]:
-    """Return code and text of what keeps this server from serving reads as a replica, or None. Pure.
-
-    A receiver that is reconnecting is no obstacle: the lag shows how stale the data may be.
-    """
+def obstacle(sample: Sample, lag: float) -> Optional[tuple[str, str]]:
+    """Return code and text of what keeps this server from serving reads as a replica, or None. Pure."""
     # A rewound server is marked "pending" on the primary before it starts, so a later heartbeat implies that mark.
     caught_up = sample.heartbeat_age is not None and sample.heartbeat_age <= sample.uptime
     obstacles = (
@@ -71,6 +72,7 @@ def obstacle(sample: Sample) -> Optional[tuple[str, str]]:
         (sample.rejoin not in ("", VERIFIED), "unverified", f"its rejoin is not verified ({sample.rejoin})"),
         (sample.delay > 0, "delayed", f"it is a delayed replica ({sample.delay} s)"),
         (sample.receiver == OFF, "receiver_stopped", "its receiver (I/O thread) is stopped"),
+        (sample.receiver != ON and lag > RECONNECT_GRACE, "source_lost", "its receiver cannot reach its source"),
         (sample.applier != ON, "applier_stopped", "its applier (SQL thread) is stopped"),
         (sample.source_uuid != sample.primary_uuid, "wrong_source", "its source is not the primary of its newest term"),
         (not caught_up, "catching_up", "it has applied no heartbeat written since it started"),
@@ -104,7 +106,7 @@ class ReplicaMonitor(Worker):
             self._heartbeat, self._heartbeat_seen_at = (sample.primary_uuid, sample.sequence), asked_at
         # A primary whose clock is ahead must not hide that nothing new has been applied.
         lag = max(sample.heartbeat_age or 0.0, asked_at - self._heartbeat_seen_at)
-        code, text = obstacle(sample) or ("replicating", "it replicates from the primary")
+        code, text = obstacle(sample, lag) or ("replicating", "it replicates from the primary")
         self.status = {
             "lag": None if sample.heartbeat_age is None else round(lag, 3),
             "reason": text,

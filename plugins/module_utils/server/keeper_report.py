@@ -58,7 +58,8 @@ def findings(reports: Reports, primary: Optional[str]) -> tuple[tuple[str, ...],
     """
     expected = any(report is not None for report in reports.values())
     missing = (Problem("keeper_down", "its keeper is not running; run `systemctl start lossless-mysql-ha-keeper`"),)
-    outages, risks = [], []
+    outages: list[str] = []
+    risks: list[str] = []
     for name, report in sorted(reports.items()):
         for problem in (missing if expected else ()) if report is None else report:
             # The role restarts the primary's keeper last, so an older one may still run there.

@@ -84,6 +84,7 @@ def test_status_codes(values, now, codes):
         *(({"rejoin": state}, "unverified") for state in ("pending", "different", "to_be_cloned")),
         ({"delay": 3600}, "delayed"),
         ({"receiver": "OFF"}, "receiver_stopped"),
+        ({"receiver": "CONNECTING", "heartbeat_age": 11.0}, "source_lost"),
         ({"applier": "OFF"}, "applier_stopped"),
         ({"source_uuid": "old"}, "wrong_source"),
         ({"heartbeat_age": None}, "catching_up"),
