@@ -40,7 +40,7 @@ export PATH := $(CURDIR)/build/venv/bin:$(PATH)
 GROUP_DRILLS := cluster_primary_crash cluster_majority_loss cluster_complete_outage cluster_members multi_primary_conflict router_restart
 # Drills without a playbook: python -m drills NAME. Those of the cluster need a deployed one.
 OWN_DRILLS := two_phase_commit rewind rewind_refused clone_rejoin reconcile ordinary_month power_cut second_crash upgrade stream_torn stream_gap backup_methods drop_table restore_verification table_recovery point_in_time alerts migrate_to_cluster $(GROUP_DRILLS) $(ROUTED_DRILLS)
-# In these the manager fails over, and nobody comes.
+# These need a manager, as do those of the playbook.
 MANAGED_DRILLS := ordinary_month power_cut second_crash upgrade $(ROUTED_DRILLS)
 # Those of the playbook failover_drill; what else has a name is a scenario of the fault matrix.
 PLAYBOOK_DRILLS := $(shell sed -n 's/^  \([a-z0-9_]*\):$$/\1/p' playbooks/vars/drill_scenarios.yml)
@@ -86,13 +86,13 @@ lab-status: venv ## what runs
 	@$(LAB) status
 
 .PHONY: demo
-demo: lab-up ## replication in the lab, a crash of the primary, and the verdict
-	$(PLAYBOOK) lossless.mysql_ha.site
+demo: lab-up ## a cluster with a manager, a crash of the primary under load, the automatic failover, and the verdict
+	$(PLAYBOOK) lossless.mysql_ha.site -e mysql_ha_manager_hosts=mysql_control
 	$(PLAYBOOK) lossless.mysql_ha.failover_drill -e drill_scenario=primary_crash
 	@$(LAB) verdict
 
 .PHONY: drill
-drill: $(if $(filter $(MANAGED_DRILLS),$(SCENARIO)),managed,$(if $(filter-out two_phase_commit $(GROUP_DRILLS) $(PLAYBOOK_DRILLS),$(SCENARIO)),deployed,lab-up)) ## one drill: SCENARIO=primary_crash (README.md), two_phase_commit, rewind, rewind_refused, clone_rejoin, reconcile, routed_crash, or one of the matrix
+drill: $(if $(filter $(MANAGED_DRILLS) $(PLAYBOOK_DRILLS),$(or $(SCENARIO),primary_crash)),managed,$(if $(filter-out two_phase_commit $(GROUP_DRILLS),$(SCENARIO)),deployed,lab-up)) ## one drill: SCENARIO=primary_crash (README.md), two_phase_commit, rewind, rewind_refused, clone_rejoin, reconcile, routed_crash, or one of the matrix
 ifneq ($(MATRIX_DRILL),)
 	$(VENV)/python -m drills matrix $(SCENARIO) $(if $(REPEAT),--repeat $(REPEAT)) $(if $(RUN_SEED),--run-seed $(RUN_SEED)) $(MATRIX_ARGS)
 else

@@ -13,6 +13,9 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import Ha
 
 from drills import alerts, matrix, routed, soak
 from drills.backup import run as backup
+from drills.balancer import run as balancer
+from drills.balancer.cases import CASES as BALANCER_CASES
+from drills.balancer.cases import MUTANTS as BALANCER_MUTANTS
 from drills.comeback import run as comeback
 from drills.comeback.rewind import COMMITS
 from drills.errors import DrillError
@@ -84,6 +87,9 @@ def parser() -> argparse.ArgumentParser:
         nine.add_argument("--mutant", choices=list(broken), default="", help="break it: the drill must fail")
     ten = commands.add_parser(read_replicas.NAME, help=read_replicas.DESCRIPTION)
     ten.add_argument("--mutant", choices=list(read_replicas.MUTANTS), default="", help="break it: the drill must fail")
+    balanced = commands.add_parser(balancer.NAME, help=balancer.DESCRIPTION)
+    balanced.add_argument("cases", nargs="*", metavar="CASE", help=f"all without one: {', '.join(BALANCER_CASES)}")
+    balanced.add_argument("--mutant", choices=list(BALANCER_MUTANTS), default="", help="break it: the drill must fail")
     for command in (one, two):
         command.add_argument("--seed", type=int, help="of the session; chosen and printed without it")
         command.add_argument(
@@ -131,6 +137,10 @@ def main(arguments: Sequence[str] | None = None) -> int:
         unknown = [name for name in options.cases if name not in unattended.DRILLS[options.command][1]]
         if unknown:
             top.error(f"there is no case {', '.join(unknown)}")
+    if options.command == balancer.NAME:
+        unknown = [name for name in options.cases if name not in BALANCER_CASES]
+        if unknown:
+            top.error(f"there is no case {', '.join(unknown)}")
     asked = getattr(options, "seed", None)
     seed = random.SystemRandom().randrange(1 << 32) if asked is None else asked
     # A run that is told to end puts everything back, as on Ctrl-C.
@@ -156,6 +166,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
             return unattended.run(cluster, options.cases, options.command)
         if options.command in routed.DRILLS:
             return routed.run(cluster, options.command, seed, options.mutant)
+        if options.command == balancer.NAME:
+            return balancer.run(cluster, options.cases, options.mutant)
         if options.command == alerts.NAME:
             return alerts.run(cluster)
         if options.command == "soak":

@@ -28,4 +28,9 @@ def render(report: dict[str, Any]) -> str:
         for key, value in report.items()
         if key != "verdict" and isinstance(value, (str, int, float, bool))
     ]
+    actor, endpoint = report.get("performed_by"), report.get("endpoint")
+    if actor:
+        lines.append(f"  performed by: the {actor['kind']}" + (f" on {actor['host']}" if actor.get("host") else ""))
+    if endpoint:
+        lines.append(f"  endpoint: {endpoint['kind']} {', '.join(endpoint['addresses'])}")
     return "\n".join([*lines, f"VERDICT: {report.get('verdict', 'none in the report')}"])

@@ -19,7 +19,7 @@ from drills.comeback.stage import TROUBLE
 from drills.programs import frame
 from drills.two_phase.run import RESULTS
 from drills.unattended import judge as unattended
-from drills.unattended.run import _rows as check_rows
+from drills.unattended.run import check_rows
 from harness.cluster import Cluster
 from harness.machine import Watch
 from harness.manager import APPLICATION_HOST

@@ -63,7 +63,7 @@ def run(cluster: Cluster, names: Sequence[str], scenario: str = NAME) -> int:
                 judge.tell(rounds[-1], say)
                 if not judge.passed(rounds[-1]):
                     break  # what comes next would not begin from a whole cluster
-        rounds.append(_rows(cluster, writer, directory))
+        rounds.append(check_rows(cluster, writer, directory))
     finally:
         stage.close()
     found = report.document(
@@ -114,7 +114,7 @@ def _one(stage: Stage, name: str, event: Event) -> dict[str, Any]:
     }
 
 
-def _rows(cluster: Cluster, writer: Writer, directory: Path) -> dict[str, Any]:
+def check_rows(cluster: Cluster, writer: Writer, directory: Path) -> dict[str, Any]:
     """Whatever any client was told OK for, in all of it, is on every server."""
     began = time.monotonic()
     reach = cluster.access

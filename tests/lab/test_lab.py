@@ -220,6 +220,18 @@ def test_the_verdict_comes_last(tmp_path: Path) -> None:
         verdict.load(tmp_path / "none.json")
 
 
+def test_the_verdict_names_who_failed_over_and_the_endpoint() -> None:
+    report = {
+        "verdict": "pass",
+        "performed_by": {"kind": "manager", "host": "control1", "recovery": "r1"},
+        "endpoint": {"kind": "haproxy", "addresses": ["127.0.0.1:5000"]},
+    }
+    assert verdict.render(report).splitlines()[:2] == [
+        "  performed by: the manager on control1",
+        "  endpoint: haproxy 127.0.0.1:5000",
+    ]
+
+
 def test_a_host_is_healed_before_what_is_inside_it() -> None:
     order = list(faults.FAULTS)
     assert order[:2] == ["host_frozen", "host_gone"]
