@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import argparse
 import contextlib
 import shutil
-import signal
 import time
 from collections.abc import Mapping, Sequence
 from typing import Any
@@ -105,22 +103,3 @@ def _render(document: Mapping[str, Any]) -> str:
         for one in document["rounds"]
     )
     return page.document(document, "Clients behind HAProxy", cases, "The clients' logs are in the directory balancer.")
-
-
-def main(argv: Sequence[str]) -> int:
-    parser = argparse.ArgumentParser(prog=f"python -m drills {NAME}", description=DESCRIPTION)
-    parser.add_argument("cases", nargs="*", metavar="CASE", help=f"default: all of {', '.join(CASES)}")
-    parser.add_argument("--mutant", choices=list(MUTANTS), default="", help="break HAProxy: the drill must fail")
-    options = parser.parse_args(argv)
-    unknown = [name for name in options.cases if name not in CASES]
-    if unknown:
-        parser.error(f"there is no case {', '.join(unknown)}; there are: {', '.join(CASES)}")
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
-    try:
-        return run(Cluster.open(), options.cases, options.mutant)
-    except TROUBLE as error:
-        say(f"{type(error).__name__}: {error}")
-        return 1
-    except KeyboardInterrupt:
-        say("interrupted; the faults are healed")
-        return 130
