@@ -50,7 +50,7 @@ def survives(report: Report) -> list[str]:
     """What the cluster survives after it, and what it can no longer bear, in sentences."""
     term, statement = report.after.term, report.durability
     found = durability.sentences(statement) if statement else []
-    return found + (list(member.consequences(term)) if term else [])
+    return found + (list(durability.consequences(term)) if term else [])
 
 
 def as_result(report: Report) -> dict[str, Any]:

@@ -22,6 +22,7 @@ from ..errors import defect
 from ..refusal import Reason, Refusal
 from ..server.state import OFF, Member, ServerState, TermRow
 from ..topology.diagnose import lag
+from ..topology.durability import consequences
 from . import refusals, steps
 from .plan import LAG_ALLOWED, Decision, Look, Settled
 from .situation import Primary, Situation, Wish, account_of, find_primary
@@ -386,13 +387,3 @@ class _MemberLook(Look):
                 f"{', '.join(silent)} did not answer either, so nobody knows which account is whose: it may be locked"
                 " out, too, until it is repointed"
             )
-
-
-def consequences(term: TermRow) -> Iterator[str]:
-    """What a cluster with this row can no longer bear, besides what ``durability`` says of losing transactions."""
-    n, k = term.n, term.k
-    if n == k:
-        yield f"the loss of one more acknowledger stops writes: {k} of {n} have to acknowledge"
-    if n - 1 < k:
-        only = "" if n == 1 else f", unless lower_k allows {n - 1}"
-        yield f"no failover can be completed: a new primary would have {n - 1} acknowledgers and wait for {k}{only}"

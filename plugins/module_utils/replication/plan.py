@@ -27,6 +27,7 @@ from ..refusal import Reason, Refusal
 from ..server.dialect import receiver_gives_up
 from ..server.settings import MAXIMUM_TIMEOUT_MS
 from ..server.state import CONNECTING, DIFFERENT, OFF, ON, PENDING, TO_BE_CLONED, Member, ServerState, TermRow
+from ..topology.durability import consequences
 from . import refusals, steps
 from .situation import Primary, Situation, Wish, account_of, find_primary, respecting
 from .steps import Step
@@ -673,6 +674,9 @@ class Look:
         for member in self.wish.members:
             if member.out:
                 yield f"{member.name} is out of service ({member.out}) and was left as it is"
+        if self.term and self.term.read_replicas:
+            # They look like spare servers, and are none.
+            yield from (f"read replicas do not count: {sentence}" for sentence in consequences(self.term))
         if not self.own.promotable:
             yield f"{self.own.name} is the primary, and is configured not to be promoted: switch over, then run again"
         for member in self.wish.members:

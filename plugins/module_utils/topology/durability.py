@@ -21,9 +21,9 @@ Proof by exhaustion over small n and k: ``tests/unit/topology/test_durability.py
 from __future__ import annotations
 
 import dataclasses
-from typing import Iterable
+from typing import Iterable, Iterator
 
-from ..server.state import Member
+from ..server.state import Member, TermRow
 
 LEVELS = ("host", "zone", "city")
 
@@ -152,3 +152,13 @@ def state(
         acknowledgement=acknowledgement,
         levels=tuple(levels),
     )
+
+
+def consequences(term: TermRow) -> Iterator[str]:
+    """What a cluster with this row can no longer bear, besides what ``state`` says of losing transactions."""
+    n, k = term.n, term.k
+    if n == k:
+        yield f"the loss of one more acknowledger stops writes: {k} of {n} have to acknowledge"
+    if n - 1 < k:
+        only = "" if n == 1 else f", unless lower_k allows {n - 1}"
+        yield f"no failover can be completed: a new primary would have {n - 1} acknowledgers and wait for {k}{only}"

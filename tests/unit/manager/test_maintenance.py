@@ -23,10 +23,11 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.policy i
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.recover import Cause
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.view import View
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.refusal import Reason, Refusal
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.member import Request, consequences
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.member import Request
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.run import Report
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.durability import consequences
 from ansible_collections.lossless.mysql_ha.tests.unit.topology import situations
 
 from .peer import uuid_of

@@ -164,6 +164,20 @@ def test_an_impossible_inventory_is_refused_before_anything_changes(wanted: Wish
     assert (codes(end)[0], done) == (code, [])
 
 
+def test_check_mode_warns_when_read_replicas_leave_a_single_acknowledger() -> None:
+    wanted = inventory(4, s3=READ, s4=READ)
+    _steps, end, then = predict.plan(lossless(4).look(wanted), wanted)
+    assert (then.term.n, then.term.k) == (1, 1)
+    assert "one more acknowledger stops writes" in end.warnings[0] and "no failover" in end.warnings[1]
+
+
+def test_k_is_not_lowered_and_no_read_replica_steps_in_when_the_only_acknowledger_dies() -> None:
+    world, wanted = converged(3, s3=READ)
+    world.hosts[2].silent, world.hosts[2].receiver = True, "OFF"
+    assert run(world, wanted)[1] == []
+    assert world.p.wait_count == 1 and not world.commit()
+
+
 def test_the_first_primary_is_one_that_may_be_promoted() -> None:
     world, wanted = World([Host(n) for n in (1, 2, 3)], 1), inventory(3, s1=NEVER)
     assert predict.plan(world.look(wanted), wanted)[1].primary == "s2"
