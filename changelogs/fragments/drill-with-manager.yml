@@ -14,3 +14,4 @@ minor_changes:
 bugfixes:
   - failover_drill - a correct failover by the manager is no longer reported as ``fail; zero loss unproven``.
   - failover_drill - the writer and the observer are stopped when the drill ends before its fault.
+  - failover_drill - a killed mysqld stays down as the scenarios say; systemd used to restart it half a second later.

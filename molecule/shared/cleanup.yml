@@ -6,7 +6,7 @@
   tasks:
     - name: Automatic restarts again
       ansible.builtin.file:
-        path: /run/systemd/system/mysql.service.d/90-molecule.conf
+        path: /run/systemd/system/mysql.service.d/zz-molecule.conf
         state: absent
 
     - name: Start it

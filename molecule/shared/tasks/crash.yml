@@ -20,7 +20,7 @@
     - name: No automatic restart
       ansible.builtin.copy:
         content: "[Service]\nRestart=no\n"
-        dest: /run/systemd/system/mysql.service.d/90-molecule.conf
+        dest: /run/systemd/system/mysql.service.d/zz-molecule.conf
         mode: "0644"
 
     - name: Tell systemd

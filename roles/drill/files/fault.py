@@ -32,7 +32,8 @@ import time
 from pathlib import Path
 from typing import Any, Callable
 
-DROP_IN = "/run/systemd/system/{unit}.service.d/50-lossless-drill-no-restart.conf"
+DROP_IN = "/run/systemd/system/{unit}.service.d/zz-lossless-drill-no-restart.conf"
+"""systemd applies drop-ins in the order of their names, and this one must override the server role's lossless.conf."""
 DEADLINE = 120.0
 
 
@@ -93,6 +94,8 @@ def kill(unit: str, restart: bool) -> dict[str, float]:
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text("[Service]\nRestart=no\n", encoding="ascii")
         systemctl("daemon-reload")
+        if systemctl("show", "--property=Restart", "--value", unit) != "no":
+            raise FaultFailed(f"another drop-in of {unit} overrides Restart=no, so mysqld would not stay down")
     at = time.time()
     os.kill(pid, signal.SIGKILL)
     until(lambda: not alive(pid), f"process {pid} to end")

@@ -34,21 +34,14 @@
         group: root
         mode: "0644"
 
-    - name: "Configuration of a fault: {{ drill_fault_action ~ ' ' ~ drill_fault.name ~ ' on ' ~ drill_fault.host }}"
-      ansible.builtin.copy:
-        content: "{{ {'fault': drill_fault.name, 'action': drill_fault_action, 'unit': drill_unit, 'socket': drill_socket} | to_json }}"
-        dest: "{{ drill_directory }}/fault.json"
-        owner: root
-        group: root
-        mode: "0600"
-
     - name: "A fault: {{ drill_fault_action ~ ' ' ~ drill_fault.name ~ ' on ' ~ drill_fault.host }}"
       ansible.builtin.command:
         argv:
           - "{{ hostvars[drill_fault.host].ansible_python_interpreter | default('/usr/bin/python3') }}"
           - "{{ drill_directory }}/fault.py"
           - --config
-          - "{{ drill_directory }}/fault.json"
+          - /dev/stdin
+        stdin: "{{ {'fault': drill_fault.name, 'action': drill_fault_action, 'unit': drill_unit, 'socket': drill_socket} | to_json }}"
       register: __drill_fault_result
       changed_when: true
 

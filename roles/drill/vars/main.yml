@@ -25,7 +25,7 @@ __drill_servers: >-
   {% set whose = {'host': m.name} if m.name in hostvars else {} -%}
   {% set _ = found.append({'name': m.name, 'address': m.host, 'port': m.replication_port | default(3306) | int,
        'write_port': lookup('lossless.mysql_ha.value', 'mysql_ha_write_port', **whose),
-       'delayed': lookup('lossless.mysql_ha.value', 'mysql_ha_replication_delay', **whose) > 0}) -%}
+       'delayed': m.replication_delay | default(0) | int > 0}) -%}
   {% endfor -%}
   {{ found }}
 __drill_observed: "{{ __drill_servers | rejectattr('delayed') | list }}"
