@@ -122,6 +122,7 @@ def test_every_boundary_of_a_failover_after_a_crash_is_a_point() -> None:
         "block",
         "drain",
         "demote",
+        "read_replicas",
     }
     assert list(EMERGENCY_POINTS) == [point for point in POINTS if point in EMERGENCY_POINTS], "in their order"
 
