@@ -178,7 +178,7 @@ def sysbench(stage: BalancerStage, old: ServerState) -> list[Check]:
 
 def member_change(stage: BalancerStage, primary: ServerState) -> list[Check]:
     members, login = stage.cluster.access.members, stage.cluster.access.writer
-    leaving = stage.replicas[0]
+    leaving = next(member.name for member in members if member.name != primary.name)
 
     def deploy(names: list[str]) -> None:
         listed = [dataclasses.asdict(member) for member in members if member.name in names]

@@ -15,6 +15,7 @@ from drills.balancer.instance import Instance
 from drills.errors import DrillError
 from drills.unattended.stage import GONE, Stage
 from harness.cluster import Cluster
+from harness.errors import HarnessError
 from harness.hosts import KILLED
 from harness.manager import Manager
 from harness.writer import Writer
@@ -32,10 +33,20 @@ class BalancerStage(Stage):
         self.haproxy = Instance(cluster)
         self.manager = Manager(cluster, by="drill")
 
+    def whole(self) -> ServerState:
+        """Return the primary once the cluster is whole. One slow answer on a busy machine does not end the case."""
+        deadline = time.monotonic() + WHOLE_WITHIN
+        while True:
+            self.whole_again(deadline - time.monotonic())
+            try:
+                return self.cluster.primary()
+            except HarnessError:
+                if time.monotonic() > deadline:
+                    raise
+
     def ready(self) -> ServerState:
         """Return the primary, once the cluster is whole and both the manager and HAProxy see it so."""
-        self.whole_again(WHOLE_WITHIN)
-        primary = self.cluster.primary()
+        primary = self.whole()
         self.manager.ready(primary.name)
         self.haproxy.wait_for(primary.name)
         return primary
@@ -43,8 +54,7 @@ class BalancerStage(Stage):
     def switch_over(self, old: ServerState) -> ServerState:
         """Return the new primary, once the writer commits on it."""
         answer = self.manager.switchover()
-        self.whole_again(WHOLE_WITHIN)
-        new = self.cluster.primary()
+        new = self.whole()
         if new.name == old.name:
             raise DrillError(f"the manager did not switch over: {answer}")
         self.writes_elsewhere(old.server_uuid)
@@ -77,7 +87,7 @@ class BalancerStage(Stage):
 
     def column(self, statement: str) -> dict[str, list[int]]:
         """Return a query's result on every server, after each has applied what the primary has."""
-        executed = self.sql(self.primary, "SELECT REPLACE(@@gtid_executed, '\\n', '')")
+        executed = self.sql(self.whole().name, "SELECT REPLACE(@@gtid_executed, '\\n', '')")
         found = {}
         for member in self.cluster.access.members:
             self.sql(member.name, f"DO WAIT_FOR_EXECUTED_GTID_SET('{executed}', 60)")
