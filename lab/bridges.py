@@ -57,7 +57,11 @@ def ensure(client: DockerClient, config: Config, hosts: Iterable[str]) -> Addres
 
 
 def remove(client: DockerClient, config: Config) -> None:
-    router.remove(config)
+    where = find(client, config)
+    # The rules outlive networks that were removed by hand. A layer-2 lab must not need iptables.
+    had_routes = where.routed if where else config.routed and config.inventory.exists()
+    if had_routes:
+        router.remove(config)
     for found in _existing(client, config).values():
         found.remove()
 

@@ -12,9 +12,10 @@ from pathlib import Path
 
 import yaml
 
+from lab import config
+
 ROOT = Path(__file__).resolve().parents[2]
-STATE = Path(os.environ.get("LAB_STATE_DIR", "build/lab"))
-STATE = STATE if STATE.is_absolute() else ROOT / STATE
+STATE = config.load().state
 BIN = Path(sys.executable).parent
 HOSTS = ("db1", "db2", "db3", "control1", "app1")
 
