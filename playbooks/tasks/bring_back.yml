@@ -26,11 +26,12 @@
     loop_var: bring_back_server
   register: bring_back_archives
 
+- name: Limit the attempts to converge
+  ansible.builtin.set_fact:
+    bring_back_attempts_left: 20
+
 - name: Converge replication
-  ansible.builtin.include_role:
-    name: lossless.mysql_ha.replication
-  vars:
-    replication_expendable: "{{ bring_back_before.errant.keys() | list }}"
+  ansible.builtin.include_tasks: bring_back_converge.yml
 
 - name: Ask every member at the end
   lossless.mysql_ha.mysql_topology_info:

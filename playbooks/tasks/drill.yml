@@ -168,15 +168,17 @@
       vars:
         drill_fault_action: heal
 
-    - name: Bring the deposed server back
-      ansible.builtin.include_tasks: bring_back.yml
-      vars:
-        bring_back_since: "{{ drill_began }}"
-
-    - name: The observer ends
-      ansible.builtin.include_role:
-        name: lossless.mysql_ha.drill
-        tasks_from: stop
+    - name: Restore the cluster while the observer watches
+      block:
+        - name: Bring the deposed server back
+          ansible.builtin.include_tasks: bring_back.yml
+          vars:
+            bring_back_since: "{{ drill_began }}"
+      always:
+        - name: The observer ends
+          ansible.builtin.include_role:
+            name: lossless.mysql_ha.drill
+            tasks_from: stop
 
 - name: Wait until the managers are ready, and acknowledge the drill's own recoveries
   ansible.builtin.include_role:
