@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import secrets
 import shutil
 import subprocess
 import tempfile
@@ -17,6 +18,7 @@ from harness.manager import APPLICATION_HOST
 
 SCHEMA = "lossless_drill"
 POOL_TABLE, SYSBENCH_TABLE = f"{SCHEMA}.pool", f"{SCHEMA}.sbtest1"
+SYSBENCH_USER = "lossless_drill_sysbench"
 _JARS = [f"/usr/share/java/{name}.jar" for name in ("HikariCP", "mariadb-java-client", "slf4j-api", "slf4j-nop")]
 _SYSBENCH_RETRIES = "1053,1290,2002,2003,2006,2013,2026"
 """Server shutdown, read-only, and the ways in which a connection fails or ends."""
@@ -69,14 +71,25 @@ class Pool:
         return [write for write in found if write.at >= since]
 
 
+def _sysbench_account(cluster: Cluster, primary: str) -> str:
+    """Create an account without TLS, for which sysbench 1.0 would need a client certificate. Return its password."""
+    password = f"{secrets.token_hex(12)}+aA1"
+    statements = (
+        f"DROP USER IF EXISTS {SYSBENCH_USER}; CREATE USER {SYSBENCH_USER} IDENTIFIED BY '{password}';"
+        f" GRANT SELECT, INSERT, CREATE, INDEX ON {SYSBENCH_TABLE} TO {SYSBENCH_USER};"
+    )
+    cluster.hosts.put(primary, "/root", "sysbench.sql", statements)
+    cluster.hosts.run(primary, "sh", "-c", "trap 'rm /root/sysbench.sql' EXIT; mysql </root/sysbench.sql")
+    return password
+
+
 @contextmanager
-def sysbench(cluster: Cluster, port: int, seconds: int) -> Iterator[subprocess.Popen[str]]:
-    """Create sysbench's table, and run ``oltp_insert`` on it for so many seconds."""
+def sysbench(cluster: Cluster, primary: str, port: int, seconds: int) -> Iterator[subprocess.Popen[str]]:
+    """Create sysbench's account and table, and run ``oltp_insert`` on it for so many seconds."""
     if not shutil.which("sysbench"):
         _install("sysbench")
-    login = cluster.access.writer
     with tempfile.NamedTemporaryFile("w") as options:
-        options.write(f"mysql-user={login.user}\nmysql-password={login.password}\n")
+        options.write(f"mysql-user={SYSBENCH_USER}\nmysql-password={_sysbench_account(cluster, primary)}\n")
         options.flush()
         command = [
             *cluster.hosts.network_of(APPLICATION_HOST),

@@ -162,8 +162,8 @@ def sysbench(stage: BalancerStage, old: ServerState) -> list[Check]:
     table = applications.SYSBENCH_TABLE
     count = f"SELECT COUNT(*) FROM {table}"
     stage.sql(old.name, f"DROP TABLE IF EXISTS {table}")
-    with applications.sysbench(stage.cluster, stage.haproxy.writer.port, SYSBENCH_SECONDS) as process:
-        wait_until(lambda: int(stage.sql(old.name, count)) > 300, SYSBENCH_SECONDS / 2, "sysbench has committed")
+    with applications.sysbench(stage.cluster, old.name, stage.haproxy.writer.port, SYSBENCH_SECONDS) as process:
+        wait_until(lambda: int(stage.sql(old.name, count)) > 50, SYSBENCH_SECONDS / 2, "sysbench has committed")
         with stage.crashed(old):
             try:
                 output = process.communicate(timeout=SYSBENCH_SECONDS + 30)[0]
@@ -172,7 +172,7 @@ def sysbench(stage: BalancerStage, old: ServerState) -> list[Check]:
     (stage.directory / "sysbench.log").write_text(output)
     primary = stage.ready()
     rows = {name: found[0] for name, found in stage.column(count).items()}
-    stage.sql(primary.name, f"DROP TABLE {table}")
+    stage.sql(primary.name, f"DROP TABLE {table}; DROP USER {applications.SYSBENCH_USER}")
     return judge.sysbench(process.returncode, output, rows)
 
 

@@ -46,8 +46,10 @@ def run(cluster: Cluster, names: Sequence[str], mutant: str = "") -> int:
             for name in asked:
                 rounds.append(_run_case(stage, name, mutant))
                 unattended.tell(rounds[-1], say)
-                if any(check["name"] == "case" for check in rounds[-1]["checks"]):
-                    break  # the cluster may not be whole
+                try:
+                    stage.whole()
+                except TROUBLE:
+                    break  # the next case would not start from a whole cluster
         rounds.append(check_rows(cluster, writer, directory))
         unattended.tell(rounds[-1], say)
     finally:
