@@ -41,6 +41,9 @@ exec /usr/bin/nsupdate "$@"
 
 
 def install(host, *packages):
+    # Flushing a host's ruleset also removes Docker's name service there. The application host still has it.
+    mirrors = "apt-get update --print-uris | cut -d/ -f3 | cut -d: -f1 | sort -u | xargs getent hosts"
+    host.run("tee", "-a", "/etc/hosts", stdin=host.site.app.run("sh", "-c", mirrors, check=False) + "\n")
     command = "apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq " + " ".join(packages)
     host.run("sh", "-c", command)
 
