@@ -22,7 +22,6 @@
     state: present
     install_recommends: false
     update_cache: true
-    cache_valid_time: 3600
     # Do not start the package's own service, and remove nothing from the application's host.
     policy_rc_d: 101
     fail_on_autoremove: true

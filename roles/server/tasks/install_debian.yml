@@ -14,7 +14,6 @@
     suites: "{{ server_mysql_apt_suite }}"
     components: "{{ server_mysql_apt_component }}"
     signed_by: "{{ server_mysql_key }}"
-  register: __server_mysql_repository
   when: server_install_from == 'mysql_repository'
 
 - name: Install | repository of Percona
@@ -25,7 +24,6 @@
     suites: "{{ server_percona_apt_suite }}"
     components: main
     signed_by: "{{ server_percona_key }}"
-  register: __server_percona_repository
   when: server_install_from == 'percona_repository'
 
 - name: Install | repository of what Percona's packages need
@@ -36,7 +34,6 @@
     suites: "{{ server_percona_apt_suite }}"
     components: main
     signed_by: "{{ server_percona_key }}"
-  register: __server_telemetry_repository
   when: server_install_from == 'percona_repository'
 
 - name: Install | what is installed
@@ -50,7 +47,6 @@
     state: present
     install_recommends: false
     update_cache: true
-    cache_valid_time: "{{ 0 if __server_new_repository else 3600 }}"
     # The package would start the server with its own configuration.
     policy_rc_d: 101
     # On somebody else's host nothing makes room for a package that does not get on with it.
@@ -61,6 +57,3 @@
   vars:
     __server_missing_packages: >-
       {{ __server_wanted_packages | difference(ansible_facts.packages.keys()) }}
-    __server_new_repository: >-
-      {{ __server_mysql_repository is changed or __server_percona_repository is changed
-         or __server_telemetry_repository is changed }}
