@@ -94,9 +94,10 @@ def sysbench(cluster: Cluster, primary: str, port: int, seconds: int) -> Iterato
         command = [
             *cluster.hosts.network_of(APPLICATION_HOST),
             *("sysbench", "oltp_insert", f"--config-file={options.name}", "--db-driver=mysql"),
-            *("--mysql-host=127.0.0.1", f"--mysql-port={port}", f"--mysql-db={SCHEMA}", "--table-size=0"),
+            *("--mysql-host=127.0.0.1", f"--mysql-port={port}", f"--mysql-db={SCHEMA}"),
         ]
-        prepared = subprocess.run([*command, "prepare"], capture_output=True, text=True, check=False, timeout=60)
+        prepare = [*command, "--table-size=0", "prepare"]
+        prepared = subprocess.run(prepare, capture_output=True, text=True, check=False, timeout=60)
         if prepared.returncode:
             raise DrillError(f"sysbench prepare failed: {(prepared.stdout + prepared.stderr)[-500:]}")
         command += [f"--time={seconds}", "--threads=4", "--report-interval=1"]
