@@ -3,8 +3,7 @@ minor_changes:
   - Failover and switchover re-point read replicas once the new primary serves, and ``mysql_failover`` reports the outcome
     in ``read_replicas``. The manager re-points one that was unreachable. One that is ahead of the new primary is stopped.
   - The host variables ``mysql_ha_replication_delay`` and ``mysql_ha_never_promote`` (options ``replication_delay`` and
-    ``never_promote`` of ``members``) add delayed replicas and members that are not elected. ``site`` now manages
-    ``SOURCE_DELAY``, so put a delay that was set by hand into the inventory before the next run.
+    ``never_promote`` of ``members``) add delayed replicas and members that are not elected.
   - mysql_rejoin - a replica whose errant transactions are only in its relay logs is not cloned. They are archived and
     the relay logs deleted (``way`` is ``discard``).
 bugfixes:

@@ -243,10 +243,18 @@ class Look:
             member = self.wish.member(state.name)
             if member is None or state.applier is None or state.applier.delay == member.replication_delay:
                 continue
+            if self._has_manual_delay(state):
+                continue
             needed_now = state.server_uuid in self.registered or returns.get(state.server_uuid) == PENDING
             if not (member.replication_delay and needed_now):
                 return steps.SetDelay(state.name, state.server_uuid, member.replication_delay)
         return None
+
+    def _has_manual_delay(self, state: ServerState) -> bool:
+        """Whether its delay is in neither the inventory nor the term row. Removing it would apply the whole backlog."""
+        entries = (*self.wish.members, *(self.term.members if self.term else ()))
+        managed = any(m.replication_delay for m in entries if m.name == state.name)
+        return state.applier is not None and state.applier.delay > 0 and not managed
 
     def _is_locked(self, account: str) -> bool:
         return bool(self.situation.facts_of(self.primary.name).replication_accounts.get(account))
@@ -686,6 +694,11 @@ class Look:
                     " failed primary, the failover is refused until an operator names it"
                 )
         for state in self.served:
+            if self._has_manual_delay(state):
+                yield (
+                    f"{state.name} has a SOURCE_DELAY that is not in the inventory, and keeps it: set"
+                    " mysql_ha_replication_delay for it, or remove the delay on the server"
+                )
             if state.receiver and state.receiver.state != ON:
                 yield f"{state.name}: the receiver is {state.receiver.state}: {state.receiver.error or 'no error'}"
 

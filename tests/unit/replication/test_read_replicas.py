@@ -109,6 +109,15 @@ def test_a_change_that_was_interrupted_after_the_lock_can_be_taken_back() -> Non
     assert_as_wanted(world, inventory(3))
 
 
+def test_a_delay_that_was_set_by_hand_stays_with_a_warning() -> None:
+    world, wanted = converged(4, s4=READ)
+    delayed = world.attached()[-1]
+    delayed.delay = 3600
+    end, done = run(world, wanted)
+    assert (done, delayed.delay) == ([], 3600)
+    assert any("s4 has a SOURCE_DELAY that is not in the inventory" in warning for warning in end.warnings)
+
+
 def test_a_first_deployment_has_its_read_replicas() -> None:
     world, wanted = World([Host(n) for n in (1, 2, 3, 4)], 1), inventory(4, s3=READ, s4=DELAYED)
     run(world, wanted)
