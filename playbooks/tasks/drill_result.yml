@@ -6,7 +6,7 @@
     name: lossless.mysql_ha.drill
     tasks_from: ask_managers
   # One manager may promote while another is waited for, so several are read a second time.
-  loop: "{{ [{}, {'timeout': 0}][:drill_watching | length] if drill_automatic else [{'timeout': 0}] }}"
+  loop: "{{ [{}, {'timeout': 0}][: drill_watching | length] if drill_automatic else [{'timeout': 0}] }}"
   loop_control:
     loop_var: drill_pass
   vars:
