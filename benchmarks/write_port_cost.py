@@ -45,7 +45,7 @@ def run(cluster: Cluster, runs: int, quick: bool) -> Iterator[Result]:
     access, primary = cluster.access, cluster.primary()
     if primary.name not in access.write_ports:
         raise HarnessError(f"{primary.name} has no write port; run: LAB_HAPROXY=yes make managed")
-    member = next(member for member in access.members if member.name == primary.name)
+    (member,) = (member for member in access.members if member.name == primary.name)
     ports = {MYSQL_PORT: member.replication_port, WRITE_PORT: access.write_ports[primary.name]}
     network = cluster.hosts.pid(APPLICATION_HOST)
     with bench_table(cluster, member):

@@ -66,7 +66,7 @@ def quick(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(client, "POLL_INTERVAL", 0.001)
 
 
-def ask(step: str, manager: Any, config: Any = CONFIG, before: Any = None, **changes: Any) -> dict[str, Any]:
+def ask(step: str, manager: Any, config: Any = None, before: Any = None, **changes: Any) -> dict[str, Any]:
     request = {
         "host": "ha1",
         "cluster": "ledger",
@@ -79,7 +79,7 @@ def ask(step: str, manager: Any, config: Any = CONFIG, before: Any = None, **cha
         "baseline": client.baseline_of((before or FakeManager()).status(), dry_run=False),
         **changes,
     }
-    return client.STEPS[step](manager, config, request)
+    return client.STEPS[step](manager, CONFIG if config is None else config, request)
 
 
 def promoted(place: Path, identity: str = "drill") -> dict[str, Any]:
