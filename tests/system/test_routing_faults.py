@@ -41,7 +41,7 @@ def site_refuses(cluster, host, **variables):
 @pytest.mark.parametrize(
     ("variables", "message"),
     [
-        ({"mysql_ha_write_port": 22}, "cannot use port 22 (mysql_ha_write_port): sshd listens on it"),
+        ({"mysql_ha_write_port": 22}, "cannot use port 22 (mysql_ha_write_port): "),
         ({"mysql_ha_health_port": 3306}, "it is also mysql_ha_port"),
         ({"mysql_ha_vip_mode": "layer2", "mysql_ha_vip_addresses": [ROUTED_VIP]}, "set mysql_ha_vip_mode: routed"),
         ({"mysql_ha_vip_mode": "routed", "mysql_ha_vip_addresses": [f"{ROUTED_VIP}/24"]}, "is a host route"),

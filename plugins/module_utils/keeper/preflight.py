@@ -3,7 +3,9 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
+import os
 import re
 import shutil
 import subprocess
@@ -13,8 +15,7 @@ from typing import Sequence
 from ..errors import HaError
 from . import port_rules, write_port
 
-_HEALTH_SERVICE = b"keeper.health_service"
-_LISTENER = re.compile(r'\("([^"]*)",pid=(\d+)')
+_LISTENER = re.compile(r'\("([^"]*)",pid=')
 
 
 @dataclasses.dataclass(frozen=True)
@@ -45,7 +46,7 @@ def check(request: Request) -> list[str]:
             )
         taken[number] = variable
         programs = _listeners(number)
-        if programs:
+        if programs and not _health_service_has(number):
             raise write_port.port_in_use(variable, number, f"{', '.join(programs)} listens on it")
     if request.write_port:
         port = port_rules.WritePort(request.write_port, request.mysql_port)
@@ -56,19 +57,19 @@ def check(request: Request) -> list[str]:
 
 
 def _listeners(number: int) -> list[str]:
-    """Return the programs that listen on a TCP port, except this collection's health check service."""
-    found = set()
-    for line in write_port.run(["ss", "-Hltnp", "sport", "=", f":{number}"]).splitlines():
-        owners = _LISTENER.findall(line)
-        found |= {name for name, pid in owners if not _is_health_service(pid)} if owners else {"another program"}
-    return sorted(found)
+    """Return the programs that listen on a TCP port. Without CAP_SYS_PTRACE, ``ss`` cannot name all of them."""
+    lines = write_port.run(["ss", "-Hltnp", "sport", "=", f":{number}"]).splitlines()
+    return sorted({name for line in lines for name in _LISTENER.findall(line) or ["another program"]})
 
 
-def _is_health_service(pid: str) -> bool:
-    try:
-        return _HEALTH_SERVICE in Path("/proc", pid, "cmdline").read_bytes()
-    except FileNotFoundError:
-        return True  # it has ended, so it holds no port
+def _health_service_has(number: int) -> bool:
+    """Return whether this collection's health check service runs on that port. It exits if it cannot listen."""
+    wanted = f"keeper.health_service\0--port\0{number}\0".encode()
+    for pid in filter(str.isdigit, os.listdir("/proc")):
+        with contextlib.suppress(OSError):  # the process has ended
+            if wanted in Path("/proc", pid, "cmdline").read_bytes():
+                return True
+    return False
 
 
 def _firewall_warnings(ports: Sequence[int]) -> list[str]:
