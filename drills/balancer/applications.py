@@ -78,8 +78,8 @@ def _sysbench_account(cluster: Cluster, primary: str) -> str:
         f"DROP USER IF EXISTS {SYSBENCH_USER}; CREATE USER {SYSBENCH_USER} IDENTIFIED BY '{password}';"
         f" GRANT SELECT, INSERT, CREATE, INDEX ON {SYSBENCH_TABLE} TO {SYSBENCH_USER};"
     )
-    cluster.hosts.put(primary, "/root", "sysbench.sql", statements)
-    cluster.hosts.run(primary, "sh", "-c", "trap 'rm /root/sysbench.sql' EXIT; mysql </root/sysbench.sql")
+    cluster.hosts.put(primary, "/var/tmp", "sysbench.sql", statements)
+    cluster.hosts.run(primary, "sh", "-c", "trap 'rm /var/tmp/sysbench.sql' EXIT; mysql </var/tmp/sysbench.sql")
     return password
 
 
