@@ -109,6 +109,8 @@ IMPURE_CALLS = frozenset({"open", "print", "input", "exec", "eval"})
 
 # Where waiting is the work: (file, function): why.
 MAY_SLEEP = {
+    ("roles/drill/files/manager_client.py", "wait_for"): "a manager that acts in its own time",
+    ("roles/haproxy/files/control.py", "verify"): "HAProxy's next health check",
     ("plugins/module_utils/keeper/health_service.py", "main"): "the interval of systemd's watchdog",
     ("plugins/module_utils/backup/stream/control.py", "start"): "a service that connects",
     ("plugins/module_utils/backup/repository.py", "_turn"): "another process that writes there",

@@ -43,7 +43,7 @@ def problems(status: Mapping[str, Any], failed_tests: Mapping[str, str]) -> list
         )
     if hook is not None and hook["failures"]:
         # A repetition that fails leaves the route that an earlier run has set.
-        found.append(Problem("hook_failed", f"vip_hook fails: {hook['error']}", not hook["applied"]))
+        found.append(Problem("vip_hook_failed", f"vip_hook fails: {hook['error']}", not hook["applied"]))
     return found
 
 

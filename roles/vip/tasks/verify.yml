@@ -38,5 +38,5 @@
   vars:
     __vip_problems: >-
       {{ (__vip_verified.content | b64decode | from_json).problems
-         | selectattr('code', 'in', ['write_port_failed', 'hook_failed']) | list }}
+         | selectattr('code', 'in', ['write_port_failed', 'vip_hook_failed']) | list }}
   when: not ansible_check_mode

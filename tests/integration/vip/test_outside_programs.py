@@ -139,7 +139,7 @@ def test_the_dns_hook_follows_the_primary_retries_and_is_not_overtaken_by_an_old
 
     for host in (db1, db2):
         restart_keepers([host], hook=hook(host), cluster="ledger", hook_interval=0)
-    eventually("the failure is reported", lambda: "hook_failed" in str(db1.status()["problems"]))
+    eventually("the failure is reported", lambda: "vip_hook_failed" in str(db1.status()["problems"]))
     server.start("knot", "knotd", "-c", "/etc/knot.conf")
     try:
         eventually("the name leads to db1", lambda: record() == db1.address)

@@ -11,11 +11,14 @@ from typing import Any
 
 import pytest
 
+from drills import routed
 from drills.backup import run as backup
+from drills.balancer import run as balancer
 from drills.comeback import clone, judge, refused, report, rewind, run, work
 from drills.comeback.judge import Check
 from drills.comeback.stage import failed_result
 from drills.group import run as group
+from drills.read_replicas import run as read_replicas
 from drills.two_phase.contents import Contents, Table
 from drills.unattended import run as unattended
 
@@ -204,7 +207,10 @@ def test_make_knows_them() -> None:
     makefile = (Path(__file__).resolve().parents[3] / "Makefile").read_text()
     own = re.search(r"^OWN_DRILLS := (.+)$", makefile, re.MULTILINE)
     of_groups = re.findall(r"^GROUP_DRILLS := (.+)$", makefile, re.MULTILINE)[0]
+    on_routed = re.findall(r"^ROUTED_DRILLS := (.+)$", makefile, re.MULTILINE)[0]
+    assert set(on_routed.split()) == {*routed.DRILLS, balancer.NAME, read_replicas.NAME}
     assert own and set(own[1].replace("$(GROUP_DRILLS)", of_groups).split()) == {
+        "$(ROUTED_DRILLS)",
         "alerts",
         *group.DRILLS,
         "two_phase_commit",
@@ -214,7 +220,7 @@ def test_make_knows_them() -> None:
         *backup.DRILLS,
     }
     managed = re.search(r"^MANAGED_DRILLS := (.+)$", makefile, re.MULTILINE)
-    assert managed and set(managed[1].split()) == set(unattended.DRILLS)
+    assert managed and set(managed[1].split()) == {*unattended.DRILLS, "$(ROUTED_DRILLS)"}
 
 
 def test_every_point_of_the_rewind_is_a_case() -> None:

@@ -82,7 +82,9 @@ def test_a_hook_that_hangs_is_killed_retried_and_reported(start):
     runner.order(1, math.inf)
     until(lambda: runner.status()["failures"] >= 2)
     (problem,) = self_check.problems({"addresses": {}, "write_port": None, "hook": runner.status()}, {})
-    assert problem == Problem("hook_failed", "vip_hook fails: it did not end within 0.05 s (vip_hook_timeout)", True)
+    assert problem == Problem(
+        "vip_hook_failed", "vip_hook fails: it did not end within 0.05 s (vip_hook_timeout)", True
+    )
 
 
 def test_pauses_double_up_to_their_limits():

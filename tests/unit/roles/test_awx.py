@@ -31,7 +31,7 @@ def words_of(path):
         for role in re.findall(r"role: lossless\.mysql_ha\.(\w+)", text)
         for each in ROOT.glob(f"roles/{role}/*s/main.yml")
     ]
-    return set(re.findall(r"\w+", text)).union(*(words_of(each) for each in more if each.exists()))
+    return set(re.findall(r"\w+", text)).union(*(words_of(each) for each in more if each.exists() and each != path))
 
 
 def test_each_playbook_has_a_specification_and_a_file_in_the_project():

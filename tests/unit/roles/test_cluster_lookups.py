@@ -108,8 +108,10 @@ def test_nothing_done_is_no_success(tmp_path: Path, inventory: str, arguments: t
 
 
 def test_a_member_has_the_form_that_the_modules_take() -> None:
-    found = member("db1", {"ansible_host": "10.0.0.1", "zone": "a", "city": "one", "mysql_ha_priority": "50"})
+    given = {"ansible_host": "10.0.0.1", "zone": "a", "city": "one", "mysql_ha_priority": "50"}
+    found = member("db1", {**given, "mysql_ha_replication_delay": "60", "mysql_ha_never_promote": "yes"})
     assert set(found) == set(MEMBERS_SPEC["members"]["options"])
+    assert set(found) - set(member("db1", given)) == {"replication_delay", "never_promote"}
     assert (found["host"], found["zone"], found["priority"]) == ("10.0.0.1", "a", 50)
     assert member("db2", {"ansible_host": "x", "mysql_ha_address": "10.0.0.2"})["host"] == "10.0.0.2"
     assert member("db3", {})["host"] == "db3"

@@ -452,8 +452,8 @@ def test_a_role_says_first_what_nobody_could_mean(given: dict[str, Any], said: l
     assert [one[: len(start)] for one, start in zip_longest(found, said, fillvalue="")] == said
 
 
-ASKS_FIRST = dict.fromkeys(("server", "vip", "manager", "backup"), "preflight") | dict.fromkeys(
-    ("consistency", "haproxy"), "check"
+ASKS_FIRST = dict.fromkeys(("server", "manager", "backup"), "preflight") | dict.fromkeys(
+    ("consistency", "haproxy", "vip"), "check"
 )
 
 
