@@ -98,7 +98,7 @@ def test_a_switchover_resets_idle_connections_and_leaves_direct_ones(site):
     assert accepts(db2.address) and not accepts(db1.address)
 
 
-@pytest.mark.parametrize("signal", ["STOP", "KILL"])
+@pytest.mark.parametrize("signal", ["STOP", pytest.param("KILL", marks=pytest.mark.long)])
 def test_the_kernel_closes_it_for_a_frozen_or_killed_keeper_and_no_late_reply_arrives(site, signal):
     db1 = site.databases[0]
     waiting = [connect(db1.address), connect(db1.address6)]
@@ -169,6 +169,7 @@ def test_one_source_port_can_be_used_for_both_ports_at_once(site):
             connection.close()
 
 
+@pytest.mark.long
 def test_a_port_that_another_program_holds_is_reported_and_taken_when_it_is_free(site):
     db1 = site.databases[0]
     db1.stop_keeper()
@@ -184,6 +185,7 @@ def test_a_port_that_another_program_holds_is_reported_and_taken_when_it_is_free
     assert accepts(db1.address)
 
 
+@pytest.mark.long
 def test_rules_that_break_the_port_unseen_are_found_by_the_self_check(site):
     db1 = site.databases[0]
     db1.stop_keeper()
@@ -201,6 +203,7 @@ def test_health_checks_follow_the_roles(site):
         assert [check(db2, path, method)[0] for path in paths] == [503, 200, 200, 200]
 
 
+@pytest.mark.long
 def test_a_replica_leaves_the_rotation_while_it_lags_is_stopped_delayed_or_unverified(site):
     db1, db2, _db3 = site.databases
     with contextlib.closing(connect(db2.address, 3306)) as holder:

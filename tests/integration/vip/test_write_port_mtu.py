@@ -52,6 +52,7 @@ for address in ("10.1.1.2", "fd00:1::2"):
 """
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("rules", "port", "received"), [("with", 3307, "10000"), ("with", 1306, "10000"), ("without", 3307, "hangs")]
 )
