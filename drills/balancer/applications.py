@@ -93,7 +93,8 @@ def sysbench(cluster: Cluster, primary: str, port: int, seconds: int) -> Iterato
         options.flush()
         command = [
             *cluster.hosts.network_of(APPLICATION_HOST),
-            *("sysbench", "oltp_insert", f"--config-file={options.name}", "--db-driver=mysql"),
+            *("sysbench", str(Path(__file__).with_name("insert.lua")), f"--config-file={options.name}"),
+            "--db-driver=mysql",
             *("--mysql-host=127.0.0.1", f"--mysql-port={port}", f"--mysql-db={SCHEMA}"),
         ]
         prepare = [*command, "--table-size=0", "prepare"]
