@@ -20,8 +20,6 @@ SCHEMA = "lossless_drill"
 POOL_TABLE, SYSBENCH_TABLE = f"{SCHEMA}.pool", f"{SCHEMA}.sbtest1"
 SYSBENCH_USER = "lossless_drill_sysbench"
 _JARS = [f"/usr/share/java/{name}.jar" for name in ("HikariCP", "mariadb-java-client", "slf4j-api", "slf4j-nop")]
-_SYSBENCH_RETRIES = "1053,1290,2002,2003,2006,2013,2026"
-"""Server shutdown, read-only, and the ways in which a connection fails or ends."""
 
 
 def _install(*packages: str) -> None:
@@ -101,8 +99,7 @@ def sysbench(cluster: Cluster, primary: str, port: int, seconds: int) -> Iterato
         prepared = subprocess.run(prepare, capture_output=True, text=True, check=False, timeout=60)
         if prepared.returncode:
             raise DrillError(f"sysbench prepare failed: {(prepared.stdout + prepared.stderr)[-500:]}")
-        command += [f"--time={seconds}", "--threads=4", "--report-interval=1"]
-        command += [f"--mysql-ignore-errors={_SYSBENCH_RETRIES}", "run"]
+        command += [f"--time={seconds}", "--threads=4", "--report-interval=1", "run"]
         with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
             try:
                 yield process

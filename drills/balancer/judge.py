@@ -118,9 +118,9 @@ def sysbench(status: int, output: str, rows: Mapping[str, int]) -> list[Check]:
     total = re.search(r"transactions: +(\d+)", output)
     if status or total is None:
         return [check("sysbench", [f"exit status {status}: {output[-300:]}"], "")]
-    reports = [(float(tps), float(new)) for tps, new in re.findall(r"tps: ([\d.]+) .*reconn/s: ([\d.]+)", output)]
-    last_reconnect = max((second for second, (_tps, new) in enumerate(reports) if new), default=None)
-    after = [] if last_reconnect is None else [tps for tps, _new in reports[last_reconnect + 1 :]]
+    _before, reconnected, rest = output.rpartition("reconnected\n")
+    # The first report after the last reconnect also covers time before it.
+    after = [float(tps) for tps in re.findall(r"tps: ([\d.]+)", rest)[1:]] if reconnected else []
     wrong = [] if any(after) else ["it did not reconnect and commit again"]
     short = [f"{name} has {count} of {total[1]} rows" for name, count in rows.items() if count < int(total[1])]
     return [

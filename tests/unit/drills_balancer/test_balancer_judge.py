@@ -65,7 +65,7 @@ def test_an_acknowledged_row_must_be_on_every_server() -> None:
 
 
 def report(*seconds: tuple[int, int]) -> str:
-    lines = [f"[ 1s ] thds: 4 tps: {tps}.00 qps: 1.00 err/s: 0.00 reconn/s: {new}.00" for tps, new in seconds]
+    lines = ["reconnected\n" * new + f"[ 1s ] thds: 4 tps: {tps}.00 qps: 1.00 err/s: 0.00" for tps, new in seconds]
     return "\n".join([*lines, "    transactions:                        200   (8.00 per sec.)"])
 
 
