@@ -194,6 +194,8 @@ class Host:
             *("--cap-add", "NET_ADMIN", "--cap-add", "NET_RAW", "--cap-add", "SYS_NICE"),
             # A database host does not forward. Where it does, what comes for an address that has left finds its way.
             *("--sysctl", "net.ipv4.ip_forward=0", "--sysctl", "net.ipv6.conf.all.forwarding=0"),
+            # Docker turns IPv6 off for new interfaces, such as that of a routed VIP.
+            *("--sysctl", "net.ipv6.conf.default.disable_ipv6=0"),
             *("-v", f"{CHECKOUT / 'plugins'}:{LIBRARY}/ansible_collections/lossless/mysql_ha/plugins:ro"),
             *("--entrypoint", "tail", image(), "-f", "/dev/null"),
         )
