@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import dataclasses
+import json
 from typing import Any, Optional
 
 from ..errors import HaError
@@ -20,10 +21,7 @@ RECONNECT_GRACE = 10.0
 a replica that the failover did not reach, and hold transactions that the new primary has dropped."""
 
 _QUERY = f"""SELECT LOWER(@@GLOBAL.server_uuid) AS server_uuid, @@GLOBAL.read_only AS read_only,
-    @@GLOBAL.offline_mode AS offline, LOWER(t.primary_uuid) AS primary_uuid,
-    (SELECT MAX(m.reason <> '') FROM JSON_TABLE(t.members, '$[*]' COLUMNS (
-        uuid CHAR(36) CHARACTER SET ascii PATH '$.server_uuid', reason TEXT PATH '$.out')) m
-        WHERE m.uuid = @@GLOBAL.server_uuid) AS out_of_service,
+    @@GLOBAL.offline_mode AS offline, LOWER(t.primary_uuid) AS primary_uuid, t.members,
     (SELECT r.state FROM {schema.SCHEMA}.rejoin r WHERE r.server_uuid = @@GLOBAL.server_uuid
         ORDER BY r.term DESC LIMIT 1) AS rejoin,
     c.SERVICE_STATE AS receiver, LOWER(c.SOURCE_UUID) AS source_uuid, a.SERVICE_STATE AS applier,
@@ -116,6 +114,14 @@ class ReplicaMonitor(Worker):
         }
 
 
+def is_out_of_service(members: str, server_uuid: str) -> bool:
+    """Return whether the term row's ``members`` mark that server as out. An unreadable list counts as yes. Pure."""
+    try:
+        return any(entry["server_uuid"].lower() == server_uuid and entry.get("out") for entry in json.loads(members))
+    except (AttributeError, KeyError, TypeError, ValueError):
+        return True
+
+
 def read_sample(session: Session) -> Sample:
     try:
         row = session.one(_QUERY, within=QUERY_TIMEOUT)
@@ -130,7 +136,7 @@ def read_sample(session: Session) -> Sample:
         primary_uuid=str(row["primary_uuid"]),
         read_only=bool(row["read_only"]),
         offline=bool(row["offline"]),
-        out_of_service=bool(row["out_of_service"]),
+        out_of_service=is_out_of_service(str(row["members"]), str(row["server_uuid"])),
         rejoin=str(row["rejoin"] or ""),
         receiver=str(row["receiver"] or OFF),
         source_uuid=str(row["source_uuid"] or ""),

@@ -97,6 +97,19 @@ def test_each_obstacle_is_named(changes, code):
     assert (json.loads(reply.body)["reason_code"], reply.status) == (code, 200 if code == "replicating" else 503)
 
 
+@pytest.mark.parametrize(
+    ("members", "out"),
+    [
+        ('[{"server_uuid": "ME", "out": "größer"}]', True),
+        ('[{"server_uuid": "me", "out": ""}, {"server_uuid": "other", "out": "disk"}]', False),
+        ('[{"server_uuid": "me"}]', False),
+        ("[7]", True),
+    ],
+)
+def test_only_its_own_entry_takes_a_replica_out_of_service(members, out):
+    assert replica.is_out_of_service(members, "me") == out
+
+
 def test_a_primary_clock_that_is_ahead_does_not_hide_a_stalled_replica():
     sampled = monitor()
     for moment in (NOW, NOW + 8):
