@@ -54,13 +54,13 @@ def test_site_refuses_before_it_changes_anything(cluster, variables, message):
 
 
 def test_site_refuses_a_host_whose_nftables_does_not_work(cluster):
-    broken = "/usr/local/sbin/nft"
-    cluster.hosts.run("db1", "sh", "-c", f"printf '#!/bin/sh\\necho Not supported >&2; exit 1' >{broken}")
-    cluster.hosts.run("db1", "chmod", "0755", broken)
+    nft, broken = "/usr/sbin/nft", "/usr/sbin/nft.broken"
+    cluster.hosts.put("db1", "/usr/sbin", "nft.broken", "#!/bin/sh\necho Not supported >&2; exit 1\n")
+    cluster.hosts.run("db1", "sh", "-c", f"chmod 0755 {broken} && cp -p {nft} {nft}.real && mv {broken} {nft}")
     try:
         assert "`nft` failed: Not supported" in site_refuses(cluster, "db1", mysql_ha_write_port=3307)
     finally:
-        cluster.hosts.run("db1", "rm", broken)
+        cluster.hosts.run("db1", "mv", f"{nft}.real", nft)
 
 
 def test_a_hook_that_hangs_fails_the_role_and_alerts_until_it_works(cluster, tmp_path):
