@@ -1,6 +1,6 @@
 # GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The survey of a job template, from a playbook's arguments."""
+"""Filter that builds an AWX job template survey from a playbook's arguments."""
 
 from __future__ import annotations
 
@@ -8,9 +8,9 @@ DOCUMENTATION = r"""
 name: awx_survey
 author: lossless.mysql_ha maintainers (@lossless-mysql-ha)
 version_added: 0.1.0
-short_description: The survey of an AWX job template, from a playbook's arguments
+short_description: Build the survey of an AWX job template from a playbook's arguments
 description:
-  - No question has a default. Where AWX passes an empty answer on, the variable's own default holds.
+  - No question has a default. If AWX passes an empty answer, the variable's own default applies.
 options:
   _input:
     description: The C(options) of an argument specification.
@@ -24,7 +24,7 @@ survey_spec: "{{ argument_specs.switchover.options | lossless.mysql_ha.awx_surve
 
 RETURN = r"""
 _value:
-  description: What C(awx.awx.job_template) takes as C(survey_spec).
+  description: The value for C(survey_spec) of C(awx.awx.job_template).
   type: dict
 """
 
@@ -32,15 +32,15 @@ from typing import Any, Callable, Mapping
 
 
 def awx_survey(options: Mapping[str, Mapping[str, Any]]) -> dict[str, Any]:
-    """See DOCUMENTATION."""
+    """Return an AWX survey with one question for each option."""
     return {"name": "", "description": "", "spec": [_question(name, option) for name, option in options.items()]}
 
 
 def _question(name: str, option: Mapping[str, Any]) -> dict[str, Any]:
     choices = ["no", "yes"] if option["type"] == "bool" else list(option.get("choices", ()))
     kind = {"type": "multiplechoice", "choices": choices} if choices else {"type": "text", "min": 0, "max": 4096}
-    asked = {"variable": name, "question_name": option["description"], "question_description": name}
-    return {**asked, **kind, "required": bool(option.get("required")), "default": ""}
+    question = {"variable": name, "question_name": option["description"], "question_description": name}
+    return {**question, **kind, "required": bool(option.get("required")), "default": ""}
 
 
 class FilterModule:

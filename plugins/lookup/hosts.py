@@ -1,6 +1,6 @@
 # GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The hosts that a play of this collection is for, whatever the inventory calls their groups."""
+"""Lookup that resolves a host function, such as "database", to the inventory's hosts."""
 
 from __future__ import annotations
 
@@ -8,30 +8,31 @@ DOCUMENTATION = r"""
 name: hosts
 author: lossless.mysql_ha maintainers (@lossless-mysql-ha)
 version_added: 0.1.0
-short_description: The hosts with a part in the cluster, by the inventory's own names
+short_description: Return the inventory hosts that have a given function in the cluster
 description:
-  - Returns the names of the hosts that play a part in the cluster, for the line C(hosts) of a play.
-  - The groups are C(mysql), C(mysql_control), C(mysql_app), C(mysql_manager), C(mysql_backup) and C(mysql_haproxy),
-    or what C(mysql_ha_hosts), C(mysql_ha_control_hosts), C(mysql_ha_app_hosts), C(mysql_ha_manager_hosts),
-    C(mysql_ha_backup_hosts) and C(mysql_ha_haproxy_hosts) say, given with C(-e) or in the inventory.
-  - Ansible knows the variables of an inventory from its first play on. So a playbook whose groups are named in the
-    inventory begins with a play for all hosts, which may be empty.
-  - The names of groups are for all hosts. Among more than 500 one host of each combination of groups is asked for them.
-  - Fails when there is no such host, so that a playbook that did nothing does not look like one that did.
+  - Returns the names of the hosts that have a given function in the cluster, for the C(hosts) keyword of a play.
+  - The default groups are C(mysql), C(mysql_control), C(mysql_app), C(mysql_manager), C(mysql_backup) and
+    C(mysql_haproxy). Override them with C(mysql_ha_hosts), C(mysql_ha_control_hosts), C(mysql_ha_app_hosts),
+    C(mysql_ha_manager_hosts), C(mysql_ha_backup_hosts) and C(mysql_ha_haproxy_hosts), with C(-e) or in the inventory.
+  - Ansible loads the inventory variables with the first play. A playbook whose groups are named in the inventory must
+    therefore begin with a play for all hosts, which may have no tasks.
+  - These variables must be the same on all hosts. With more than 500 hosts, they are read from only one host for each
+    combination of groups.
+  - Fails if no host matches, so that a playbook that did nothing does not appear to have succeeded.
 options:
   _terms:
-    description: The parts, V(database), V(control), V(application), V(manager), V(backup) or V(haproxy).
+    description: The functions, V(database), V(control), V(application), V(manager), V(backup) or V(haproxy).
     type: list
     elements: str
     required: true
   optional:
-    description: Whether a cluster may be without such hosts.
+    description: Whether the cluster may have no such hosts.
     type: bool
     default: false
   stand_in:
     description:
-      - Whether the control hosts stand in where nobody names a host for V(manager). With V(false) such a cluster has
-        none, which O(optional) allows; hosts that somebody does name have to be there all the same.
+      - Whether to fall back to the control hosts if no host is named for V(manager). With V(false) such a cluster has
+        no manager hosts, which O(optional) allows. Hosts that are named explicitly must exist in either case.
     type: bool
     default: true
   skippable:
@@ -41,14 +42,14 @@ options:
 """
 
 EXAMPLES = r"""
-- name: The variables of the inventory
+- name: Load the inventory variables
   hosts: all
   gather_facts: false
 
-- name: On the control hosts
+- name: Run on the control hosts
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"
   tasks:
-    - name: What the cluster is
+    - name: Read the topology
       lossless.mysql_ha.mysql_topology_info:
       module_defaults:
         group/lossless.mysql_ha.all: "{{ lookup('lossless.mysql_ha.connection') }}"
@@ -69,9 +70,9 @@ from ansible.plugins.lookup import LookupBase
 
 from ..plugin_utils.inventory import inventory, names
 from ..plugin_utils.values import not_set
-from ..plugin_utils.variables import VARIABLES, value_here, value_there
+from ..plugin_utils.variables import VARIABLES, host_value, task_value
 
-PARTS = {
+GROUP_VARIABLES = {
     "database": "mysql_ha_hosts",
     "control": "mysql_ha_control_hosts",
     "application": "mysql_ha_app_hosts",
@@ -79,7 +80,7 @@ PARTS = {
     "backup": "mysql_ha_backup_hosts",
     "haproxy": "mysql_ha_haproxy_hosts",
 }
-MANY = 500
+SAMPLE_ABOVE = 500
 _ONLY_LISTED = ("syntax", "listhosts", "listtasks", "listtags")
 
 
@@ -87,79 +88,81 @@ class LookupModule(LookupBase):
     """See DOCUMENTATION."""
 
     def run(self, terms: Any, variables: Any = None, **kwargs: Any) -> list[str]:
-        """The hosts of all parts that are named, each once."""
+        """Return the hosts of all requested functions, without duplicates."""
         self.set_options(var_options=variables, direct=kwargs)
-        unknown = [term for term in terms if term not in PARTS]
+        unknown = [term for term in terms if term not in GROUP_VARIABLES]
         if unknown or not terms:
             raise AnsibleLookupError(
-                f"{', '.join(unknown) or 'nothing'}: no part of a cluster; there are {', '.join(PARTS)}"
+                f"Unknown host function: {', '.join(unknown) or 'none given'}. Use one of {', '.join(GROUP_VARIABLES)}."
             )
         manager = inventory(self._loader, variables["groups"])
         limit = variables.get("ansible_limit")
         manager.subset(limit)
-        reached = _one_of_each(variables["groups"], names(manager, "all"))
+        sampled_hosts = _one_of_each(variables["groups"], names(manager, "all"))
         manager.subset(None)
         found: list[str] = []
         for part in terms:
-            variable = PARTS[part]
-            pattern = self._said(variable, variables, reached)
+            variable = GROUP_VARIABLES[part]
+            pattern = self._configured_pattern(variable, variables, sampled_hosts)
             optional = self.get_option("optional") and not (pattern and part in ("manager", "haproxy"))
             unnamed = not pattern and not variables["groups"].get(VARIABLES[variable].default)
             if part == "manager" and unnamed and self.get_option("stand_in"):
-                variable = PARTS["control"]
-                pattern = self._said(variable, variables, reached)
-            said, pattern = pattern, pattern or VARIABLES[variable].default
-            # Of a group that is not there Ansible would warn, though nobody has named it.
-            hosts = names(manager, pattern) if said or variables["groups"].get(pattern) else []
+                variable = GROUP_VARIABLES["control"]
+                pattern = self._configured_pattern(variable, variables, sampled_hosts)
+            configured, pattern = pattern, pattern or VARIABLES[variable].default
+            # Skip a default group that does not exist: Ansible would warn about a name that the user never gave.
+            hosts = names(manager, pattern) if configured or variables["groups"].get(pattern) else []
             if not hosts and not optional and not _only_listed():
-                raise _nobody(variable, pattern, variables["groups"])
+                raise _no_hosts_error(variable, pattern, variables["groups"])
             found += [host for host in hosts if host not in found]
         manager.subset(limit)
         if found and not names(manager, found) and not self.get_option("skippable") and not _only_listed():
             raise AnsibleLookupError(
-                f"--limit {limit} leaves out {', '.join(found)}, where this has to run. Nothing was done."
+                f"--limit {limit} excludes {', '.join(found)}, where this play must run. Nothing was done."
             )
         return found
 
-    def _said(self, variable: str, variables: Mapping[str, Any], reached: list[str]) -> str:
-        """What the run says of it, or else the inventory; empty when nobody does."""
+    def _configured_pattern(self, variable: str, variables: Mapping[str, Any], sampled_hosts: list[str]) -> str:
+        """Return the host pattern set for this run, or else in the inventory; empty if it is not set."""
         if variable in variables and not not_set(self._templar.template(variables[variable])):
-            return str(value_here(variable, variables, self._templar))
+            return str(task_value(variable, variables, self._templar))
         hostvars = variables.get("hostvars") or {}
-        said: dict[str, str] = {}
-        for host in reached if hostvars else ():
+        configured: dict[str, str] = {}
+        for host in sampled_hosts if hostvars else ():
             if variable in hostvars[host] and not not_set(hostvars[host][variable]):
-                said.setdefault(value_there(variable, hostvars[host], host), host)
-        if len(said) > 1:
-            told = "; ".join(f"{value} on {host}" for value, host in said.items())
+                configured.setdefault(host_value(variable, hostvars[host], host), host)
+        if len(configured) > 1:
+            conflicts = "; ".join(f"{value} on {host}" for value, host in configured.items())
             raise AnsibleLookupError(
-                f"{variable} is not the same for all hosts: {told}. Say which cluster is meant, by --limit or by -e"
+                f"{variable} is not the same for all hosts: {conflicts}. Select one cluster with --limit or with -e"
                 f" {variable}=..."
             )
-        return next(iter(said), "")
+        return next(iter(configured), "")
 
 
 def _one_of_each(groups: Mapping[str, list[str]], hosts: list[str]) -> list[str]:
-    """Of many hosts one of each combination of groups: reading what thousands are told takes seconds a play."""
-    if len(hosts) <= MANY:
+    """Return one host per combination of groups: reading the variables of thousands takes seconds per play."""
+    if len(hosts) <= SAMPLE_ABOVE:
         return hosts
-    together: dict[str, list[str]] = {host: [] for host in hosts}
-    for group, its_hosts in groups.items():
-        for host in its_hosts:
-            if host in together:
-                together[host].append(group)
-    return list({tuple(its_groups): host for host, its_groups in reversed(together.items())}.values())
+    groups_by_host: dict[str, list[str]] = {host: [] for host in hosts}
+    for group, group_hosts in groups.items():
+        for host in group_hosts:
+            if host in groups_by_host:
+                groups_by_host[host].append(group)
+    return list({tuple(host_groups): host for host, host_groups in reversed(groups_by_host.items())}.values())
 
 
 def _only_listed() -> bool:
-    """Nothing is run: there may be no inventory at all."""
+    """Return whether Ansible only lists or checks the playbook, in which case there may be no inventory."""
     return any(context.CLIARGS.get(option) for option in _ONLY_LISTED)
 
 
-def _nobody(variable: str, pattern: str, groups: Mapping[str, Any]) -> AnsibleLookupError:
-    there = ", ".join(sorted(group for group, hosts in groups.items() if hosts and group not in ("all", "ungrouped")))
+def _no_hosts_error(variable: str, pattern: str, groups: Mapping[str, Any]) -> AnsibleLookupError:
+    available = ", ".join(
+        sorted(group for group, hosts in groups.items() if hosts and group not in ("all", "ungrouped"))
+    )
     return AnsibleLookupError(
         f"No host matches {pattern!r} ({variable}), so nothing was done. Groups with hosts in this inventory:"
-        f" {there or 'none'}."
-        f" Name the right one: {variable}, in the inventory or with -e."
+        f" {available or 'none'}."
+        f" Set {variable} to the right group, in the inventory or with -e."
     )

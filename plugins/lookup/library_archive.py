@@ -1,6 +1,6 @@
 # GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The collection's module_utils as one archive, for the services that run on the database hosts."""
+"""Lookup that packs the collection's module_utils into an archive for the services on the hosts."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ DOCUMENTATION = r"""
 name: library_archive
 author: lossless.mysql_ha maintainers (@lossless-mysql-ha)
 version_added: 0.1.0
-short_description: The collection's library as an archive
+short_description: Pack the collection's library into an archive
 description:
   - Writes C(plugins/module_utils) of this collection into a tar archive in Ansible's temporary directory on the control
-    node, and returns the path of the archive. Without the parts that need Ansible.
-  - The same library gives the same archive, byte by byte, so that a host that has it is not changed.
+    node, and returns the path of the archive. Files that need Ansible are excluded.
+  - The archive is reproducible byte for byte, so a host that already has the library is not changed.
   - Meant for the roles of this collection.
 options:
   _terms:
@@ -48,12 +48,12 @@ from ansible.plugins.lookup import LookupBase
 
 PREFIX = "ansible_collections/lossless/mysql_ha/plugins/module_utils"
 # Needs ansible, which the hosts do not have.
-LEFT_OUT = frozenset({"ansible.py"})
+EXCLUDED = frozenset({"ansible.py"})
 
 
 def archive(source: Path) -> bytes:
-    """A tar archive of the Python files below ``source``; nothing in it depends on when or by whom it was made."""
-    files = sorted(path for path in source.rglob("*.py") if str(path.relative_to(source)) not in LEFT_OUT)
+    """Return a reproducible tar archive of the Python files below ``source``, independent of time and user."""
+    files = sorted(path for path in source.rglob("*.py") if str(path.relative_to(source)) not in EXCLUDED)
     directories = {Path(PREFIX)} | set(Path(PREFIX).parents)
     directories |= {Path(PREFIX, parent) for file in files for parent in file.relative_to(source).parents}
     directories.discard(Path("."))
@@ -67,7 +67,7 @@ def archive(source: Path) -> bytes:
             content = file.read_bytes()
             entry = tarfile.TarInfo(str(Path(PREFIX, file.relative_to(source))))
             entry.size, entry.mode = len(content), 0o644
-            # Python takes compiled files for valid by time and size: another content must have another time.
+            # Python validates bytecode caches by mtime and size, so different content must get a different mtime.
             entry.mtime = int(hashlib.sha256(content).hexdigest()[:7], 16)
             tar.addfile(entry, io.BytesIO(content))
     return buffer.getvalue()
@@ -77,12 +77,12 @@ class LookupModule(LookupBase):
     """See DOCUMENTATION."""
 
     def run(self, terms: Any, variables: Any = None, **kwargs: Any) -> list[str]:
-        """Write the archive, unless it is there, and return its path."""
+        """Write the archive unless it exists, and return its path."""
         content = archive(Path(__file__).resolve().parent.parent / "module_utils")
         name = f"lossless-mysql-ha-{hashlib.sha256(content).hexdigest()[:16]}.tar"
         path = Path(constants.DEFAULT_LOCAL_TMP) / name
         if not path.exists():
-            fresh = path.with_suffix(f".{os.getpid()}")
-            fresh.write_bytes(content)
-            fresh.rename(path)
+            temporary = path.with_suffix(f".{os.getpid()}")
+            temporary.write_bytes(content)
+            temporary.rename(path)
         return [str(path)]

@@ -1,6 +1,6 @@
 # GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The members of the cluster, from the inventory."""
+"""Lookup that builds the cluster's member list from the inventory."""
 
 from __future__ import annotations
 
@@ -8,20 +8,20 @@ DOCUMENTATION = r"""
 name: members
 author: lossless.mysql_ha maintainers (@lossless-mysql-ha)
 version_added: 0.1.0
-short_description: The servers of the cluster, as the modules take them
+short_description: Return the servers of the cluster in the format of the modules
 description:
-  - Returns every database host of the inventory, C(mysql_ha_hosts), in the form of the option C(members) that the
-    modules of this collection have. C(docs/variables.md) says which variables of a host count.
-  - Where C(mysql_ha_members) is set, that is returned. The roles take it by default.
+  - Returns every database host of the inventory (C(mysql_ha_hosts)) in the format of the modules' C(members) option.
+    C(docs/variables.md) lists the host variables that are used.
+  - If C(mysql_ha_members) is set, it is returned instead. The roles use this lookup by default.
 options:
   hosts:
-    description: The names of the hosts. Without it, those that C(mysql_ha_hosts) matches.
+    description: The names of the hosts. The default is the hosts that C(mysql_ha_hosts) matches.
     type: list
     elements: str
 """
 
 EXAMPLES = r"""
-- name: Who takes part
+- name: Show the members
   ansible.builtin.debug:
     msg: "{{ query('lossless.mysql_ha.members') }}"
 """
@@ -38,26 +38,26 @@ from typing import Any
 from ansible.errors import AnsibleLookupError
 from ansible.plugins.lookup import LookupBase
 
-from ..plugin_utils.inventory import completed, inventory, member, names
-from ..plugin_utils.variables import value_here
+from ..plugin_utils.inventory import inventory, member, names, with_defaults
+from ..plugin_utils.variables import task_value
 
 
 class LookupModule(LookupBase):
     """See DOCUMENTATION."""
 
     def run(self, terms: Any, variables: Any = None, **kwargs: Any) -> list[dict[str, Any]]:
-        """One for each database host."""
+        """Return one member for each database host."""
         self.set_options(var_options=variables, direct=kwargs)
         hosts = self.get_option("hosts")
         if hosts is None:
-            given = value_here("mysql_ha_members", variables, self._templar)
+            given = task_value("mysql_ha_members", variables, self._templar)
             if given is not None:
-                return [completed(each) for each in given]
-            pattern = value_here("mysql_ha_hosts", variables, self._templar)
+                return [with_defaults(each) for each in given]
+            pattern = task_value("mysql_ha_hosts", variables, self._templar)
             hosts = names(inventory(self._loader, variables["groups"]), pattern)
             if not hosts:
                 raise AnsibleLookupError(
-                    f"No host matches {pattern!r}: put the database hosts into the group mysql, or name theirs in"
-                    " mysql_ha_hosts."
+                    f"No host matches {pattern!r}: put the database hosts into the group mysql, or set mysql_ha_hosts"
+                    " to their group."
                 )
         return [member(host, variables["hostvars"][host]) for host in hosts]

@@ -1,6 +1,6 @@
 # GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What a variable of the collection means, however somebody wrote it."""
+"""Lookup that returns the parsed value of one of the collection's variables."""
 
 from __future__ import annotations
 
@@ -8,12 +8,12 @@ DOCUMENTATION = r"""
 name: value
 author: lossless.mysql_ha maintainers (@lossless-mysql-ha)
 version_added: 0.1.0
-short_description: What a variable of this collection means
+short_description: Return the parsed value of a variable of this collection
 description:
-  - Returns the value of a variable C(mysql_ha_*), or of a role's variable, as what it is meant to be. In an INI
-    inventory, and with C(-e name=value), everything is text, C(no) and C(a,b) as well.
-  - What is not set, or empty, is the default in C(docs/variables.md). What cannot be meant is refused, by the name of
-    the variable.
+  - Returns the value of a C(mysql_ha_*) variable or a role variable, converted to its type. In an INI inventory and
+    with C(-e name=value), every value is a string, including C(no) and C(a,b).
+  - An unset or empty variable has the default from C(docs/variables.md). An invalid value fails with an error that
+    names the variable.
 options:
   _terms:
     description: The name of the variable.
@@ -21,16 +21,16 @@ options:
     elements: str
     required: true
   host:
-    description: The host whose variable it is. Without it, that of the task.
+    description: The host whose variable is read. The default is the task's host.
     type: str
   optional:
-    description: Whether a password that is not set is an empty one, and no error.
+    description: Whether an unset password is returned as an empty string instead of failing.
     type: bool
     default: false
 """
 
 EXAMPLES = r"""
-- name: The port of a server, a number also where the inventory has text
+- name: Show a server's port as an integer, even if the inventory has a string
   ansible.builtin.debug:
     msg: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_port', host='db1') }}"
 """
@@ -46,16 +46,16 @@ from typing import Any
 
 from ansible.plugins.lookup import LookupBase
 
-from ..plugin_utils.variables import value_here, value_there
+from ..plugin_utils.variables import host_value, task_value
 
 
 class LookupModule(LookupBase):
     """See DOCUMENTATION."""
 
     def run(self, terms: Any, variables: Any = None, **kwargs: Any) -> list[Any]:
-        """One value for each name."""
+        """Return one value for each name."""
         self.set_options(var_options=variables, direct=kwargs)
         host = self.get_option("host")
         if host is None:
-            return [value_here(name, variables, self._templar, self.get_option("optional")) for name in terms]
-        return [value_there(name, variables["hostvars"][host], host) for name in terms]
+            return [task_value(name, variables, self._templar, self.get_option("optional")) for name in terms]
+        return [host_value(name, variables["hostvars"][host], host) for name in terms]

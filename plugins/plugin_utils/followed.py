@@ -1,11 +1,11 @@
 # GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""How far a long task is, on the screen while it runs.
+"""Base class for action plugins that show the progress of a long-running module.
 
-A module's output is its result, and that comes at its end. So such a module returns every few seconds with what it
-needs to go on (``under_way``) and a line for a person; this prints the line and calls it again, until it is done. It
-decides nothing. ``Display`` reaches the screen of ansible-playbook at once, and the output of an AWX job, which records
-it.
+A module produces output only when it ends. A long-running module therefore returns every few seconds with the state
+that it needs to continue (``under_way``) and a progress line. The plugin prints the line and calls the module again
+until it has finished; it makes no decisions. ``Display`` output appears immediately in ansible-playbook, and AWX
+records it in the job output.
 """
 
 from __future__ import annotations
@@ -15,10 +15,10 @@ from ansible.utils.display import Display
 
 
 class Followed(ActionBase):
-    """Calls the module of the task until it says that it has finished.
+    """Action plugin that calls the task's module repeatedly until it has finished.
 
-    ``WORD`` begins each line. ``FIRST``: results of the first call that are kept, for the last one tells only how it
-    ended; ``ADDED``: lists that each call adds to.
+    ``PROGRESS_LABEL`` starts each progress line. ``FIRST_CALL_KEYS`` are the result keys kept from the first call,
+    because the last call reports only the outcome. ``ACCUMULATED_KEYS`` are the lists that every call appends to.
     """
 
     WORD = ""
@@ -28,7 +28,7 @@ class Followed(ActionBase):
     _supports_async = True
 
     def run(self, tmp=None, task_vars=None):
-        """As every action plugin: the result of the task."""
+        """Run the module to completion and return the task's result."""
         result = super().run(tmp, task_vars)
         wrap_async = self._task.async_val and not self._connection.has_native_async
         if wrap_async:
@@ -40,12 +40,12 @@ class Followed(ActionBase):
 
     def _followed(self, task_vars):
         arguments = dict(self._task.args)
-        arguments["pause_after"] = self._every(arguments)
+        arguments["pause_after"] = self._progress_interval(arguments)
         result = self._execute_module(module_args=arguments, task_vars=task_vars)
         first = result
         added = {name: list(result.get(name, [])) for name in self.ADDED}
         while result.get("under_way") and not result.get("failed"):
-            self._show(result, task_vars)
+            self._show_progress(result, task_vars)
             result = self._execute_module(
                 module_args={**arguments, "under_way": result["under_way"]}, task_vars=task_vars
             )
@@ -57,13 +57,13 @@ class Followed(ActionBase):
         return {**result, **kept, **added}
 
     @staticmethod
-    def _every(arguments):
-        """Seconds; what is no number is for the module to refuse."""
+    def _progress_interval(arguments):
+        """Return the progress interval in seconds. The module itself rejects a value that is not a number."""
         try:
             return max(float(arguments.get("progress_every", 5.0)), 0.0)
         except (TypeError, ValueError):
             return 5.0
 
-    def _show(self, result, task_vars):
-        where = (task_vars or {}).get("inventory_hostname", "?")
-        Display().display(f"{self.WORD}: [{where}]: {result['progress']['line']}")
+    def _show_progress(self, result, task_vars):
+        host = (task_vars or {}).get("inventory_hostname", "?")
+        Display().display(f"{self.WORD}: [{host}]: {result['progress']['line']}")

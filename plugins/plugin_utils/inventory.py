@@ -1,6 +1,6 @@
 # GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Who takes part, and how each server is reached: read from the inventory, for the lookups of this collection."""
+"""Inventory access for the lookups: the cluster's hosts and their connection settings."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Any, Iterable, Mapping
 
 from ansible.inventory.manager import InventoryManager
 
-from .variables import value_there
+from .variables import host_value
 
 Variables = Mapping[str, Any]
 _MEMBER = {
@@ -25,7 +25,7 @@ _WHEN_SET = {"replication_delay": "mysql_ha_replication_delay", "never_promote":
 
 
 def inventory(loader: Any, groups: Mapping[str, Iterable[str]]) -> InventoryManager:
-    """The inventory's groups and hosts, without their variables, to match patterns against."""
+    """Return an inventory of the groups and hosts, without variables, for matching host patterns."""
     manager = InventoryManager(loader, parse=False)
     for group, hosts in groups.items():
         manager.add_group(group)
@@ -35,17 +35,19 @@ def inventory(loader: Any, groups: Mapping[str, Iterable[str]]) -> InventoryMana
 
 
 def names(manager: InventoryManager, pattern: Any) -> list[str]:
-    """The hosts that a pattern means. An unknown group is no host."""
+    """Return the names of the hosts that match a pattern. An unknown group matches no host."""
     return [str(host.name) for host in manager.get_hosts(pattern=pattern)]
 
 
-def member(name: str, its: Variables) -> dict[str, Any]:
-    """A database host in the form that the modules take (``members:``)."""
-    said = {option: value_there(variable, its, name) for option, variable in _MEMBER.items()}
-    optional = {option: value for option, variable in _WHEN_SET.items() if (value := value_there(variable, its, name))}
-    return {"name": name, **said, **optional, "host": said["host"] or name}
+def member(name: str, host_vars: Variables) -> dict[str, Any]:
+    """Return a database host in the format of the modules' ``members`` option."""
+    options = {option: host_value(variable, host_vars, name) for option, variable in _MEMBER.items()}
+    optional = {
+        option: value for option, variable in _WHEN_SET.items() if (value := host_value(variable, host_vars, name))
+    }
+    return {"name": name, **options, **optional, "host": options["host"] or name}
 
 
-def completed(given: Mapping[str, Any]) -> dict[str, Any]:
-    """An entry of ``mysql_ha_members`` with the defaults that a host would have."""
+def with_defaults(given: Mapping[str, Any]) -> dict[str, Any]:
+    """Return an entry of ``mysql_ha_members`` completed with a host's defaults."""
     return {**member("", {"mysql_ha_replication_delay": given.get("replication_delay")}), **given}

@@ -1,10 +1,10 @@
 # GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What somebody wrote, made into what it means. Pure.
+"""Parsers that convert user-supplied variable values to their types. Pure.
 
-In an INI inventory, and with ``-e name=value``, everything is text: ``no``, ``3306``, ``a,b``. YAML makes more of some
-words than was meant: ``no`` is no text there, and ``+10:00`` is 600. A kind returns the value as it is meant, or raises
-``Unclear`` with the words that follow "it has to be".
+In an INI inventory and with ``-e name=value``, every value is a string: ``no``, ``3306``, ``a,b``. YAML converts some
+strings unexpectedly: ``no`` is a boolean and ``+10:00`` is 600. A parser returns the typed value, or raises
+``InvalidValue`` with the text that follows "it must be".
 """
 
 from __future__ import annotations
@@ -19,67 +19,67 @@ from ansible.module_utils.parsing.convert_bool import boolean
 
 from ..module_utils.refusal import names_a_person
 
-Kind = Callable[[Any], Any]
+Parser = Callable[[Any], Any]
 
 
-class Unclear(ValueError):
-    """Nothing that could be meant; the text says what it has to be."""
+class InvalidValue(ValueError):
+    """An invalid value. The message describes the expected value."""
 
 
 def not_set(value: Any) -> bool:
-    """Nothing stands there: ``name=``, or ``name:`` in YAML."""
+    """Return whether the value is empty: ``name=``, or ``name:`` in YAML."""
     return value is None or (isinstance(value, str) and not value.strip())
 
 
 def text(value: Any) -> str:
     if isinstance(value, int) and not isinstance(value, bool):
         return str(value)
-    return words(value)
+    return strict_text(value)
 
 
-def words(value: Any) -> str:
-    """Text that is never a number, for what YAML may have taken for one."""
+def strict_text(value: Any) -> str:
+    """Parse a string, rejecting a number that YAML may have made of it."""
     if not isinstance(value, str):
-        raise Unclear("text; write it in quotes" if isinstance(value, (bool, int, float)) else "text")
+        raise InvalidValue("text; write it in quotes" if isinstance(value, (bool, int, float)) else "text")
     return value.strip()
 
 
 def exact(value: Any) -> str:
-    """Text to the letter."""
+    """Parse a string without stripping whitespace."""
     return value if isinstance(value, str) else text(value)
 
 
 def user(value: Any) -> str:
-    """The name of an account."""
+    """Parse a MySQL account name."""
     found = text(value)
     if len(found) > 32:
-        raise Unclear("a name of at most 32 characters")
+        raise InvalidValue("a name of at most 32 characters")
     return found
 
 
 def source_password(value: Any) -> str:
-    """``CREATE USER`` takes a longer one, and no replica can be told it."""
+    """Parse a replication password. ``CREATE USER`` accepts over 32 bytes, but a replica cannot use them."""
     found = exact(value)
     if len(found.encode()) > 32:
-        raise Unclear("at most 32 bytes long: MySQL's replicas keep no more")
+        raise InvalidValue("at most 32 bytes long, MySQL's limit for replication passwords")
     return found
 
 
 def label(value: Any) -> str:
-    """Text in which a number with a point is what it looks like: series ``8.4``, rack ``1.2``."""
+    """Parse a string that YAML may have read as a float: series ``8.4``, rack ``1.2``."""
     return str(value) if isinstance(value, float) else text(value)
 
 
 def pem(value: Any) -> str:
-    """A certificate or a key, or the path of one."""
+    """Parse a PEM certificate or key, or the path of one."""
     return value if isinstance(value, str) and "-----BEGIN" in value else path(value)
 
 
-def person(value: Any) -> str:
-    """The name of somebody who answers for something."""
+def operator_name(value: Any) -> str:
+    """Parse the name of the operator who takes responsibility for a decision."""
     found = "" if isinstance(value, bool) else text(value)
     if not names_a_person(found):
-        raise Unclear("the name of the person who decides that")
+        raise InvalidValue("the name of the operator who makes this decision")
     return found
 
 
@@ -87,14 +87,14 @@ def yes_no(value: Any) -> bool:
     try:
         return bool(boolean(value))
     except TypeError as error:
-        raise Unclear("yes or no") from error
+        raise InvalidValue("yes or no") from error
 
 
-def number(least: int | None = None, most: int | None = None) -> Kind:
-    """A whole one."""
-    wanted = "a number"
+def number(least: int | None = None, most: int | None = None) -> Parser:
+    """Return a parser for an integer in the given range."""
+    expected = "a number"
     if least is not None:
-        wanted += f" from {least}" + (f" to {most}" if most is not None else " on")
+        expected += f" from {least} to {most}" if most is not None else f" of at least {least}"
 
     def kind(value: Any) -> int:
         try:
@@ -102,9 +102,9 @@ def number(least: int | None = None, most: int | None = None) -> Kind:
         except ValueError:
             found = None
         if isinstance(found, bool) or not isinstance(found, int):
-            raise Unclear(wanted)
+            raise InvalidValue(expected)
         if (least is not None and found < least) or (most is not None and found > most):
-            raise Unclear(wanted)
+            raise InvalidValue(expected)
         return int(found)
 
     return kind
@@ -116,82 +116,82 @@ def decimal(value: Any) -> float:
     except (TypeError, ValueError):
         found = math.nan
     if not math.isfinite(found):
-        raise Unclear("a number")
+        raise InvalidValue("a number")
     return found
 
 
 def seconds(value: Any) -> float:
-    """Also a part of one."""
-    wanted = "a number of seconds, such as 15 or 0.5"
+    """Parse a non-negative number of seconds, which may be fractional."""
+    expected = "a number of seconds, such as 15 or 0.5"
     try:
         found = decimal(value)
-    except Unclear as error:
-        raise Unclear(wanted) from error
+    except InvalidValue as error:
+        raise InvalidValue(expected) from error
     if found < 0:
-        raise Unclear(wanted)
+        raise InvalidValue(expected)
     return found
 
 
-def one_of(*choices: str) -> Kind:
+def one_of(*choices: str) -> Parser:
     def kind(value: Any) -> str:
         found = value.strip().lower() if isinstance(value, str) else value
         if found not in choices:
-            raise Unclear(" or ".join([", ".join(choices[:-1]), choices[-1]]) if choices[1:] else choices[0])
+            raise InvalidValue(" or ".join([", ".join(choices[:-1]), choices[-1]]) if choices[1:] else choices[0])
         return str(found)
 
     return kind
 
 
 def path(value: Any) -> str:
-    """Without the slash that it may end with."""
-    found = words(value)
+    """Parse a path and remove its trailing slash."""
+    found = strict_text(value)
     return found.rstrip("/") or found[:1]
 
 
 def absolute(value: Any) -> str:
-    """A path that means the same to whoever reads it."""
+    """Parse an absolute path."""
     found = path(value)
     if not found.startswith("/"):
-        raise Unclear("a path that begins with /")
+        raise InvalidValue("a path that begins with /")
     return found
 
 
-def from_home(value: Any) -> str:
-    """A path that only modules read; they know whose ``~`` it is."""
+def absolute_or_home(value: Any) -> str:
+    """Parse an absolute path or one that starts with ``~``, for paths that only modules read and expand."""
     found = path(value)
     return found if found.startswith("~") else absolute(found)
 
 
 def address(value: Any) -> str:
-    """Of one host, or its name. A prefix length does not belong to it."""
-    found = words(value).strip("[]")
+    """Parse a host name or an IP address, dropping any prefix length."""
+    found = strict_text(value).strip("[]")
     if not re.search(r"[\s/:]|^[0-9.]+$", found):
         return found
     try:
         return str(ipaddress.ip_interface(found).ip)
     except ValueError as error:
-        raise Unclear("an IP address or a name") from error
+        raise InvalidValue("an IP address or a name") from error
 
 
 def virtual_address(value: Any) -> str:
-    """As ``mysql_vip`` takes it: its prefix length may be written."""
-    found = words(value)
+    """Parse a VIP as ``mysql_vip`` accepts it, with an optional prefix length."""
+    found = strict_text(value)
     try:
         ipaddress.ip_interface(found)
     except ValueError as error:
-        raise Unclear("IP addresses such as 10.0.0.9 or 10.0.0.9/24") from error
+        raise InvalidValue("IP addresses such as 10.0.0.9 or 10.0.0.9/24") from error
     return found
 
 
 def joined(value: Any) -> str:
-    """Text in which commas part what may be a list as well: a pattern of hosts."""
-    return ",".join(many(text)(value))
+    """Parse a list or a comma-separated string, such as a host pattern, into a comma-separated string."""
+    return ",".join(list_of(text)(value))
 
 
-def many(kind: Kind, separators: str = ",") -> Kind:
-    """A list; also text with commas, or one entry alone."""
+def list_of(kind: Parser, separators: str = ",") -> Parser:
+    """Return a parser for a list, which also accepts a comma-separated string or a single entry."""
 
-    def of_many(value: Any) -> list[Any]:
+    def parse_list(value: Any) -> list[Any]:
         found = _parsed(value, "[")
         if isinstance(found, str):
             found = [entry for entry in re.split(f"[{separators}]", found) if entry.strip()]
@@ -199,16 +199,16 @@ def many(kind: Kind, separators: str = ",") -> Kind:
             found = [found]
         return [kind(entry) for entry in found]
 
-    return of_many
+    return parse_list
 
 
-def names(kind: Kind = text) -> Kind:
-    """A list of what has no spaces in it, so that they may part it."""
-    return many(kind, r",\s")
+def names(kind: Parser = text) -> Parser:
+    """Return a parser for a list of names, which may also be separated by whitespace."""
+    return list_of(kind, r",\s")
 
 
-def mappings(*needed: str, **kinds: Kind) -> Kind:
-    """A list of mappings; also one alone."""
+def mappings(*needed: str, **kinds: Parser) -> Parser:
+    """Return a parser for a list of mappings, which also accepts a single mapping."""
     one = mapping(*needed, **kinds)
 
     def kind(value: Any) -> list[dict[str, Any]]:
@@ -218,49 +218,49 @@ def mappings(*needed: str, **kinds: Kind) -> Kind:
     return kind
 
 
-def mapping(*needed: str, **kinds: Kind) -> Kind:
-    """What is not set in it is left out.
+def mapping(*needed: str, **kinds: Parser) -> Parser:
+    """Return a parser for a mapping, which drops keys whose value is None.
 
-    :param needed: the keys that have to be there.
-    :param kinds: of the keys that are known; the others are left as they are.
+    :param needed: the required keys.
+    :param kinds: the parsers of the known keys; other keys are passed through.
     """
 
     def kind(value: Any) -> dict[str, Any]:
         found = _parsed(value, "{")
         if not isinstance(found, Mapping):
-            raise Unclear('a mapping, such as {"name": "value"}')
+            raise InvalidValue('a mapping, such as {"name": "value"}')
         given = {str(key): entry for key, entry in found.items() if entry is not None}
         if not set(needed) <= set(given):
-            raise Unclear(f"a mapping with {', '.join(needed)}")
+            raise InvalidValue(f"a mapping with {', '.join(needed)}")
         return {key: _entry(key, entry, kinds) for key, entry in given.items()}
 
     return kind
 
 
-def _entry(key: str, value: Any, kinds: Mapping[str, Kind]) -> Any:
+def _entry(key: str, value: Any, kinds: Mapping[str, Parser]) -> Any:
     try:
         return kinds[key](value) if key in kinds else value
-    except Unclear as error:
-        raise Unclear(f"a mapping in which {key} is {error}") from error
+    except InvalidValue as error:
+        raise InvalidValue(f"a mapping in which {key} is {error}") from error
 
 
-def only(**kinds: Kind) -> Kind:
-    """A mapping that has no other keys."""
+def strict_mapping(**kinds: Parser) -> Parser:
+    """Return a parser for a mapping that rejects unknown keys."""
 
     def kind(value: Any) -> dict[str, Any]:
         found: dict[str, Any] = mapping(**kinds)(value)
         if set(found) - set(kinds):
-            raise Unclear(f"a mapping with no other keys than {', '.join(kinds)}")
+            raise InvalidValue(f"a mapping with no keys other than {', '.join(kinds)}")
         return found
 
     return kind
 
 
 def _parsed(value: Any, begins: str) -> Any:
-    """What is structure, written as text: JSON, or YAML."""
+    """Decode a string as JSON or YAML if it starts with one of the characters in ``begins``."""
     if not isinstance(value, str) or not value.strip().startswith(tuple(begins)):
         return value
     try:
         return yaml.safe_load(value)
     except yaml.YAMLError as error:
-        raise Unclear("a list or a mapping; this is neither JSON nor YAML") from error
+        raise InvalidValue("a list or a mapping; this is neither JSON nor YAML") from error

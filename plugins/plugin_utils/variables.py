@@ -1,12 +1,12 @@
 # GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The variables of the collection: of which kind each is, and what holds when it is not given.
+"""The collection's variables, with the parser and the default of each.
 
-``docs/variables.md`` says what they mean; a unit test compares the two. Roles and playbooks read them by the lookup
-``value`` and in no other way, so that each form in which a person may write a value means the same everywhere.
+``docs/variables.md`` documents them; a unit test compares the two. Roles and playbooks read them only through the
+``value`` lookup, so that every notation of a value means the same everywhere.
 
-The variables of a role are those of its argument specification. Ansible checks them by it, and throws away what it made
-of them.
+A role's variables are those of its argument specification. Ansible validates them against it, but discards the
+converted values.
 """
 
 from __future__ import annotations
@@ -22,33 +22,35 @@ from ansible.module_utils.common.yaml import yaml_load
 from ansible.utils.display import Display
 
 from . import values
-from .values import Kind, Unclear
+from .values import InvalidValue, Parser
 
 _CA = "/etc/lossless-mysql-ha/tls/ca.pem"
 _STATE = "/var/lib/lossless-mysql-ha"
 
 Read = Callable[[str], Any]
-"""What somebody gave for a variable; None when nobody did."""
+"""Returns the raw value of a variable, or None if it is not set."""
 
 
 @dataclasses.dataclass(frozen=True)
 class Variable:
-    """``instead``: variables that are asked when this one is not given, before ``default``. ``secret``: never shown.
+    """The definition of a variable.
 
-    A ``default`` that depends on other variables is a function of ``Read``.
+    ``kind`` parses the value. ``instead`` lists the fallback variables that are read, before ``default``, when this one
+    is not set. A ``secret`` value is never shown. A ``default`` that depends on other variables is a function of
+    ``Read``.
     """
 
-    kind: Kind
+    kind: Parser
     default: Any = ""
     instead: tuple[str, ...] = ()
     secret: bool = False
 
 
-_NOTHING = object()
-_PASSWORD = Variable(values.exact, _NOTHING, secret=True)
+_NO_DEFAULT = object()
+_PASSWORD = Variable(values.exact, _NO_DEFAULT, secret=True)
 
 MODE = values.one_of("whole", "recent_time", "recent_binlog", "snapshot", "business")
-LIMITS = values.only(
+LIMITS = values.strict_mapping(
     statement_timeout=values.seconds,
     catch_up_timeout=values.seconds,
     within=values.seconds,
@@ -63,13 +65,13 @@ _ASSERTIONS = values.mappings("name")
 _RUNS = values.mappings(
     *("name", "modes", "on_calendar"),
     name=values.text,
-    on_calendar=values.words,
+    on_calendar=values.strict_text,
     modes=values.names(MODE),
     replicas=values.names(),
-    include=values.many(values.text),
-    exclude=values.many(values.text),
+    include=values.list_of(values.text),
+    exclude=values.list_of(values.text),
     time_column=values.text,
-    time_zone=values.words,
+    time_zone=values.strict_text,
     look_back=values.seconds,
     first_window=values.seconds,
     assertions=_ASSERTIONS,
@@ -109,7 +111,7 @@ def _default_acknowledges(read: Read) -> bool:
 
 
 VARIABLES: Mapping[str, Variable] = {
-    # who takes part
+    # inventory groups and members
     "mysql_ha_cluster": Variable(values.text, "mysql"),
     "mysql_ha_hosts": Variable(values.joined, "mysql"),
     "mysql_ha_control_hosts": Variable(values.joined, "mysql_control"),
@@ -136,7 +138,7 @@ VARIABLES: Mapping[str, Variable] = {
     "mysql_ha_restart_primary": Variable(values.yes_no, False),
     # for one run
     "mysql_ha_primary": Variable(values.text, "auto"),
-    "mysql_ha_accept_data_loss": Variable(values.person),
+    "mysql_ha_accept_data_loss": Variable(values.operator_name),
     "mysql_ha_lower_k": Variable(values.one_of("never", "to_remaining"), "never"),
     "mysql_ha_expendable": Variable(values.names(), []),
     "mysql_ha_returning": Variable(values.text),
@@ -175,8 +177,8 @@ VARIABLES: Mapping[str, Variable] = {
     "mysql_ha_restore_state": Variable(values.one_of("present", "absent"), "present"),
     "mysql_ha_restore_into": Variable(values.absolute, f"{_STATE}-restored/copy"),
     "mysql_ha_restore_table": Variable(values.text),
-    "mysql_ha_restore_since": Variable(values.words),
-    "mysql_ha_restore_until": Variable(values.words),
+    "mysql_ha_restore_since": Variable(values.strict_text),
+    "mysql_ha_restore_until": Variable(values.strict_text),
     "mysql_ha_restore_through": Variable(values.text),
     "mysql_ha_restore_before": Variable(values.text),
     "mysql_ha_restore_without": Variable(values.names(), []),
@@ -186,23 +188,23 @@ VARIABLES: Mapping[str, Variable] = {
     "mysql_ha_verify_backup": Variable(values.text, "next"),
     "mysql_ha_recover_action": Variable(values.one_of("compare", "merge", "swap", "export", "discard"), "compare"),
     "mysql_ha_recover_fire_triggers": Variable(values.yes_no, False),
-    # comparison
+    # consistency checks
     "mysql_ha_consistency_modes": Variable(values.names(MODE), ["whole"]),
     "mysql_ha_consistency_runs": Variable(
         _RUNS, [{"name": "whole", "modes": ["whole"], "on_calendar": "*-*-* 02:30:00"}], secret=True
     ),
-    "mysql_ha_consistency_include": Variable(values.many(values.text), []),
-    "mysql_ha_consistency_exclude": Variable(values.many(values.text), []),
+    "mysql_ha_consistency_include": Variable(values.list_of(values.text), []),
+    "mysql_ha_consistency_exclude": Variable(values.list_of(values.text), []),
     "mysql_ha_consistency_time_column": Variable(values.text),
-    "mysql_ha_consistency_time_zone": Variable(values.words),
+    "mysql_ha_consistency_time_zone": Variable(values.strict_text),
     "mysql_ha_consistency_first_window": Variable(values.seconds, 3600.0),
-    "mysql_ha_consistency_binlog_index": Variable(values.from_home),
+    "mysql_ha_consistency_binlog_index": Variable(values.absolute_or_home),
     "mysql_ha_consistency_assertions": Variable(_ASSERTIONS, []),
     "mysql_ha_consistency_reveal": Variable(values.yes_no, False),
     "mysql_ha_consistency_limits": Variable(LIMITS, {}),
     "mysql_ha_consistency_fail": Variable(values.yes_no, True),
-    "mysql_ha_consistency_state_directory": Variable(values.from_home, f"{_STATE}/consistency/state"),
-    "mysql_ha_consistency_report_directory": Variable(values.from_home, f"{_STATE}/consistency/reports"),
+    "mysql_ha_consistency_state_directory": Variable(values.absolute_or_home, f"{_STATE}/consistency/state"),
+    "mysql_ha_consistency_report_directory": Variable(values.absolute_or_home, f"{_STATE}/consistency/reports"),
     "mysql_ha_consistency_metrics_directory": Variable(values.absolute),
     # software and TLS
     "mysql_ha_install_from": Variable(
@@ -211,7 +213,7 @@ VARIABLES: Mapping[str, Variable] = {
     "mysql_ha_upgrade_tasks": Variable(values.absolute),
     "mysql_ha_unit": Variable(values.text, "mysql"),
     "mysql_ha_socket": Variable(values.absolute, "/run/mysqld/mysqld.sock"),
-    "mysql_ha_ca_cert": Variable(values.from_home, _CA),
+    "mysql_ha_ca_cert": Variable(values.absolute_or_home, _CA),
     "mysql_ha_replication_ca": Variable(values.absolute, _CA),
     "mysql_ha_tls_ca_cert": Variable(values.pem),
     "mysql_ha_tls_cert": Variable(values.pem),
@@ -241,22 +243,22 @@ VARIABLES: Mapping[str, Variable] = {
     "mysql_ha_backup_password": _PASSWORD,
     "mysql_ha_group_password": _PASSWORD,
     "mysql_ha_router_password": _PASSWORD,
-    "mysql_ha_replication_password": Variable(values.source_password, _NOTHING, secret=True),
+    "mysql_ha_replication_password": Variable(values.source_password, _NO_DEFAULT, secret=True),
     "mysql_ha_drill_password": _PASSWORD,
-    # places
-    "mysql_ha_journal_directory": Variable(values.from_home, f"{_STATE}/journal"),
+    # directories
+    "mysql_ha_journal_directory": Variable(values.absolute_or_home, f"{_STATE}/journal"),
     "mysql_ha_report_directory": Variable(values.path),
     "mysql_ha_drill_report_directory": Variable(values.path),
 }
 
 
 def value_of(name: str, read: Read, host: str = "", optional: bool = False) -> Any:
-    """What a variable means.
+    """Return the parsed value of a variable.
 
-    :param host: whose it is, for the error.
-    :param optional: a password that is not set is an empty one.
+    :param host: the host whose variable it is, for the error message.
+    :param optional: return an empty string for a password that is not set.
     """
-    variable = VARIABLES.get(name) or _of_roles(name)
+    variable = VARIABLES.get(name) or _role_variable(name)
     for source in (name, *variable.instead):
         found = read(source)
         if found is None and name not in VARIABLES:
@@ -264,23 +266,23 @@ def value_of(name: str, read: Read, host: str = "", optional: bool = False) -> A
         if values.not_set(found):
             continue
         if variable.secret and isinstance(found, int):
-            Display().warning(f"{name} is a number. Write it in quotes: one that begins with 0 is read as another one.")
+            Display().warning(f"{name} is a number. Write it in quotes: YAML changes a number that begins with 0.")
         try:
             return variable.kind(found)
-        except Unclear as wanted:
-            raise AnsibleLookupError(_misread(source, variable, found, host, wanted)) from None
+        except InvalidValue as expected:
+            raise AnsibleLookupError(_invalid_value_message(source, variable, found, host, expected)) from None
     else:
-        if variable.default is not _NOTHING:
+        if variable.default is not _NO_DEFAULT:
             return variable.default(read) if callable(variable.default) else variable.default
     if name not in VARIABLES:
-        raise AnsibleLookupError(f"{name} is empty. Leave it out, and its default holds.")
+        raise AnsibleLookupError(f"{name} is empty. Set a value, or remove the variable to use its default.")
     if not optional:
-        raise AnsibleLookupError(f"{name} is not set. It belongs into a vault, see docs/variables.md.")
+        raise AnsibleLookupError(f"{name} is not set. Store it in a vault; see docs/variables.md.")
     return ""
 
 
-def value_here(name: str, variables: Mapping[str, Any], templar: Any, optional: bool = False) -> Any:
-    """The same for a lookup, by what it is given."""
+def task_value(name: str, variables: Mapping[str, Any], templar: Any, optional: bool = False) -> Any:
+    """Return the parsed value of a variable of the current task, from a lookup's variables."""
 
     def read(one: str) -> Any:
         return templar.template(variables[one]) if one in variables else None
@@ -288,30 +290,30 @@ def value_here(name: str, variables: Mapping[str, Any], templar: Any, optional: 
     return value_of(name, read, str(variables.get("inventory_hostname") or ""), optional)
 
 
-def value_there(name: str, its: Mapping[str, Any], host: str) -> Any:
-    """The same for another host, by what Ansible knows of it (``hostvars``)."""
+def host_value(name: str, host_vars: Mapping[str, Any], host: str) -> Any:
+    """Return the parsed value of a variable of another host, from its ``hostvars``."""
 
     def read(one: str) -> Any:
-        # It has no ``get`` that one could use: that answers with something undefined.
-        if one not in its:
+        # ``hostvars.get`` is unusable here: it returns an undefined marker for a missing key.
+        if one not in host_vars:
             return None
-        return its[one]
+        return host_vars[one]
 
     return value_of(name, read, host)
 
 
-def _misread(name: str, variable: Variable, found: Any, host: str, wanted: Unclear) -> str:
-    whose = f"{name} of {host}" if host else name
-    return f"{whose} is {'not usable' if variable.secret else repr(found)}; it has to be {wanted}."
+def _invalid_value_message(name: str, variable: Variable, found: Any, host: str, expected: InvalidValue) -> str:
+    subject = f"{name} of {host}" if host else name
+    return f"{subject} is {'invalid' if variable.secret else repr(found)}; it must be {expected}."
 
 
 # --- the variables of the roles --------------------------------------------------------------------------------------
 
 _ROLES = Path(__file__).resolve().parents[2] / "roles"
-_TAKEN_OVER = re.compile(r"{{ lookup\('lossless\.mysql_ha\.value', '(mysql_ha_\w+)'\) }}")
+_INHERITED = re.compile(r"{{ lookup\('lossless\.mysql_ha\.value', '(mysql_ha_\w+)'\) }}")
 _FROM_INVENTORY = "{{ query('lossless.mysql_ha.members') }}"
 _EMPTY: Mapping[str, Any] = {"str": "", "path": "", "list": [], "dict": {}}
-_BY_TYPE: Mapping[str, Kind] = {
+_BY_TYPE: Mapping[str, Parser] = {
     "str": values.label,
     "path": values.path,
     "int": values.number(),
@@ -322,51 +324,51 @@ _BY_TYPE: Mapping[str, Kind] = {
 
 
 @functools.cache
-def of_role(role: str) -> Mapping[str, Variable]:
-    """By name. One that has its value from a variable of the collection is of the same kind."""
+def role_variables(role: str) -> Mapping[str, Variable]:
+    """Return a role's variables by name. One that defaults to a collection variable uses the same parser."""
     specification = yaml_load((_ROLES / role / "meta" / "argument_specs.yml").read_text(encoding="utf-8"))
     defaults = yaml_load((_ROLES / role / "defaults" / "main.yml").read_text(encoding="utf-8"))
     found = {}
     for name, option in specification["argument_specs"]["main"]["options"].items():
         default = str(defaults.get(name))
-        same = _TAKEN_OVER.fullmatch(default)
+        same = _INHERITED.fullmatch(default)
         if same or default == _FROM_INVENTORY:
             kind = VARIABLES[same[1] if same else "mysql_ha_members"].kind
         else:
-            kind = _specified(option)
+            kind = _parser_for_option(option)
         secret = bool(option.get("no_log")) or "dict" in (option["type"], option.get("elements"))
-        found[name] = Variable(kind, _EMPTY.get(option["type"], _NOTHING), secret=secret)
+        found[name] = Variable(kind, _EMPTY.get(option["type"], _NO_DEFAULT), secret=secret)
     return found
 
 
-def _specified(option: Mapping[str, Any]) -> Kind:
+def _parser_for_option(option: Mapping[str, Any]) -> Parser:
     if option["type"] == "list":
-        return values.mappings() if option["elements"] == "dict" else values.many(values.text)
+        return values.mappings() if option["elements"] == "dict" else values.list_of(values.text)
     return values.one_of(*option["choices"]) if "choices" in option else _BY_TYPE[option["type"]]
 
 
-def _of_roles(name: str) -> Variable:
+def _role_variable(name: str) -> Variable:
     role = next((path.name for path in _ROLES.iterdir() if name.startswith(f"{path.name}_")), "")
-    if not (_ROLES / role / "meta").is_dir() or name not in of_role(role):
-        raise AnsibleLookupError(f"{name} is no variable of this collection")
-    return of_role(role)[name]
+    if not (_ROLES / role / "meta").is_dir() or name not in role_variables(role):
+        raise AnsibleLookupError(f"{name} is not a variable of this collection")
+    return role_variables(role)[name]
 
 
-def unclear(role: str, variables: Mapping[str, Any], templar: Any) -> list[str]:
-    """A sentence for each value that nobody could mean: of the collection's variables, and of the roles'.
+def validation_errors(role: str, variables: Mapping[str, Any], templar: Any) -> list[str]:
+    """Return an error message for each invalid value of a collection variable or a role variable.
 
-    A template of another role is left to that role: it may need what only that one knows.
+    Another role's variable is skipped if it is a template, which may need values that only that role defines.
     """
-    roles = {path.name: of_role(path.name) for path in sorted(_ROLES.iterdir()) if (path / "meta").is_dir()}
+    roles = {path.name: role_variables(path.name) for path in sorted(_ROLES.iterdir()) if (path / "meta").is_dir()}
     others = [name for other, options in roles.items() if other != role for name in options]
     found = []
     for name in [*VARIABLES, *roles[role], *others]:
         if name not in variables or (name in others and templar.is_template(variables[name])):
             continue
         try:
-            value_here(name, variables, templar, optional=True)
+            task_value(name, variables, templar, optional=True)
         except AnsibleLookupError as error:
-            # What a role takes over from a variable of the collection was said with that.
-            if not any(said in str(error) for said in found):
+            # A role variable that defaults to an invalid collection variable was already reported with it.
+            if not any(message in str(error) for message in found):
                 found.append(str(error))
     return found
