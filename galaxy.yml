@@ -6,8 +6,8 @@ readme: README.md
 authors:
   - lossless.mysql_ha maintainers
 description: >-
-  MySQL replication that loses no acknowledged transaction: deployment, failover in about a second with a proof of
-  what survived, and the way back for the old primary.
+  MySQL high availability with lossless semi-synchronous replication (RPO 0): deployment, automatic failover in about a
+  second with a zero-loss proof, fencing, rejoin of the old primary, backups and point-in-time recovery.
 license:
   - GPL-3.0-or-later
   - BSD-2-Clause

@@ -1,38 +1,39 @@
 ---
-# A new server, already in the inventory, becomes a member while writes go on. Safe to run again.
-# Variables: mysql_ha_new (its name; or a list), mysql_ha_donor (default: the best), mysql_ha_clone_bandwidth (MiB/s);
-# mysql_ha_seed=backup: the data come from the newest backup, and no member is slow for it.
-- name: Who takes part
+# Adds a new server, already in the inventory, to the cluster without stopping writes. Safe to run again.
+# Variables: mysql_ha_new (a name or a list), mysql_ha_donor (default: the best), mysql_ha_clone_bandwidth (MiB/s).
+# With mysql_ha_seed=backup the data comes from the latest backup, which puts no clone load on a member.
+- name: Load the inventory variables
   hosts: all
   gather_facts: false
 
-- name: The names that were given
+- name: Validate the server names
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"
   gather_facts: false
   any_errors_fatal: true
   vars_files: [vars/connection.yml]
   tasks:
-    - name: They can be new members
+    - name: Check that the servers can be added
       run_once: true
       ansible.builtin.include_tasks: tasks/seed_names.yml
       vars:
         seed_new: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_new') }}"
         seed_old: []
 
-- name: The backup host, where the data come from there
+- name: Prepare the backup host, when seeding from a backup
   hosts: >-
     {{ query('lossless.mysql_ha.hosts', 'backup', optional=true)[:1]
        if lookup('lossless.mysql_ha.value', 'mysql_ha_seed') == 'backup' else [] }}
-  # One host: without it nothing goes on. With any_errors_fatal nobody would be told what to do when it does not answer.
+  # This play has one host, so its failure ends the run. With any_errors_fatal, an unreachable host would end the run
+  # before the hint is shown.
   gather_facts: false
   become: true
   tasks:
-    - name: The newest backup can be copied
+    - name: Check that the latest backup can serve as clone donor
       ansible.builtin.include_tasks: tasks/seed_backup_host.yml
       vars:
         seed_new: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_new') }}"
 
-- name: MySQL on the new server
+- name: Install MySQL on the new server
   hosts: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_new') or 'none' }}"
   gather_facts: true
   become: true
@@ -46,21 +47,21 @@
   roles:
     - role: lossless.mysql_ha.server
   tasks:
-    - name: How much room there is
-      ansible.builtin.include_tasks: tasks/seed_free.yml
+    - name: Measure the free disk space
+      ansible.builtin.include_tasks: tasks/seed_free_space.yml
 
-- name: Its replication account on the servers that are there
+- name: Create the new server's replication account on the existing servers
   hosts: "{{ query('lossless.mysql_ha.hosts', 'database') | difference(lookup('lossless.mysql_ha.value', 'mysql_ha_new')) }}"
   gather_facts: true
   become: true
   any_errors_fatal: true
   tasks:
-    - name: Accounts
+    - name: Create the accounts
       ansible.builtin.include_role:
         name: lossless.mysql_ha.server
         tasks_from: accounts_only
 
-- name: The data, without anybody counting on it
+- name: Copy the data to the new server before registering it
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"
   gather_facts: false
   any_errors_fatal: true
@@ -75,7 +76,7 @@
         seed_new: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_new') }}"
         seed_members: "{{ query('lossless.mysql_ha.members') }}"
 
-- name: Registered, and from then on it acknowledges
+- name: Register the new server and enable semi-sync on it
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"
   gather_facts: false
   any_errors_fatal: true
@@ -83,7 +84,7 @@
   roles:
     - role: lossless.mysql_ha.replication
 
-- name: Keepers, which from now on know of each other
+- name: Deploy the keepers with the new member list
   hosts: "{{ query('lossless.mysql_ha.hosts', 'database') }}"
   gather_facts: true
   become: true
@@ -99,16 +100,16 @@
   roles:
     - role: lossless.mysql_ha.haproxy
 
-- name: The manager, the comparison and the backups, which from now on know of it
+- name: Add the new member to the manager, the consistency checks and the backups
   hosts: "{{ query('lossless.mysql_ha.hosts', 'manager') | union(query('lossless.mysql_ha.hosts', 'backup', optional=true)) }}"
   gather_facts: true
   become: true
   any_errors_fatal: true
   tasks:
-    - name: The members
+    - name: Update the member list of the services
       ansible.builtin.include_tasks: tasks/services.yml
 
-- name: What was made
+- name: Report the result
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"
   gather_facts: false
   any_errors_fatal: true
@@ -116,9 +117,9 @@
   module_defaults:
     group/lossless.mysql_ha.all: "{{ lookup('lossless.mysql_ha.connection') }}"
   tasks:
-    - name: Look at it once
+    - name: Show the cluster status
       run_once: true
       ansible.builtin.include_tasks: tasks/status.yml
       vars:
         status_name: add_replica
-        status_title: A new member
+        status_title: Replica added

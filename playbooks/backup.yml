@@ -1,22 +1,22 @@
 ---
-# Binary log, full backups and catalogue, on the hosts of the group mysql_backup. Safe to run again.
-- name: Who takes part
+# Deploys binlog archiving, full backups and the catalogue on the hosts of the group mysql_backup. Safe to run again.
+- name: Load the inventory variables
   hosts: all
   gather_facts: false
 
-- name: The accounts of the stream and of the full backups
-  # Nothing is begun where there is no host for the backups.
+- name: Create the accounts for binlog archiving and full backups
+  # Change nothing if the inventory has no backup host.
   hosts: "{{ query('lossless.mysql_ha.hosts', 'database') if query('lossless.mysql_ha.hosts', 'backup') else [] }}"
   gather_facts: true
   become: true
   any_errors_fatal: true
   tasks:
-    - name: On the servers
+    - name: Create the accounts
       ansible.builtin.include_role:
         name: lossless.mysql_ha.server
         tasks_from: accounts_only
 
-- name: Backups
+- name: Deploy the backup services
   hosts: "{{ query('lossless.mysql_ha.hosts', 'backup') }}"
   gather_facts: true
   become: true

@@ -1,6 +1,6 @@
 ---
-# Passwords of the collection's accounts are changed while everybody stays logged in: write the new ones into the vault,
-# then run this. Until its end each account has both. Safe to run again.
+# Rotates the passwords of the collection's accounts without disconnecting any client. Put the new passwords into the
+# vault, then run this playbook. Each account accepts both passwords until the last play. Safe to run again.
 - name: Check the inventory
   hosts: all
   gather_facts: false
@@ -20,25 +20,25 @@
           {{ query('lossless.mysql_ha.members') | selectattr('replication_delay', 'defined')
              | selectattr('replication_delay') | map(attribute='name') | list }}
 
-- name: The servers, their replicas and keepers
+- name: Apply the new passwords to the servers, replication and the keepers
   ansible.builtin.import_playbook: site.yml
 
-- name: The manager, the comparison and the backups, where they are installed
+- name: Apply the new passwords to the manager, the consistency checks and the backups, where installed
   hosts: "{{ query('lossless.mysql_ha.hosts', 'manager') | union(query('lossless.mysql_ha.hosts', 'backup', optional=true)) }}"
   gather_facts: true
   become: true
   any_errors_fatal: true
   tasks:
-    - name: They log in with the new ones
+    - name: Reconfigure the services
       ansible.builtin.include_tasks: tasks/services.yml
 
-- name: The old passwords
+- name: Discard the old passwords
   hosts: "{{ query('lossless.mysql_ha.hosts', 'database') }}"
   gather_facts: true
   become: true
   any_errors_fatal: true
   tasks:
-    - name: Nobody uses them any more
+    - name: Remove the old password from each account
       ansible.builtin.include_role:
         name: lossless.mysql_ha.server
         tasks_from: accounts_only

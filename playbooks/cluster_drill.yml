@@ -1,12 +1,12 @@
 ---
-# The primary of an InnoDB Cluster is killed or stopped while an application writes through its Router, and every
-# acknowledged transaction is looked for on every member. Afterwards the cluster is whole again.
-# Variables: drill_scenario (primary_crash, primary_hang), drill_port (Router's, for reading and writing).
-- name: Who takes part
+# Kills or suspends the primary of an InnoDB Cluster while an application writes through Router, then checks that every
+# member has every acknowledged transaction. The cluster is healthy again afterwards.
+# Variables: drill_scenario (primary_crash, primary_hang), drill_port (Router's read-write port).
+- name: Load the inventory variables
   hosts: all
   gather_facts: false
 
-- name: Drill of an InnoDB Cluster
+- name: Run the InnoDB Cluster drill
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control')[:1] }}"
   gather_facts: false
   vars_files: [vars/connection.yml, vars/drill_scenarios.yml]
@@ -21,29 +21,29 @@
     drill_old: "{{ drill_before.primary }}"
     drill_step: "{{ drill_scenarios[drill_scenario].faults[0] }}"
   tasks:
-    - name: Ask every member before
+    - name: Read the topology before the fault
       lossless.mysql_ha.mysql_topology_info:
       register: drill_before
 
-    - name: The cluster can lose its primary
+    - name: Check that the cluster can survive the loss of its primary
       ansible.builtin.assert:
         that:
           - drill_scenario in ['primary_crash', 'primary_hang']
           - drill_before.verdict == 'group_ok'
           - drill_before.innodb_cluster.defaultReplicaSet.topologyMode == 'Single-Primary'
         fail_msg: >-
-          The scenarios primary_crash and primary_hang need an InnoDB Cluster with one primary that is OK.
-          {{ drill_before.summary | first }}
+          Cannot run the drill: drill_scenario must be primary_crash or primary_hang, and the InnoDB Cluster must be in
+          single-primary mode with status OK. {{ drill_before.summary | first }}
         quiet: true
 
-    - name: The drill's programs
+    - name: Install the drill programs
       ansible.builtin.include_role:
         name: lossless.mysql_ha.drill
         public: true
 
-    - name: Under load
+    - name: Inject the fault under load
       block:
-        - name: The writer
+        - name: Start the writer
           ansible.builtin.include_role:
             name: lossless.mysql_ha.drill
             tasks_from: start
@@ -51,19 +51,19 @@
             drill_primary: "{{ drill_old }}"
             drill_primary_uuid: "{{ drill_before.primary_uuid }}"
 
-        - name: Make the fault
+        - name: Inject the fault
           ansible.builtin.include_tasks: tasks/drill_fault.yml
           vars:
             drill_fault_action: inject
 
-        - name: The group elects another primary
+        - name: Wait for the group to elect a new primary
           lossless.mysql_ha.mysql_topology_info:
           register: drill_after
           until: drill_after.primary not in [none, drill_old]
           retries: "{{ drill_patience }}"
           delay: 1
 
-        - name: That one acknowledges
+        - name: Wait for the new primary to acknowledge writes
           ansible.builtin.include_role:
             name: lossless.mysql_ha.drill
             tasks_from: wait
@@ -72,7 +72,7 @@
             drill_wait_count: "{{ drill_acknowledgements_after }}"
 
       always:
-        - name: The writer ends
+        - name: Stop the writer
           ansible.builtin.include_role:
             name: lossless.mysql_ha.drill
             tasks_from: stop
@@ -82,14 +82,14 @@
           vars:
             drill_fault_action: heal
 
-    - name: The old primary comes back by itself
+    - name: Wait for the old primary to rejoin automatically
       lossless.mysql_ha.mysql_topology_info:
       register: drill_final
       until: drill_final.verdict == 'group_ok'
       retries: "{{ drill_patience }}"
       delay: 1
 
-    - name: Look for what was acknowledged
+    - name: Check every member for the acknowledged transactions
       ansible.builtin.include_role:
         name: lossless.mysql_ha.drill
         tasks_from: check
@@ -103,14 +103,14 @@
             {% endfor -%}
             {{ servers }}
 
-    - name: What was found
+    - name: Read the result of the check
       delegate_to: "{{ drill_app_host }}"
       become: true
       ansible.builtin.slurp:
         src: "{{ drill_directory }}/checked.json"
       register: drill_read
 
-    - name: Report and verdict
+    - name: Report the result
       vars:
         drill_checked: "{{ drill_read.content | b64decode | from_json }}"
         drill_wrong: >-
@@ -130,17 +130,17 @@
           {{ drill_scenario }}: {{ 'fail' if drill_wrong else 'pass' }}; {{ drill_checked.counts.acknowledged }} acknowledged,
           {{ drill_wrong | join('; ') or '0 lost' }}, writes interrupted for {{ drill_checked.outage.largest_gap_ms }} ms
       block:
-        - name: Report
+        - name: Write the report
           ansible.builtin.include_tasks: tasks/artifact.yml
           vars:
             artifact_name: cluster_drill
-            artifact_title: Drill of an InnoDB Cluster
+            artifact_title: InnoDB Cluster drill
             artifact_good: "{{ not drill_wrong }}"
             artifact: >-
               {{ {'kind': 'cluster_drill', 'verdict': drill_said, 'at': drill_final.observed_at, 'reasons': drill_wrong,
                   'summary': drill_final.summary, 'topology': drill_final, 'checked': drill_checked.servers} }}
 
-        - name: Verdict
+        - name: Check the verdict
           ansible.builtin.assert:
             that: not drill_wrong
             fail_msg: "{{ drill_said }}"

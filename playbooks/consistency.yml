@@ -1,11 +1,11 @@
 ---
-# Is every replica really the same as the primary? Compared once, from the control host. Changes no data.
-# The play fails unless the verdict is pass; -e mysql_ha_consistency_fail=false only tells.
-- name: Who takes part
+# Runs one consistency check of every replica against the primary, from the control host. Changes no data.
+# The play fails unless the verdict is pass; with -e mysql_ha_consistency_fail=false it only reports.
+- name: Load the inventory variables
   hosts: all
   gather_facts: false
 
-- name: The primary and its replicas are the same
+- name: Check that the replicas are consistent with the primary
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"
   gather_facts: false
   any_errors_fatal: true
@@ -16,16 +16,16 @@
   module_defaults:
     group/lossless.mysql_ha.all: "{{ lookup('lossless.mysql_ha.connection', account='reconcile') }}"
   tasks:
-    - name: Compare and tell
+    - name: Run the consistency check and report
       run_once: true
       block:
-        - name: Where a run keeps its state
+        - name: Check write access to the state directory
           ansible.builtin.include_tasks: tasks/as_root.yml
           vars:
             as_root_for: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_consistency_state_directory') }}"
 
-        # It reads only: a run in check mode compares as well.
-        - name: Compare
+        # The check only reads, so it also runs in check mode.
+        - name: Compare the replicas with the primary
           become: "{{ as_root }}"
           lossless.mysql_ha.mysql_consistency:
             modes: "{{ comparison_modes }}"
@@ -54,14 +54,14 @@
           check_mode: false
           register: mysql_ha_consistency
 
-        - name: Verdict
+        - name: Show the verdict
           ansible.builtin.debug:
             msg: "{{ mysql_ha_consistency.summary }}"
 
-        # The verdict counts, wherever the report lies.
-        - name: The report
+        # Failing to fetch the report does not change the verdict.
+        - name: Collect the report
           block:
-            - name: Bring the report here
+            - name: Fetch the report
               become: "{{ as_root }}"
               ansible.builtin.fetch:
                 src: "{{ consistency_file }}"
@@ -73,8 +73,8 @@
               check_mode: false
               changed_when: false
 
-            # As on the control host: it names rows, and may show them.
-            - name: The report is private here, too
+            # As on the control host: the report identifies rows and may contain their values.
+            - name: Restrict access to the fetched report
               delegate_to: localhost
               become: false
               ansible.builtin.file:
@@ -86,18 +86,18 @@
               check_mode: false
               changed_when: false
 
-            - name: Where the report lies
+            - name: Show the path of the report
               ansible.builtin.debug:
                 msg: "{{ mysql_ha_reports }}/consistency.html"
 
           rescue:
-            - name: It stays where it was written
+            - name: Show the path of the report on the control host
               ansible.builtin.debug:
                 msg: >-
-                  The report could not be brought to {{ mysql_ha_reports }}: {{ ansible_failed_result.msg | default('') }} It is
-                  {{ mysql_ha_consistency.files.page }} on {{ inventory_hostname }}.
+                  Cannot fetch the report to {{ mysql_ha_reports }}: {{ ansible_failed_result.msg | default('') }} The
+                  report is {{ mysql_ha_consistency.files.page }} on {{ inventory_hostname }}.
 
-        - name: Only pass is a pass
+        - name: Fail unless the verdict is pass
           ansible.builtin.assert:
             that: mysql_ha_consistency.verdict == 'pass' and mysql_ha_consistency.finished
             fail_msg: "{{ mysql_ha_consistency.summary | first }} See {{ mysql_ha_reports }}/consistency.html."

@@ -1,38 +1,39 @@
 ---
-# The comparison by a timer, on the first host of the group mysql_manager, or else of the control hosts. Safe to run again.
-- name: Who takes part
+# Schedules consistency checks on the first host of the group mysql_manager, or else on the first control host. Safe to
+# run again.
+- name: Load the inventory variables
   hosts: all
   gather_facts: false
 
-- name: Certificate and timers
+- name: Schedule the consistency checks
   hosts: "{{ query('lossless.mysql_ha.hosts', 'manager') }}"
   gather_facts: true
   become: true
   any_errors_fatal: true
   vars:
-    # Of the whole inventory, whatever --limit says.
+    # Taken from the whole inventory, regardless of --limit.
     comparison_hosts: "{{ query('lossless.mysql_ha.hosts', 'manager') }}"
   tasks:
-    # On one of them: a second one would only ask the servers twice.
-    - name: The host that compares
+    # One host only: a second one would just double the load on the servers.
+    - name: Configure the host that runs the checks
       when: inventory_hostname == comparison_hosts | first
       block:
-        # Before anything of the other one is replaced, its certificate as well.
-        - name: It compares no other cluster
+        # Check before replacing any file of another cluster, including its CA certificate.
+        - name: Refuse a host that checks another cluster
           ansible.builtin.include_role:
             name: lossless.mysql_ha.consistency
             tasks_from: check
 
-        - name: The authority's certificate
+        - name: Install the CA certificate
           ansible.builtin.include_role:
             name: lossless.mysql_ha.server
             tasks_from: ca_client
 
-        - name: The comparison
+        - name: Install the consistency check service
           ansible.builtin.include_role:
             name: lossless.mysql_ha.consistency
 
-    - name: The others compare no longer
+    - name: Remove the consistency checks from the other hosts
       ansible.builtin.include_role:
         name: lossless.mysql_ha.consistency
       vars:

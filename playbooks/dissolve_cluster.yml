@@ -1,16 +1,17 @@
 ---
-# From an InnoDB Cluster back to semi-synchronous replication. Writes stop until the primary's keeper holds the lease again.
-- name: Who takes part
+# Converts an InnoDB Cluster back to semi-synchronous replication. Writes stop until the primary's keeper holds the
+# lease.
+- name: Load the inventory variables
   hosts: all
   gather_facts: false
 
-- name: The group ends
+- name: Dissolve the group
   hosts: "{{ query('lossless.mysql_ha.hosts', 'database') }}"
   gather_facts: true
   become: true
   any_errors_fatal: true
   pre_tasks:
-    - name: The inventory says which kind of cluster this is
+    - name: Check the cluster type in the inventory
       ansible.builtin.assert:
         that: not lookup('lossless.mysql_ha.value', 'mysql_ha_innodb_cluster')
         fail_msg: >-
@@ -20,7 +21,7 @@
     - role: lossless.mysql_ha.innodb_cluster
       innodb_cluster_state: absent
 
-- name: Lossless replication between its members
+- name: Configure lossless replication
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"
   gather_facts: false
   any_errors_fatal: true
@@ -34,7 +35,7 @@
   become: true
   any_errors_fatal: true
   pre_tasks:
-    - name: Those from before the group start at once
+    - name: Start existing keepers immediately
       ansible.builtin.systemd_service:
         name: lossless-mysql-ha-keeper
         state: started
@@ -43,11 +44,11 @@
     - role: lossless.mysql_ha.vip
       when: not ansible_check_mode
 
-- name: The manager
+- name: Reconfigure the manager
   hosts: "{{ query('lossless.mysql_ha.hosts', 'manager') }}"
   gather_facts: true
   become: true
   any_errors_fatal: true
   tasks:
-    - name: It fails over again
-      ansible.builtin.include_tasks: tasks/tell_manager.yml
+    - name: Re-enable automatic failover
+      ansible.builtin.include_tasks: tasks/update_manager.yml

@@ -1,11 +1,11 @@
 ---
-# For a primary that is dead or cut off. Variables: mysql_ha_primary (default auto), mysql_ha_accept_data_loss (a person's
-# name), mysql_ha_lower_k.
-- name: Who takes part
+# Emergency failover from a primary that has failed or is partitioned. Variables: mysql_ha_primary (default auto),
+# mysql_ha_accept_data_loss (the operator's name), mysql_ha_lower_k.
+- name: Load the inventory variables
   hosts: all
   gather_facts: false
 
-- name: Emergency failover
+- name: Run an emergency failover
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"
   gather_facts: false
   any_errors_fatal: true
@@ -13,7 +13,7 @@
   module_defaults:
     group/lossless.mysql_ha.all: "{{ lookup('lossless.mysql_ha.connection') }}"
   tasks:
-    - name: Emergency failover, once
+    - name: Fail over
       run_once: true
       vars:
         failover_mode: emergency

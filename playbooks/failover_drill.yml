@@ -1,15 +1,16 @@
 ---
-# A fault made on purpose under load, and the proof that nothing acknowledged was lost. Afterwards the cluster is what it
-# was before, so that the drill can be run again and again.
-# Where a manager watches the cluster and will act, it fails over and the drill judges its result; otherwise, and for a
+# Injects a fault under load and proves that no acknowledged transaction was lost. The cluster is restored afterwards,
+# so the drill can be repeated.
+# If a manager monitors the cluster and will act, it fails over and the drill verifies the result. Otherwise, and for a
 # switchover, the playbook runs the failover.
 # Variables: drill_scenario (vars/drill_scenarios.yml); drill_endpoint (auto, haproxy, vip, write_ports);
-# drill_fault_command and drill_heal_command (lists; {fault} and {host} are filled in) for faults that the controller makes.
-- name: Who takes part
+# drill_fault_command and drill_heal_command (lists; {fault} and {host} are substituted) for faults that the controller
+# injects.
+- name: Load the inventory variables
   hosts: all
   gather_facts: false
 
-- name: Failover drill
+- name: Run the failover drill
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"
   gather_facts: false
   any_errors_fatal: true

@@ -1,6 +1,6 @@
 ---
-# HAProxy on the hosts of the group mysql_haproxy, for a cluster that site has deployed. Safe to run again.
-- name: Load the inventory's variables
+# Deploys HAProxy on the hosts of the group mysql_haproxy, for a cluster that site has deployed. Safe to run again.
+- name: Load the inventory variables
   hosts: all
   gather_facts: false
 

@@ -1,16 +1,16 @@
 ---
-# Everything, from empty hosts or a semi-sync cluster to an InnoDB Cluster (docs/innodb-cluster.md). Safe to run again.
-- name: Who takes part
+# Deploys an InnoDB Cluster on empty hosts, or converts a semi-sync cluster (docs/innodb-cluster.md). Safe to run again.
+- name: Load the inventory variables
   hosts: all
   gather_facts: false
 
-- name: MySQL servers
+- name: Deploy the MySQL servers
   hosts: "{{ query('lossless.mysql_ha.hosts', 'database', skippable=true) }}"
   gather_facts: true
   become: true
   any_errors_fatal: true
   pre_tasks:
-    - name: The inventory says which kind of cluster this is
+    - name: Check the cluster type in the inventory
       ansible.builtin.assert:
         that: lookup('lossless.mysql_ha.value', 'mysql_ha_innodb_cluster') and lookup('lossless.mysql_ha.value', 'mysql_ha_group_password') != ''
         fail_msg: >-
@@ -19,52 +19,52 @@
   roles:
     - role: lossless.mysql_ha.server
 
-- name: The authority's certificate on the hosts that connect to the servers
+- name: Install the CA certificate on the hosts that connect to the servers
   hosts: >-
     {{ query('lossless.mysql_ha.hosts', 'control', skippable=true)
     + query('lossless.mysql_ha.hosts', 'application', 'manager', optional=true, stand_in=false, skippable=true) }}
   gather_facts: false
   become: true
   pre_tasks:
-    - name: Whether there is anything to look at
-      ansible.builtin.include_tasks: tasks/foretold.yml
+    - name: Skip what check mode cannot predict
+      ansible.builtin.include_tasks: tasks/end_check_mode_on_new_hosts.yml
   tasks:
-    - name: The authority's certificate
+    - name: Install the CA certificate
       ansible.builtin.include_role:
         name: lossless.mysql_ha.server
         tasks_from: ca_client
 
-- name: One group of them
+- name: Create the InnoDB Cluster
   hosts: "{{ query('lossless.mysql_ha.hosts', 'database', skippable=true) }}"
   gather_facts: false
   become: true
   any_errors_fatal: true
   pre_tasks:
-    - name: Whether there is anything to look at
-      ansible.builtin.include_tasks: tasks/foretold.yml
+    - name: Skip what check mode cannot predict
+      ansible.builtin.include_tasks: tasks/end_check_mode_on_new_hosts.yml
 
-    - name: Whether its accounts are there to look with
+    - name: End the play in check mode if the accounts do not exist yet
       ansible.builtin.meta: end_play
       when: ansible_check_mode and ansible_play_hosts | map('extract', hostvars, '__server_accounts_made') | select('changed') | length > 0
   roles:
     - role: lossless.mysql_ha.innodb_cluster
   tasks:
-    - name: Accounts that the others did not get before
+    - name: Replicate the pending account changes
       ansible.builtin.include_role:
         name: lossless.mysql_ha.server
         tasks_from: accounts_only
       when: __server_accounts_made.results | selectattr('pending', 'defined') | selectattr('pending') | length > 0
 
-- name: The manager, where the inventory has hosts for it or where it is installed
+- name: Deploy the manager, where the inventory has hosts for it or it is installed
   hosts: "{{ query('lossless.mysql_ha.hosts', 'manager', skippable=true) }}"
   gather_facts: true
   become: true
   any_errors_fatal: true
   tasks:
-    - name: It knows which kind of cluster this is
-      ansible.builtin.include_tasks: tasks/tell_manager.yml
+    - name: Update the cluster type in the manager
+      ansible.builtin.include_tasks: tasks/update_manager.yml
 
-- name: What was made
+- name: Report the result
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control', skippable=true) }}"
   gather_facts: false
   any_errors_fatal: true
@@ -72,10 +72,10 @@
   module_defaults:
     group/lossless.mysql_ha.all: "{{ lookup('lossless.mysql_ha.connection') }}"
   pre_tasks:
-    - name: Whether there is anything to look at
-      ansible.builtin.include_tasks: tasks/foretold.yml
+    - name: Skip what check mode cannot predict
+      ansible.builtin.include_tasks: tasks/end_check_mode_on_new_hosts.yml
   tasks:
-    - name: Look at it once
+    - name: Show the cluster status
       run_once: true
       ansible.builtin.include_tasks: tasks/status.yml
       vars:

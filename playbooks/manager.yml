@@ -1,20 +1,20 @@
 ---
-# The manager, on the hosts of the group mysql_manager, or else on the control hosts. Safe to run again.
-- name: Who takes part
+# Deploys the manager on the hosts of the group mysql_manager, or else on the control hosts. Safe to run again.
+- name: Load the inventory variables
   hosts: all
   gather_facts: false
 
-- name: Certificate, manager and command line
+- name: Deploy the manager and its CLI
   hosts: "{{ query('lossless.mysql_ha.hosts', 'manager') }}"
   gather_facts: true
   become: true
   any_errors_fatal: true
   tasks:
-    - name: The authority's certificate
+    - name: Install the CA certificate
       ansible.builtin.include_role:
         name: lossless.mysql_ha.server
         tasks_from: ca_client
 
-    - name: The manager
+    - name: Install or update the manager
       ansible.builtin.include_role:
         name: lossless.mysql_ha.manager

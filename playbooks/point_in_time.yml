@@ -1,14 +1,14 @@
 ---
-# Any second of the past, as a server of its own on the backup host. Changes nothing of the cluster, and nothing of the backups.
-#   -e mysql_ha_restore_table=shop.orders                 what happened to that table
-#   -e mysql_ha_restore_before=<uuid:number>              the cluster as it was before that transaction
-#   -e "mysql_ha_restore_until='2026-12-23 14:00:00'"     ... at that moment (UTC)
-#   -e mysql_ha_restore_state=absent                      nobody needs the copy any more
-- name: Who takes part
+# Point-in-time recovery (PITR) into a separate server on the backup host. Changes neither the cluster nor the backups.
+#   -e mysql_ha_restore_table=shop.orders                 search the archived binlog for changes to that table
+#   -e mysql_ha_restore_before=<uuid:number>              restore to just before that transaction
+#   -e "mysql_ha_restore_until='2026-12-23 14:00:00'"     restore to that time (UTC)
+#   -e mysql_ha_restore_state=absent                      remove the restored copy
+- name: Load the inventory variables
   hosts: all
   gather_facts: false
 
-- name: The past of the cluster
+- name: Run a point-in-time recovery
   hosts: "{{ query('lossless.mysql_ha.hosts', 'backup') }}"
   gather_facts: false
   any_errors_fatal: true
@@ -22,11 +22,11 @@
     restore_through: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_through') }}"
     restore_before: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_before') }}"
     restore_without: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_without') }}"
-    # A table alone asks what happened to it.
+    # A table without a recovery target means a binlog search.
     restore_asks: >-
       {{ restore_table != '' and restore_until ~ restore_through ~ restore_before == '' and restore_without | length == 0 }}
   tasks:
-    - name: What happened to the table
+    - name: Search the archived binlog for changes to the table
       lossless.mysql_ha.mysql_binlog_stream:
         directory: "{{ restore_repository }}"
         state: searched
@@ -37,21 +37,22 @@
       register: restore_searched
       when: restore_asks and restore_wanted == 'present'
 
-    - name: What to do now
+    - name: Show the changes and the next steps
       ansible.builtin.debug:
         msg: "{{ restore_told + ([] if restore_searched.thorough else [restore_passed_over]) }}"
       vars:
         restore_passed_over: >-
-          Changes of few rows were not looked for. If it was one: -e mysql_ha_restore_thorough=yes, with mysql_ha_restore_since.
+          The search skipped changes to few rows. To include them, add -e mysql_ha_restore_thorough=yes and limit the
+          period with mysql_ha_restore_since.
         restore_told: >-
           {{ (restore_searched.found | map(attribute='line') | list)
-             + ['To see everything as it was before one of these: -e mysql_ha_restore_before=<its uuid:number>',
-                'To have the table of then beside the live one: the playbook recover_table, with that and mysql_ha_restore_table.']
+             + ['To restore the cluster to just before one of these, add -e mysql_ha_restore_before=<uuid:number>',
+                'To restore only this table, run lossless.mysql_ha.recover_table with mysql_ha_restore_before and mysql_ha_restore_table.']
              if restore_searched.found
-             else ['Nothing that is kept says anything of ' ~ restore_table ~ '. mysql-ha backups shows how far back that is.'] }}
+             else ['Found no change to ' ~ restore_table ~ ' in the archived binlog. Run `mysql-ha backups` to see the period it covers.'] }}
       when: restore_searched is not skipped
 
-    - name: A place for copies
+    - name: Create the directory for restored copies
       ansible.builtin.include_role:
         name: lossless.mysql_ha.backup
         tasks_from: place
@@ -59,16 +60,16 @@
         backup_copy: "{{ restore_into }}"
       when: not restore_asks and restore_wanted == 'present'
 
-    - name: What came after the transactions that are left out
+    - name: Analyze the transactions that follow the excluded ones
       become: true
       become_user: lossless-mysql-backup
-      # That user's home is the repository, in which nobody but the services writes.
+      # This user's home directory is the backup repository, which only the services may write to.
       vars: &as_backup_user {ansible_remote_tmp: /tmp}
       lossless.mysql_ha.mysql_restore: &copy
         state: "{{ restore_wanted }}"
         into: "{{ restore_into }}"
         directory: "{{ restore_repository }}"
-        until: "{{ restore_until or omit }}"  # noqa: jinja[spacing] - an option, and no condition of the task
+        until: "{{ restore_until or omit }}"  # noqa: jinja[spacing] - a module option, not the task keyword
         through: "{{ restore_through or omit }}"
         before: "{{ restore_before or omit }}"
         without: "{{ restore_without }}"
@@ -80,12 +81,12 @@
       register: restore_foretold
       when: restore_without | length > 0 and restore_wanted == 'present'
 
-    - name: Before anything is executed
+    - name: Show the restore plan
       ansible.builtin.debug:
         msg: "{{ restore_foretold.plan }}"
       when: restore_foretold is not skipped
 
-    - name: The copy
+    - name: Restore or remove the copy
       become: true
       become_user: lossless-mysql-backup
       vars: *as_backup_user
@@ -93,9 +94,11 @@
       register: restore_made
       when: not restore_asks or restore_wanted == 'absent'
 
-    - name: How to look at it
+    - name: Show how to connect to the restored copy
       ansible.builtin.debug:
         msg:
-          - "{{ restore_made.restored.cluster }} as it was at {{ restore_made.restored.moment }}, on {{ inventory_hostname }}:"
+          - >-
+            Restored {{ restore_made.restored.cluster }} to {{ restore_made.restored.moment }} on {{ inventory_hostname
+            }}. Connect with:
           - "sudo -u lossless-mysql-backup mysql --defaults-file={{ restore_made.restored.login }}"
       when: restore_made.restored | default({}) | length > 0

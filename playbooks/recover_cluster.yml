@@ -1,7 +1,8 @@
 ---
-# An InnoDB Cluster serves again, with all members that can join. No database host has to be reached by Ansible.
-# Variables: mysql_ha_accept_data_loss, mysql_ha_expendable.
-- name: Who takes part
+# Recovers an InnoDB Cluster from an outage, with every member that can join. Ansible does not need to reach any
+# database host.
+# Variables: mysql_ha_accept_data_loss, mysql_ha_expendable (members that may be overwritten).
+- name: Load the inventory variables
   hosts: all
   gather_facts: false
 
@@ -12,10 +13,10 @@
   module_defaults:
     group/lossless.mysql_ha.all: "{{ lookup('lossless.mysql_ha.connection', account='group') }}"
   tasks:
-    - name: Recover
+    - name: Run the recovery
       ansible.builtin.include_tasks: tasks/recover_cluster.yml
 
-    - name: What it is now
+    - name: Show the cluster status
       ansible.builtin.include_tasks: tasks/status.yml
       vars:
         status_name: recover_cluster

@@ -1,14 +1,14 @@
 ---
-# One table of the past, back beside the live one on the primary, and compared with it row by row.
+# Restores one table to a point in time, into a staging table on the primary, and compares it with the live table.
 #   -e mysql_ha_restore_table=shop.orders -e mysql_ha_restore_before=<uuid:number>     or _until, _through, as point_in_time
-# Then, only if somebody says so:
-#   -e mysql_ha_restore_table=shop.orders -e mysql_ha_recover_action=merge             puts back the rows that the live one lacks
+# Any further action needs a second run that names it:
+#   -e mysql_ha_restore_table=shop.orders -e mysql_ha_recover_action=merge             inserts rows missing from the live table
 #                                                                  ...=swap, export, discard
-- name: Who takes part
+- name: Load the inventory variables
   hosts: all
   gather_facts: false
 
-- name: What is wanted, and who is primary
+- name: Validate the request and find the primary
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"
   gather_facts: false
   any_errors_fatal: true
@@ -24,29 +24,31 @@
   module_defaults:
     group/lossless.mysql_ha.all: "{{ lookup('lossless.mysql_ha.connection') }}"
   tasks:
-    - name: A table was named
+    - name: Require a table name
       run_once: true
       ansible.builtin.assert:
         that: recover_table != ''
-        fail_msg: "Say which: -e mysql_ha_restore_table=schema.table."
+        fail_msg: No table to recover was given. Add -e mysql_ha_restore_table=schema.table.
         quiet: true
 
-    # A file of SQL takes no primary.
-    - name: Ask every member
+    # An export to an SQL file does not need the primary.
+    - name: Read the topology
       run_once: true
       lossless.mysql_ha.mysql_topology_info:
       register: recover_cluster
       when: recover_action != 'export'
 
-    - name: The primary is a host of the inventory
+    - name: Check that the primary is in the inventory
       run_once: true
       ansible.builtin.assert:
         that: recover_cluster.primary in groups.all
-        fail_msg: "Primary is {{ recover_cluster.primary or 'nobody' }}; nothing can be recovered there. The playbook status says more."
+        fail_msg: >-
+          Cannot recover the table: the primary ({{ recover_cluster.primary or 'none' }}) is not a host of the
+          inventory. Run the playbook lossless.mysql_ha.status for details.
         quiet: true
       when: recover_action != 'export'
 
-    - name: Where it is done
+    - name: Select the primary as the target host
       run_once: true
       ansible.builtin.add_host:
         name: "{{ recover_cluster.primary }}"
@@ -54,30 +56,30 @@
       changed_when: false
       when: recover_action != 'export'
 
-- name: The table in the copy
+- name: Restore the table on the backup host
   hosts: "{{ query('lossless.mysql_ha.hosts', 'backup')[:1] }}"
   gather_facts: false
   any_errors_fatal: true
   become: true
   vars: *wanted
   tasks:
-    - name: A place for copies
+    - name: Create the directory for restored copies
       ansible.builtin.include_role:
         name: lossless.mysql_ha.backup
         tasks_from: place
       vars:
         backup_copy: "{{ recover_into }}"
 
-    # Without a moment, and with nothing to leave out, it is the copy that is there.
-    - name: The copy
+    # Without a recovery target or transactions to exclude, the existing copy is used.
+    - name: Restore the copy
       become: true
       become_user: lossless-mysql-backup
-      # That user's home is the repository, in which nobody but the services writes.
+      # This user's home directory is the backup repository, which only the services may write to.
       vars: &as_backup_user {ansible_remote_tmp: /tmp}
       lossless.mysql_ha.mysql_restore:
         into: "{{ recover_into }}"
         directory: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_backup_directory') }}"
-        until: "{{ recover_until or omit }}"  # noqa: jinja[spacing] - an option, and no condition of the task
+        until: "{{ recover_until or omit }}"  # noqa: jinja[spacing] - a module option, not the task keyword
         through: "{{ recover_through or omit }}"
         before: "{{ recover_before or omit }}"
         without: "{{ recover_without }}"
@@ -87,7 +89,7 @@
         key_file: "{{ backup_key_file | default('', true) or omit }}"
       when: recover_until ~ recover_through ~ recover_before != '' or recover_without | length > 0
 
-    - name: What the table was like
+    - name: Read the definition of the restored table
       become: true
       become_user: lossless-mysql-backup
       vars: *as_backup_user
@@ -98,7 +100,7 @@
       register: recover_described
       check_mode: false
 
-    - name: The table as a file
+    - name: Export the table to a file
       become: true
       become_user: lossless-mysql-backup
       vars: *as_backup_user
@@ -110,12 +112,14 @@
       register: recover_exported
       when: recover_action == 'export'
 
-    - name: Where it is
+    - name: Show the path of the export
       ansible.builtin.debug:
-        msg: "{{ recover_exported.path }} on {{ inventory_hostname }}; its user lossless-mysql-backup may read it"
+        msg: >-
+          Exported to {{ recover_exported.path }} on {{ inventory_hostname }}, readable by the user
+          lossless-mysql-backup
       when: recover_action == 'export'
 
-- name: The table on the primary
+- name: Recover the table on the primary
   hosts: "{{ groups.recover_on | default([]) }}"
   gather_facts: true
   any_errors_fatal: true
@@ -124,21 +128,21 @@
     <<: *wanted
     recover_definition: "{{ hostvars[recover_backup_host].recover_described.definition }}"
   tasks:
-    - name: Names and paths on this host
+    - name: Load the server variables
       ansible.builtin.include_role:
         name: lossless.mysql_ha.server
         tasks_from: variables
         public: true
 
-    - name: Beside the live one
+    - name: Load and compare the staging table
       when: recover_action == 'compare' and not (ansible_check_mode and recover_definition | length == 0)
       block:
-        - name: A password for this run
+        - name: Generate a temporary password
           ansible.builtin.set_fact:
             recover_password: "{{ lookup('ansible.builtin.password', '/dev/null', length=32, chars=['ascii_letters', 'digits']) }}+aA1"
           no_log: true
 
-        - name: A place for the rows
+        - name: Create the staging table and its temporary account
           lossless.mysql_ha.mysql_restored_table:
             state: expected
             table: "{{ recover_table }}"
@@ -151,7 +155,7 @@
           register: recover_expected
           when: recover_definition | length > 0
 
-        - name: The rows
+        - name: Copy the rows into the staging table
           delegate_to: "{{ recover_backup_host }}"
           become: true
           become_user: lossless-mysql-backup
@@ -175,7 +179,7 @@
           register: recover_sent
           when: recover_expected.account | default('') != ''
 
-        - name: What is different
+        - name: Compare the staging table with the live table
           lossless.mysql_ha.mysql_restored_table:
             table: "{{ recover_table }}"
             definition: "{{ recover_definition or omit }}"
@@ -184,23 +188,23 @@
           vars: *on_the_server
           register: recover_compared
 
-        - name: What to do now
+        - name: Show the differences and the next steps
           ansible.builtin.debug:
             msg: "{{ recover_compared.summary }}"
 
       always:
-        # Whatever went wrong: nobody may write any more, and no half of a table stays.
-        - name: Nothing is left on its way
+        # Also after a failure: revoke the temporary write access and leave no partly loaded table.
+        - name: Clean up any incomplete load
           lossless.mysql_ha.mysql_restored_table:
             state: given_up
             table: "{{ recover_table }}"
             login_unix_socket: "{{ server_socket }}"
           vars: *on_the_server
 
-    - name: As somebody said
+    - name: Apply mysql_ha_recover_action
       when: recover_action in ['swap', 'merge', 'discard']
       block:
-        - name: The table
+        - name: Swap, merge or discard the staging table
           lossless.mysql_ha.mysql_restored_table:
             state: "{{ {'swap': 'swapped', 'merge': 'merged', 'discard': 'absent'}[recover_action] }}"
             table: "{{ recover_table }}"
@@ -210,6 +214,6 @@
           vars: *on_the_server
           register: recover_done
 
-        - name: What became of it
+        - name: Show the result
           ansible.builtin.debug:
             msg: "{{ recover_done.summary }}"

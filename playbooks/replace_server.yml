@@ -1,13 +1,13 @@
 ---
-# A server that is gone, or broken for good, is replaced by a new one, while writes go on. Safe to run again.
-# Both are in the inventory; the old one is not spoken to but by MySQL, and need not answer. Afterwards take it out of
-# the inventory. Variables: mysql_ha_old, mysql_ha_new; mysql_ha_donor, mysql_ha_clone_bandwidth, mysql_ha_seed as in
-# add_replica.
-- name: Who takes part
+# Replaces a permanently lost or broken server with a new one, without stopping writes. Safe to run again.
+# Both must be in the inventory. The old server is contacted only over the MySQL protocol and may be unreachable. Remove
+# it from the inventory afterwards.
+# Variables: mysql_ha_old, mysql_ha_new; mysql_ha_donor, mysql_ha_clone_bandwidth and mysql_ha_seed as in add_replica.
+- name: Load the inventory variables
   hosts: all
   gather_facts: false
 
-- name: The names that were given, and whether the old server can be spared
+- name: Validate the server names and check that the old server can be removed
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"
   gather_facts: false
   any_errors_fatal: true
@@ -15,41 +15,42 @@
   module_defaults: &connection
     group/lossless.mysql_ha.all: "{{ lookup('lossless.mysql_ha.connection') }}"
   tasks:
-    - name: They can be exchanged
+    - name: Check the names of the old and the new server
       run_once: true
       ansible.builtin.include_tasks: tasks/seed_names.yml
       vars:
         seed_new: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_new') }}"
         seed_old: "{{ [lookup('lossless.mysql_ha.value', 'mysql_ha_old')] | select }}"
 
-    - name: One old server was given
+    - name: Require the name of the old server
       run_once: true
       ansible.builtin.assert:
         that: lookup('lossless.mysql_ha.value', 'mysql_ha_old') != ''
-        fail_msg: "Give the server that is to go: -e mysql_ha_old=NAME."
+        fail_msg: No server to replace was given. Add -e mysql_ha_old=NAME.
         quiet: true
 
-    # Asked before anything is done. Whoever left the row already, in an earlier run, needs no leave.
-    - name: The others can spare it
+    # Checked before any change. A server that an earlier run has already deregistered passes.
+    - name: Check that the cluster can do without the old server
       run_once: true
       ansible.builtin.include_tasks: tasks/replace_take_out.yml
       vars:
         replace_check: true
 
-- name: The backup host, where the data come from there
+- name: Prepare the backup host, when seeding from a backup
   hosts: >-
     {{ query('lossless.mysql_ha.hosts', 'backup', optional=true)[:1]
        if lookup('lossless.mysql_ha.value', 'mysql_ha_seed') == 'backup' else [] }}
-  # One host: without it nothing goes on. With any_errors_fatal nobody would be told what to do when it does not answer.
+  # This play has one host, so its failure ends the run. With any_errors_fatal, an unreachable host would end the run
+  # before the hint is shown.
   gather_facts: false
   become: true
   tasks:
-    - name: The newest backup can be copied
+    - name: Check that the latest backup can serve as clone donor
       ansible.builtin.include_tasks: tasks/seed_backup_host.yml
       vars:
         seed_new: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_new') }}"
 
-- name: MySQL on the new server
+- name: Install MySQL on the new server
   hosts: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_new') or 'none' }}"
   gather_facts: true
   become: true
@@ -63,10 +64,10 @@
   roles:
     - role: lossless.mysql_ha.server
   tasks:
-    - name: How much room there is
-      ansible.builtin.include_tasks: tasks/seed_free.yml
+    - name: Measure the free disk space
+      ansible.builtin.include_tasks: tasks/seed_free_space.yml
 
-- name: The old server leaves first
+- name: Take the old server out of service
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"
   gather_facts: false
   any_errors_fatal: true
@@ -77,8 +78,8 @@
       {{ query('lossless.mysql_ha.members')
          | rejectattr('name', 'equalto', lookup('lossless.mysql_ha.value', 'mysql_ha_old')) | list }}
   tasks:
-    # A wrong name must not cost a member. What speaks against a donor is asked when the accounts are there.
-    - name: The new one may be overwritten
+    # A mistyped name must not cost the cluster a member. The donor is checked later, once the accounts exist.
+    - name: Check that the new server may be overwritten
       run_once: true
       ansible.builtin.include_tasks: {file: tasks/seed_clone.yml, apply: {check_mode: true}}
       vars:
@@ -87,13 +88,13 @@
         seed_looks: true
         seed_minds: [member_is_primary, server_is_writable, is_a_source, recipient_has_data]
 
-    - name: From now on nobody counts on it
+    - name: Remove the old server from the semi-sync replicas
       run_once: true
       ansible.builtin.include_tasks: tasks/replace_take_out.yml
       vars:
         replace_check: false
 
-- name: The new server's replication account on the servers that are there
+- name: Create the new server's replication account on the existing servers
   hosts: >-
     {{ query('lossless.mysql_ha.hosts', 'database')
        | difference(query('lossless.mysql_ha.value', 'mysql_ha_new', 'mysql_ha_old') | flatten) }}
@@ -101,12 +102,12 @@
   become: true
   any_errors_fatal: true
   tasks:
-    - name: Accounts
+    - name: Create the accounts
       ansible.builtin.include_role:
         name: lossless.mysql_ha.server
         tasks_from: accounts_only
 
-- name: The data, without anybody counting on it; then it is registered
+- name: Copy the data to the new server, then register it
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"
   gather_facts: false
   any_errors_fatal: true
@@ -121,13 +122,13 @@
         seed_new: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_new') }}"
         seed_members: "{{ replace_members }}"
 
-    - name: The row has the new one, and no longer knows the old one
+    - name: Register the new server and deregister the old one
       ansible.builtin.include_role:
         name: lossless.mysql_ha.replication
       vars:
         replication_members: "{{ replace_members }}"
 
-- name: Keepers, which from now on know of each other
+- name: Deploy the keepers with the new member list
   hosts: "{{ query('lossless.mysql_ha.hosts', 'database') | difference(query('lossless.mysql_ha.value', 'mysql_ha_old')) }}"
   gather_facts: true
   become: true
@@ -145,24 +146,24 @@
     - role: lossless.mysql_ha.haproxy
       haproxy_members: "{{ replace_members }}"
 
-- name: The manager, the comparison and the backups, which from now on know of the new one alone
+- name: Replace the member in the manager, the consistency checks and the backups
   hosts: "{{ query('lossless.mysql_ha.hosts', 'manager') | union(query('lossless.mysql_ha.hosts', 'backup', optional=true)) }}"
   gather_facts: true
   become: true
   any_errors_fatal: true
   vars: *without_the_old
   tasks:
-    # What the variable mysql_ha_members says cannot be made from the members while it is read.
-    - name: Who is left
+    # Store the list as a fact: mysql_ha_members cannot be defined by a lookup that itself reads mysql_ha_members.
+    - name: Record the remaining members
       ansible.builtin.set_fact:
         replace_left: "{{ replace_members }}"
 
-    - name: The members
+    - name: Update the member list of the services
       ansible.builtin.include_tasks: tasks/services.yml
       vars:
         mysql_ha_members: "{{ replace_left }}"
 
-- name: What was made
+- name: Report the result
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"
   gather_facts: false
   any_errors_fatal: true
@@ -171,16 +172,16 @@
   module_defaults:
     group/lossless.mysql_ha.all: "{{ lookup('lossless.mysql_ha.connection') | combine({'members': replace_members}) }}"
   tasks:
-    - name: Look at it once
+    - name: Show the cluster status
       run_once: true
       ansible.builtin.include_tasks: tasks/status.yml
       vars:
         status_name: replace_server
-        status_title: A server was replaced
+        status_title: Server replaced
 
-    - name: What is left to do
+    - name: Show the remaining manual step
       run_once: true
       ansible.builtin.debug:
         msg: >-
-          Take {{ lookup('lossless.mysql_ha.value', 'mysql_ha_old') }} out of the inventory. If it ever starts again it comes up
-          read-only, follows nobody, and its account is locked.
+          Remove {{ lookup('lossless.mysql_ha.value', 'mysql_ha_old') }} from the inventory. If it ever starts again, it
+          is read-only and does not replicate, and its account is locked.

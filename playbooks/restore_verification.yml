@@ -1,12 +1,12 @@
 ---
-# Can a backup be restored? On the backup host one is, every row is compared with the live primary, and the copy goes again.
-# Changes nothing of the cluster. The play fails unless the verdict is pass.
-#   -e mysql_ha_verify_backup=20261223T011500Z-clone    that one; otherwise each method has its turn
-- name: Who takes part
+# Verifies a backup: restores it on the backup host, compares every row with the live primary, and removes the copy.
+# Does not change the cluster. The play fails unless the verdict is pass.
+#   -e mysql_ha_verify_backup=20261223T011500Z-clone    verify that backup; by default the backup methods take turns
+- name: Load the inventory variables
   hosts: all
   gather_facts: false
 
-- name: A backup is restored and compared
+- name: Restore a backup and compare it with the primary
   hosts: "{{ query('lossless.mysql_ha.hosts', 'backup') }}"
   gather_facts: false
   any_errors_fatal: true
@@ -17,15 +17,16 @@
     verified_unit: "lossless-mysql-ha-verification@{{ verified_backup }}.service"
     verified_reports: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_into') | dirname }}/reports"
   tasks:
-    - name: How it is done
+    - name: Show how to follow the progress
       ansible.builtin.debug:
-        msg: "How far it is: journalctl -fu {{ verified_unit }} on {{ inventory_hostname }}"
+        msg: "To follow the progress, run on {{ inventory_hostname }}: journalctl -fu {{ verified_unit }}"
 
-    - name: Now, and not in check mode
+    - name: Run the verification, except in check mode
       when: not ansible_check_mode
       block:
-        # The unit of the timer, so that it is the same thing. However large the data are, no connection has to last.
-        - name: Restore, compare, remove
+        # Use the timer's unit, so that manual and scheduled runs are identical and a long restore needs no lasting
+        # connection.
+        - name: Restore, compare and remove the copy
           ansible.builtin.command:
             argv: [systemctl, start, "{{ verified_unit }}"]
           async: 604800
@@ -34,27 +35,27 @@
           changed_when: false
           failed_when: false
 
-        - name: How it ended
+        - name: Read the exit status of the unit
           ansible.builtin.command:
             argv: [systemctl, show, --value, --property=ExecMainStatus, "{{ verified_unit }}"]
           register: verification_status
           changed_when: false
 
-        - name: What it said
+        - name: Read the log of the failed unit
           ansible.builtin.command:
             argv: [journalctl, "--unit={{ verified_unit }}", --output=cat, --lines=12, --no-pager]
           register: verification_said
           changed_when: false
           when: verification_ended.rc != 0
 
-        - name: Reports, where it came to one
+        - name: Find the reports, if the run reached a verdict
           ansible.builtin.find:
             paths: "{{ verified_reports }}"
             patterns: ["*-restore.json", "*-restore.html", "*-restored.html"]
           register: verification_files
           when: verification_status.stdout in ['0', '1']
 
-        - name: Bring them here
+        - name: Fetch the reports
           ansible.builtin.fetch:
             src: "{{ verification_file }}"
             dest: "{{ mysql_ha_reports }}/"
@@ -64,10 +65,10 @@
             loop_var: verification_file
           changed_when: false
 
-        - name: Only pass is a pass
+        - name: Fail unless the verdict is pass
           ansible.builtin.assert:
             that: verification_ended.rc == 0
             fail_msg: >-
               {{ (verification_said.stdout_lines | default([])) | join(' ') }} {{ verification_ended.stderr | default('') }}
               {{ 'Run the playbook lossless.mysql_ha.backup first.' if verification_ended.rc == 5 else '' }}
-            success_msg: "It was restored, and is the same as the primary. See {{ mysql_ha_reports }}."
+            success_msg: The backup was restored and matches the primary. See {{ mysql_ha_reports }}.

@@ -1,10 +1,11 @@
 ---
-# MySQL Router on the application hosts, one after the other; it stops at the first that does not serve. Safe to run again.
-- name: Who takes part
+# Deploys MySQL Router on the application hosts, one at a time, and stops at the first that fails its health check. Safe
+# to run again.
+- name: Load the inventory variables
   hosts: all
   gather_facts: false
 
-- name: Router beside the application
+- name: Deploy MySQL Router on the application hosts
   hosts: "{{ query('lossless.mysql_ha.hosts', 'application') }}"
   gather_facts: true
   become: true

@@ -1,6 +1,7 @@
 ---
-# Everything, from empty hosts to a cluster that loses nothing and fails over by itself. Safe to run again: it changes what differs.
-- name: Who takes part
+# Deploys a lossless semi-sync cluster with automatic failover, starting from empty hosts. Safe to run again: it changes
+# only what differs.
+- name: Load the inventory variables
   hosts: all
   gather_facts: false
 
@@ -15,13 +16,13 @@
         name: lossless.mysql_ha.haproxy
         tasks_from: check
 
-- name: MySQL servers
+- name: Deploy the MySQL servers
   hosts: "{{ query('lossless.mysql_ha.hosts', 'database', skippable=true) }}"
   gather_facts: true
   become: true
   any_errors_fatal: true
   pre_tasks:
-    - name: The inventory says which kind of cluster this is
+    - name: Check the cluster type in the inventory
       ansible.builtin.assert:
         that: not lookup('lossless.mysql_ha.value', 'mysql_ha_innodb_cluster')
         fail_msg: >-
@@ -35,43 +36,43 @@
   roles:
     - role: lossless.mysql_ha.server
 
-- name: The authority's certificate on the hosts that connect to the servers
+- name: Install the CA certificate on the hosts that connect to the servers
   hosts: >-
     {{ query('lossless.mysql_ha.hosts', 'control', skippable=true)
     + query('lossless.mysql_ha.hosts', 'application', 'manager', optional=true, stand_in=false, skippable=true) }}
   gather_facts: false
   become: true
   pre_tasks:
-    - name: Whether there is anything to look at
-      ansible.builtin.include_tasks: tasks/foretold.yml
+    - name: Skip what check mode cannot predict
+      ansible.builtin.include_tasks: tasks/end_check_mode_on_new_hosts.yml
   tasks:
-    - name: The authority's certificate
+    - name: Install the CA certificate
       ansible.builtin.include_role:
         name: lossless.mysql_ha.server
         tasks_from: ca_client
 
-- name: Lossless replication between them
+- name: Configure lossless replication
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control', skippable=true) }}"
   gather_facts: false
   any_errors_fatal: true
   vars_files: [vars/connection.yml]
   pre_tasks:
-    - name: Whether there is anything to look at
-      ansible.builtin.include_tasks: tasks/foretold.yml
+    - name: Skip what check mode cannot predict
+      ansible.builtin.include_tasks: tasks/end_check_mode_on_new_hosts.yml
   roles:
     - role: lossless.mysql_ha.replication
 
-# A change of accounts is logged only where replicas acknowledge it. Now they do.
-- name: Accounts that the replicas did not get before
+# An account change is written to the binlog only while semi-sync replicas can acknowledge it, as they now can.
+- name: Replicate the pending account changes
   hosts: "{{ query('lossless.mysql_ha.hosts', 'database', skippable=true) }}"
   gather_facts: false
   become: true
   any_errors_fatal: true
   pre_tasks:
-    - name: Whether there is anything to look at
-      ansible.builtin.include_tasks: tasks/foretold.yml
+    - name: Skip what check mode cannot predict
+      ansible.builtin.include_tasks: tasks/end_check_mode_on_new_hosts.yml
   tasks:
-    - name: Log them
+    - name: Write the account changes to the binlog
       ansible.builtin.include_role:
         name: lossless.mysql_ha.server
         tasks_from: accounts_only
@@ -85,19 +86,19 @@
   become: true
   any_errors_fatal: true
   pre_tasks:
-    - name: Whether there is anything to look at
-      ansible.builtin.include_tasks: tasks/foretold.yml
+    - name: Skip what check mode cannot predict
+      ansible.builtin.include_tasks: tasks/end_check_mode_on_new_hosts.yml
   roles:
     - role: lossless.mysql_ha.vip
 
-- name: The manager, where the inventory has hosts for it
+- name: Deploy the manager, where the inventory has hosts for it
   hosts: "{{ query('lossless.mysql_ha.hosts', 'manager', optional=true, stand_in=false, skippable=true) }}"
   gather_facts: true
   become: true
   any_errors_fatal: true
   pre_tasks:
-    - name: Whether there is anything to look at
-      ansible.builtin.include_tasks: tasks/foretold.yml
+    - name: Skip what check mode cannot predict
+      ansible.builtin.include_tasks: tasks/end_check_mode_on_new_hosts.yml
   roles:
     - role: lossless.mysql_ha.manager
       manager_forget_clusters: false
@@ -108,11 +109,11 @@
   become: true
   pre_tasks:
     - name: Skip what check mode cannot predict
-      ansible.builtin.include_tasks: tasks/foretold.yml
+      ansible.builtin.include_tasks: tasks/end_check_mode_on_new_hosts.yml
   roles:
     - role: lossless.mysql_ha.haproxy
 
-- name: What was made
+- name: Report the result
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control', skippable=true) }}"
   gather_facts: false
   any_errors_fatal: true
@@ -120,10 +121,10 @@
   module_defaults:
     group/lossless.mysql_ha.all: "{{ lookup('lossless.mysql_ha.connection') }}"
   pre_tasks:
-    - name: Whether there is anything to look at
-      ansible.builtin.include_tasks: tasks/foretold.yml
+    - name: Skip what check mode cannot predict
+      ansible.builtin.include_tasks: tasks/end_check_mode_on_new_hosts.yml
   tasks:
-    - name: Look at it once
+    - name: Show the cluster status
       run_once: true
       ansible.builtin.include_tasks: tasks/status.yml
       vars:

@@ -1,10 +1,10 @@
 ---
-# What the cluster is now, at a glance. Changes nothing.
-- name: Who takes part
+# Shows the current status of the cluster. Changes nothing.
+- name: Load the inventory variables
   hosts: all
   gather_facts: false
 
-- name: Status of the cluster
+- name: Show the cluster status
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"
   gather_facts: false
   any_errors_fatal: true
@@ -12,9 +12,9 @@
   module_defaults:
     group/lossless.mysql_ha.all: "{{ lookup('lossless.mysql_ha.connection') }}"
   tasks:
-    - name: Look once
+    - name: Read and report the status
       run_once: true
       ansible.builtin.include_tasks: tasks/status.yml
       vars:
         status_name: status
-        status_title: Status of the cluster
+        status_title: Cluster status

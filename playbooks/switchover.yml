@@ -1,10 +1,10 @@
 ---
-# Moves the primary while all is well. Variables: mysql_ha_primary (default auto).
-- name: Who takes part
+# Planned switchover of a healthy cluster to a new primary. Variables: mysql_ha_primary (default auto).
+- name: Load the inventory variables
   hosts: all
   gather_facts: false
 
-- name: Planned switchover
+- name: Run a planned switchover
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"
   gather_facts: false
   any_errors_fatal: true
@@ -12,7 +12,7 @@
   module_defaults:
     group/lossless.mysql_ha.all: "{{ lookup('lossless.mysql_ha.connection') }}"
   tasks:
-    - name: Planned switchover, once
+    - name: Switch over
       run_once: true
       vars:
         failover_mode: planned

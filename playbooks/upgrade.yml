@@ -1,11 +1,11 @@
 ---
-# The newest release of the series on every server, while writes go on: the replicas one after the other, a switchover,
-# and then the former primary. Safe to run again: it goes on where it was. Variable: mysql_ha_upgrade_tasks.
-- name: Who takes part
+# Rolling upgrade to the latest release of the series, without stopping writes: the replicas one at a time, a
+# switchover, then the former primary. Safe to run again: it resumes where it stopped. Variable: mysql_ha_upgrade_tasks.
+- name: Load the inventory variables
   hosts: all
   gather_facts: false
 
-- name: Whether the cluster can spare a server for a while
+- name: Check that the cluster tolerates a server restart
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"
   gather_facts: false
   any_errors_fatal: true
@@ -13,75 +13,75 @@
   module_defaults: &connection
     group/lossless.mysql_ha.all: "{{ lookup('lossless.mysql_ha.connection') }}"
   tasks:
-    - name: Ask every member
+    - name: Read the topology
       run_once: true
       lossless.mysql_ha.mysql_topology_info:
       register: upgrade_topology
 
-    - name: It is well
+    - name: Check that the cluster is healthy
       run_once: true
       ansible.builtin.assert:
         that: upgrade_topology.verdict in ['lossless', 'lossless_at_risk']
         fail_msg: >-
-          The cluster is {{ upgrade_topology.verdict }}: {{ upgrade_topology.reasons | join('; ') }}. Mend that first; then
-          run this again. Nothing was changed.
+          Cannot upgrade: the cluster is {{ upgrade_topology.verdict }}: {{ upgrade_topology.reasons | join('; ') }}.
+          Fix that first, then run the playbook again. Nothing was changed.
         quiet: true
 
-    - name: Ansible reaches the primary, too
+    - name: Check that the primary is in the inventory
       run_once: true
       ansible.builtin.assert:
         that: upgrade_topology.primary in query('lossless.mysql_ha.hosts', 'database')
         fail_msg: >-
-          The primary, {{ upgrade_topology.primary }}, is no database host of the inventory. Write it there first. Nothing
-          was changed.
+          Cannot upgrade: the primary, {{ upgrade_topology.primary }}, is not a database host of the inventory. Add it
+          to the inventory first. Nothing was changed.
         quiet: true
 
-    - name: The primary's turn comes last
+    - name: Schedule the primary last
       ansible.builtin.add_host:
         name: "{{ upgrade_topology.primary }}"
         groups: [upgraded_last]
       changed_when: false
 
-- name: What there is to do
+- name: Check for a new release
   hosts: "{{ query('lossless.mysql_ha.hosts', 'database') }}"
   gather_facts: true
   become: true
   any_errors_fatal: true
   tasks:
-    - name: Installed, and offered
+    - name: Read the installed and the available release
       ansible.builtin.include_role:
         name: lossless.mysql_ha.server
         tasks_from: upgrade_look
 
-    - name: The releases
+    - name: Show the planned upgrade
       ansible.builtin.debug:
         msg: >-
-          {{ 'its own tasks say what comes' if lookup('lossless.mysql_ha.value', 'mysql_ha_upgrade_tasks')
-          else (server_upgrade_release ~ ' comes') if server_upgrade_due | bool else 'the newest is installed' }}
+          {{ 'mysql_ha_upgrade_tasks determines the release' if lookup('lossless.mysql_ha.value', 'mysql_ha_upgrade_tasks')
+          else ('will upgrade to ' ~ server_upgrade_release) if server_upgrade_due | bool else 'the latest release is installed' }}
 
-- name: The replicas, one after the other
+- name: Upgrade the replicas, one at a time
   hosts: "{{ query('lossless.mysql_ha.hosts', 'database') | join(',') }},!upgraded_last"
   gather_facts: true
   become: true
   serial: 1
   any_errors_fatal: true
   tasks:
-    - name: One replica
+    - name: Upgrade the replica
       ansible.builtin.include_tasks: tasks/upgrade_one.yml
 
-- name: Planned switchover to a server that has the new release
+- name: Switch over to an upgraded server
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"
   gather_facts: false
   any_errors_fatal: true
   vars_files: [vars/connection.yml]
   module_defaults: *connection
   tasks:
-    - name: Who is primary now
+    - name: Find the current primary
       run_once: true
       lossless.mysql_ha.mysql_topology_info:
       register: upgrade_topology
 
-    - name: Planned switchover, once
+    - name: Switch over
       run_once: true
       vars:
         failover_mode: planned
@@ -91,23 +91,23 @@
         - upgrade_topology.primary in groups.upgraded_last
         - hostvars[upgrade_topology.primary].server_upgrade_due | bool
 
-- name: The former primary
+- name: Upgrade the former primary
   hosts: upgraded_last
   gather_facts: true
   become: true
   any_errors_fatal: true
   tasks:
-    - name: The last server
+    - name: Upgrade the last server
       ansible.builtin.include_tasks: tasks/upgrade_one.yml
 
-- name: What was made
+- name: Report the result
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"
   gather_facts: false
   any_errors_fatal: true
   vars_files: [vars/connection.yml]
   module_defaults: *connection
   tasks:
-    - name: Look at it once
+    - name: Show the cluster status
       run_once: true
       ansible.builtin.include_tasks: tasks/status.yml
       vars:

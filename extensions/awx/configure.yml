@@ -1,6 +1,6 @@
 ---
-# One cluster's jobs in AWX or Tower (docs/awx.md). Safe to run again.
-- name: Project, inventory, credential, job templates and workflow
+# Creates one cluster's jobs in AWX or Tower (docs/awx.md). Safe to run again.
+- name: Configure the AWX project, inventory, credential, job templates and workflow
   hosts: localhost
   connection: local
   gather_facts: false
@@ -19,25 +19,25 @@
       {% endfor -%}
       {{ found }}
   tasks:
-    - name: All is known before anything is made
+    - name: Check the required variables
       ansible.builtin.assert:
         that: awx_project_url is defined and awx_image is defined and awx_machine_credential is defined and awx_passwords is mapping
-        fail_msg: Give awx_project_url, awx_image and awx_machine_credential (docs/awx.md).
+        fail_msg: Set awx_project_url, awx_image and awx_machine_credential (see docs/awx.md).
         quiet: true
 
-    - name: The execution environment, which has the collection
+    - name: Create the execution environment that contains the collection
       awx.awx.execution_environment:
         name: lossless.mysql_ha
         image: "{{ awx_image }}"
 
-    - name: The type of credential
+    - name: Create the credential type
       awx.awx.credential_type:
         name: lossless.mysql_ha
         kind: cloud
         inputs: "{{ awx_type.inputs }}"
         injectors: "{{ awx_type.injectors }}"
 
-    - name: The cluster's passwords
+    - name: Create the credential with the cluster's passwords
       awx.awx.credential:
         name: "{{ awx_name }}: passwords"
         organization: "{{ awx_organization }}"
@@ -45,7 +45,7 @@
         inputs: "{{ awx_passwords }}"
       no_log: true
 
-    - name: The project
+    - name: Create the project
       awx.awx.project:
         name: "{{ awx_name }}"
         organization: "{{ awx_organization }}"
@@ -53,12 +53,12 @@
         scm_url: "{{ awx_project_url }}"
         credential: "{{ awx_project_credential | default(omit) }}"
 
-    - name: The inventory
+    - name: Create the inventory
       awx.awx.inventory:
         name: "{{ awx_name }}"
         organization: "{{ awx_organization }}"
 
-    - name: Its hosts come from the project
+    - name: Use the project as the inventory source
       awx.awx.inventory_source:
         name: "{{ awx_name }}"
         organization: "{{ awx_organization }}"
@@ -70,7 +70,7 @@
         overwrite_vars: true
         update_on_launch: true
 
-    - name: Who is told
+    - name: Create the notification template
       awx.awx.notification_template:
         name: "{{ awx_name }}"
         organization: "{{ awx_organization }}"
@@ -79,7 +79,7 @@
       when: awx_notification_url is defined
       no_log: true
 
-    - name: A job template for each playbook
+    - name: Create a job template for each playbook
       awx.awx.job_template:
         name: "{{ awx_name }}: {{ item.key }}"
         description: "{{ item.value.short_description }}"
@@ -97,15 +97,16 @@
       loop_control:
         label: "{{ item.key }}"
 
-    - name: The workflow
+    - name: Create the workflow
       awx.awx.workflow_job_template:
         name: "{{ awx_name }}: drill and report"
         organization: "{{ awx_organization }}"
         notification_templates_success: "{{ awx_told }}"
         notification_templates_error: "{{ awx_told }}"
 
-    # On success only: a failure that has a next node counts as dealt with, and the workflow would be told as passed.
-    - name: Its nodes, the last one first
+    # Link on success only: AWX treats a failure that has a next node as handled, and would report the workflow as
+    # passed.
+    - name: Create the workflow nodes, last node first
       awx.awx.workflow_job_template_node:
         workflow_job_template: "{{ awx_name }}: drill and report"
         organization: "{{ awx_organization }}"

@@ -1,11 +1,11 @@
 ---
-# Run the service as its timer would. Variables: expected_verdict, expected_keys (as the report names them).
-- name: Compare
+# Runs the service as its timer would. Variables: expected_verdict, expected_keys (in the report's format).
+- name: Run the consistency check
   hosts: mysql_control
   gather_facts: false
   become: true
   tasks:
-    - name: Run the service to its end
+    - name: Run the service to completion
       ansible.builtin.command:
         argv: [systemctl, start, lossless-mysql-ha-consistency@whole.service]
       register: service
@@ -18,7 +18,7 @@
       register: text
       changed_when: false
 
-    - name: It says what is so
+    - name: Check the report
       vars:
         report: "{{ text.stdout | from_json }}"
         differences: "{{ report.tables | map(attribute='differences') | flatten }}"
@@ -30,5 +30,6 @@
           - report.tables | map(attribute='replica') | unique | length == groups.mysql | length - 1
           - differences | length == expected_keys | length
           - differences | map(attribute='key') | list == expected_keys
-        fail_msg: "{{ expected_verdict }} was expected, and the report says {{ report.verdict }}: {{ report.tables }}"
+        fail_msg: >-
+          Expected the verdict {{ expected_verdict }}, but the report has {{ report.verdict }}: {{ report.tables }}
         quiet: true

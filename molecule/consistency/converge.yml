@@ -1,5 +1,5 @@
 ---
-- name: The comparison by a timer
+- name: Schedule the consistency check
   ansible.builtin.import_playbook: lossless.mysql_ha.consistency_service
   vars:
     mysql_ha_consistency_metrics_directory: /var/lib/molecule-metrics

@@ -1,16 +1,16 @@
 ---
-- name: A lossless cluster
+- name: Deploy a lossless cluster
   ansible.builtin.import_playbook: lossless.mysql_ha.site
 
-- name: A table, the same everywhere
+- name: Create a table that is identical on all servers
   hosts: mysql
   gather_facts: false
   become: true
   tasks:
-    - name: Who is primary
+    - name: Find the primary
       ansible.builtin.include_tasks: ../shared/tasks/primary.yml
 
-    - name: Rows
+    - name: Create the table and insert rows
       when: inventory_hostname == molecule_primary
       ansible.builtin.command:
         argv:
@@ -22,8 +22,8 @@
             INSERT INTO molecule_bank.account VALUES (1, 100), (2, 200), (3, 300)
       changed_when: true
 
-    - name: They have arrived
-      ansible.builtin.include_tasks: ../shared/tasks/ask.yml
+    - name: Wait for the rows to replicate
+      ansible.builtin.include_tasks: ../shared/tasks/query.yml
       vars:
         question: SELECT COALESCE(SUM(cents), 0) FROM molecule_bank.account
         answer: "600"

@@ -1,5 +1,5 @@
 ---
-- name: The hosts answer
+- name: Check that the hosts are reachable
   hosts: all
   gather_facts: false
   become: true

@@ -1,4 +1,4 @@
 ---
-# Everything that the scenarios share is in .config/molecule/config.yml.
+# The settings shared by all scenarios are in .config/molecule/config.yml.
 scenario:
   name: innodb_cluster

@@ -1,5 +1,5 @@
 ---
-- name: What the servers say
+- name: Verify the group on the servers
   ansible.builtin.import_playbook: ../shared/verify_group.yml
   vars:
     primaries: "{{ 1 }}"

@@ -1,6 +1,6 @@
 ---
-# A name, not auto: the second run then finds its wish fulfilled, and changes nothing.
-- name: A replica becomes primary
+# Name the new primary instead of using auto, so that the second run finds the desired state and changes nothing.
+- name: Promote a replica
   ansible.builtin.import_playbook: lossless.mysql_ha.failover
   vars:
     molecule_old_primary_file: "{{ lookup('ansible.builtin.env', 'MOLECULE_EPHEMERAL_DIRECTORY') }}/old_primary"

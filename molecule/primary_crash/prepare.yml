@@ -1,3 +1,3 @@
 ---
-- name: A lossless cluster
+- name: Deploy a lossless cluster
   ansible.builtin.import_playbook: lossless.mysql_ha.site

@@ -1,13 +1,13 @@
 ---
-- name: The primary crashes
+- name: Crash the primary
   hosts: mysql
   gather_facts: false
   become: true
   tasks:
-    - name: Crash
+    - name: Kill mysqld on the primary
       ansible.builtin.include_tasks: ../shared/tasks/crash.yml
 
-    - name: Remember who it was
+    - name: Record the name of the old primary
       run_once: true
       delegate_to: localhost
       become: false

@@ -1,3 +1,3 @@
 ---
-- name: A lossless cluster again
+- name: Restore the lossless cluster
   ansible.builtin.import_playbook: ../shared/cleanup.yml

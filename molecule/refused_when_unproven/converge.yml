@@ -1,12 +1,12 @@
 ---
-- name: The failover is refused
+- name: Check that the failover is refused
   hosts: mysql_control
   gather_facts: false
   become: true
   module_defaults:
     group/lossless.mysql_ha.all: "{{ lookup('lossless.mysql_ha.connection') }}"
   tasks:
-    - name: Try, and be refused
+    - name: Expect a refusal
       block:
         - name: Fail over
           lossless.mysql_ha.mysql_failover:
@@ -14,11 +14,11 @@
             mode: emergency
           register: failover
 
-        - name: It was not
+        - name: Fail because the failover was not refused
           ansible.builtin.fail:
             msg: "Promoted without a proof: {{ failover }}"
       rescue:
-        - name: For the right reason, with the way out
+        - name: Check the refusal code and the next step
           ansible.builtin.assert:
             that:
               - failover is failed

@@ -1,3 +1,3 @@
 ---
-- name: Empty hosts
+- name: Wipe the hosts
   ansible.builtin.import_playbook: ../shared/wipe.yml

@@ -1,20 +1,20 @@
 ---
-- name: Empty hosts
+- name: Wipe the hosts
   ansible.builtin.import_playbook: ../shared/wipe.yml
 
-- name: MySQL servers that replicate nothing yet
+- name: Install MySQL without replication
   hosts: mysql
   gather_facts: true
   become: true
   roles:
     - role: lossless.mysql_ha.server
 
-- name: A plain asynchronous pair, made by hand
+- name: Set up an asynchronous pair manually
   hosts: mysql
   gather_facts: false
   become: true
   tasks:
-    - name: The first server takes writes and has data
+    - name: Make the first server writable and load data
       when: inventory_hostname == groups.mysql[0]
       ansible.builtin.command:
         argv:
@@ -27,7 +27,7 @@
             CREATE USER by_hand@'%' IDENTIFIED BY 'Made-by-hand-1'; GRANT REPLICATION SLAVE ON *.* TO by_hand@'%'
       changed_when: true
 
-    - name: The second follows it
+    - name: Make the second server its replica
       when: inventory_hostname == groups.mysql[1]
       ansible.builtin.command:
         argv:
@@ -38,9 +38,9 @@
             SOURCE_PASSWORD = 'Made-by-hand-1', SOURCE_SSL = 1, SOURCE_AUTO_POSITION = 1; START REPLICA
       changed_when: true
 
-    - name: It has the data
+    - name: Wait for the data to replicate
       when: inventory_hostname == groups.mysql[1]
-      ansible.builtin.include_tasks: ../shared/tasks/ask.yml
+      ansible.builtin.include_tasks: ../shared/tasks/query.yml
       vars:
         question: SELECT COUNT(*) FROM shop.orders
         answer: "3"

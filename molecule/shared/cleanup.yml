@@ -1,21 +1,21 @@
 ---
-- name: The dead server may start again
+- name: Restart the crashed server
   hosts: mysql
   gather_facts: false
   become: true
   tasks:
-    - name: Automatic restarts again
+    - name: Re-enable automatic restarts
       ansible.builtin.file:
         path: /run/systemd/system/mysql.service.d/zz-molecule.conf
         state: absent
 
-    - name: Start it
+    - name: Start mysqld
       ansible.builtin.systemd_service:
         name: mysql.service
         state: started
         daemon_reload: true
 
-- name: It comes back
+- name: Rejoin the crashed server
   hosts: mysql_control
   gather_facts: false
   become: true
@@ -23,7 +23,7 @@
   module_defaults:
     group/lossless.mysql_ha.all: "{{ lookup('lossless.mysql_ha.connection') }}"
   tasks:
-    - name: Bring it back
+    - name: Rejoin the old primary
       ansible.builtin.include_tasks: ../../playbooks/tasks/bring_back.yml
       vars:
         bring_back_since: "{{ now().timestamp() }}"

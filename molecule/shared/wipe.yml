@@ -1,14 +1,14 @@
 ---
-# Database hosts as they were before anybody deployed anything: no service of ours, no data.
+# Resets the database hosts to their state before deployment: no running service of the collection, no data.
 - name: Wipe the database hosts
   hosts: mysql
   gather_facts: true
   become: true
   tasks:
-    - name: Which of the services are here
+    - name: List the services
       ansible.builtin.service_facts:
 
-    - name: Stop the manager, so that it does not take the wipe for a failure
+    - name: Stop the manager, so that it does not treat the wipe as a failure
       ansible.builtin.include_tasks: tasks/manager.yml
       vars:
         manager_state: stopped
@@ -19,7 +19,7 @@
         state: stopped
       loop: "{{ ['lossless-mysql-ha-keeper.service', 'mysql.service'] | intersect(ansible_facts.services.keys()) }}"
 
-    - name: What lies in the data directory
+    - name: List the contents of the data directory
       ansible.builtin.find:
         paths: /var/lib/mysql
         file_type: any

@@ -1,8 +1,8 @@
 ---
-- name: A lossless cluster
+- name: Deploy a lossless cluster
   ansible.builtin.import_playbook: lossless.mysql_ha.site
 
-- name: The primary is the first server, so that there is something to do
+- name: Make the first server the primary, so that the switchover has work to do
   ansible.builtin.import_playbook: lossless.mysql_ha.switchover
   vars:
     mysql_ha_primary: "{{ groups.mysql[0] }}"

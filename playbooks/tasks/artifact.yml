@@ -1,14 +1,14 @@
 ---
-# One JSON document and one page made from it. Variables: artifact_name, artifact_title, artifact (a dict), artifact_good.
-# That it cannot be written is said, and is no failure: what the playbook did is done, and would be done again.
-- name: For the next job of a workflow, which does not see this one's files
+# Writes a report as JSON and as HTML. Variables: artifact_name, artifact_title, artifact (a dict), artifact_good.
+# A write error is shown but does not fail the play: the operation is complete, and a failure would get it repeated.
+- name: Publish the result for the next workflow job, which cannot read this job's files
   ansible.builtin.set_stats:
     aggregate: false
     data: "{{ {'lossless_' ~ artifact_name: {'verdict': artifact.verdict, 'summary': artifact.summary | default([])}} }}"
 
-- name: Report
+- name: Write the report
   block:
-    - name: Directory for reports
+    - name: Create the report directory
       delegate_to: localhost
       become: false
       ansible.builtin.file:
@@ -18,7 +18,7 @@
       check_mode: false
       changed_when: false
 
-    - name: "Write the document {{ artifact_name }}"
+    - name: Write the JSON report {{ artifact_name }}
       delegate_to: localhost
       become: false
       ansible.builtin.copy:
@@ -29,7 +29,7 @@
       diff: false
       changed_when: false
 
-    - name: "Write the page {{ artifact_name }}"
+    - name: Write the HTML report {{ artifact_name }}
       delegate_to: localhost
       become: false
       ansible.builtin.template:
@@ -40,13 +40,13 @@
       diff: false
       changed_when: false
 
-    - name: Where the report lies
+    - name: Show the path of the report
       ansible.builtin.debug:
         msg: "{{ mysql_ha_reports }}/{{ artifact_name }}.html"
 
   rescue:
-    - name: There is no report
+    - name: Warn that the report was not written
       ansible.builtin.debug:
         msg: >-
-          The report could not be written to {{ mysql_ha_reports }}: {{ ansible_failed_result.msg | default('') }} What is
-          said above holds all the same. Set mysql_ha_report_directory to a directory that this user may write to.
+          The report could not be written to {{ mysql_ha_reports }}: {{ ansible_failed_result.msg | default('') }} The
+          result shown above is still valid. Set mysql_ha_report_directory to a directory that this user can write to.

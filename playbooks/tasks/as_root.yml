@@ -1,7 +1,7 @@
 ---
-# Whether a module has to run as root on this host, to write where it keeps its state. Variable: as_root_for, a directory.
-# Sets as_root. A login that may write there itself needs no sudo.
-- name: Who may write to {{ as_root_for }}
+# Sets as_root: whether a module needs root on this host to write to its state directory. A login user with write access
+# needs no sudo. Variable: as_root_for, the directory.
+- name: Check write access to {{ as_root_for }}
   ansible.builtin.command:
     argv:
       - sh
@@ -14,6 +14,6 @@
   failed_when: as_root_asked.rc not in [0, 1]
   check_mode: false
 
-- name: As whom
+- name: Record whether root is needed
   ansible.builtin.set_fact:
     as_root: "{{ as_root_asked.rc == 1 }}"

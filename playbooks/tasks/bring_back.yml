@@ -1,21 +1,21 @@
 ---
-# Deposed servers come back: by auto-position when they have nothing of their own (any more: their restart gate may have
-# rewound them), otherwise archived and cloned. Variables: bring_back_since, seconds since the epoch: what was rewound
-# after that belongs to this run.
+# Rejoins old primaries. A server without errant transactions (its pre-start check may have rewound them) rejoins by
+# auto-position; otherwise they are archived and the server is cloned.
+# Variable: bring_back_since, in seconds since the epoch. A rewind after that time belongs to this run.
 # Sets bring_back_result, {server: {how, errant, archive: {path, manifest}}}, and bring_back_topology. The manifest is
-# what stands in its file after the server came back (without the single transactions), not what the module said of it.
-- name: Every member answers again
+# read from its file after the rejoin (without the list of transactions), not taken from the module's result.
+- name: Wait until every member is reachable
   lossless.mysql_ha.mysql_topology_info:
   register: bring_back_before
   until: bring_back_before.servers.values() | rejectattr('answered') | list | length == 0
   retries: 60
   delay: 1
 
-- name: What only one server has
+- name: Show the errant transactions
   ansible.builtin.debug:
-    msg: "{{ bring_back_before.errant or 'no server has transactions of its own' }}"
+    msg: "{{ bring_back_before.errant or 'no server has errant transactions' }}"
 
-- name: Archive what only one server has
+- name: Archive the errant transactions
   delegate_to: "{{ bring_back_server }}"
   become: true
   lossless.mysql_ha.mysql_binlog_archive:
@@ -33,14 +33,14 @@
 - name: Converge replication
   ansible.builtin.include_tasks: bring_back_converge.yml
 
-- name: Ask every member at the end
+- name: Wait until the cluster is lossless
   lossless.mysql_ha.mysql_topology_info:
   register: bring_back_topology
   until: bring_back_topology.verdict == 'lossless'
   retries: 30
   delay: 1
 
-- name: What restart gates have written down
+- name: Find the records of the pre-start checks
   delegate_to: "{{ bring_back_member.name }}"
   become: true
   ansible.builtin.find:
@@ -52,7 +52,7 @@
     label: "{{ bring_back_member.name }}"
   register: bring_back_written
 
-- name: What they undid
+- name: Read the records of rewound transactions
   delegate_to: "{{ bring_back_found.bring_back_member.name }}"
   become: true
   ansible.builtin.slurp:
@@ -63,7 +63,7 @@
     label: "{{ bring_back_found.bring_back_member.name }}"
   register: bring_back_records
 
-- name: What is archived, and how each server came back
+- name: Record each archive and rejoin method
   ansible.builtin.set_fact:
     bring_back_evidence: >-
       {%- set found = [] -%}
@@ -80,7 +80,7 @@
       {%- endfor -%}
       {{ found }}
 
-- name: Read the manifests on the servers that came back
+- name: Read the archive manifests on the rejoined servers
   delegate_to: "{{ bring_back_archive.server }}"
   become: true
   ansible.builtin.slurp:
@@ -91,7 +91,7 @@
     label: "{{ bring_back_archive.server }}"
   register: bring_back_manifests
 
-- name: How they came back
+- name: Record the rejoin results
   ansible.builtin.set_fact:
     bring_back_result: >-
       {%- set result = {} -%}

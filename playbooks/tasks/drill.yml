@@ -1,31 +1,31 @@
 ---
-- name: The scenario is known
+- name: Check the scenario name
   ansible.builtin.assert:
     that: drill_scenario in drill_scenarios
-    fail_msg: "There is no scenario {{ drill_scenario }}; there are {{ drill_scenarios | sort | join(', ') }}."
+    fail_msg: Unknown drill_scenario {{ drill_scenario }}. Use one of {{ drill_scenarios | sort | join(', ') }}.
     quiet: true
 
-- name: Commands of the controller are lists
+- name: Check that the controller's fault commands are lists
   ansible.builtin.assert:
     that:
       - drill_fault_command | default([]) is not string
       - drill_heal_command | default([]) is not string
     fail_msg: >-
-      drill_fault_command and drill_heal_command are lists, a program and its arguments. With -e, write JSON:
-      -e '{"drill_fault_command": ["program", "{fault}", "{host}"]}'.
+      drill_fault_command and drill_heal_command must be lists: a program and its arguments. With -e, write JSON: -e
+      '{"drill_fault_command": ["program", "{fault}", "{host}"]}'.
     quiet: true
 
-- name: Ask every member before
+- name: Read the topology before the fault
   lossless.mysql_ha.mysql_topology_info:
   register: drill_before
 
-- name: The cluster is lossless, so that the drill starts from what is promised
+- name: Check that the cluster is lossless before the drill
   ansible.builtin.assert:
     that: drill_before.verdict == 'lossless'
     fail_msg: "{{ drill_before.summary }} Run the playbook lossless.mysql_ha.site first."
     success_msg: "{{ drill_before.summary }}"
 
-- name: Who is who
+- name: Record the primary, the first semi-sync replica and the scenario
   ansible.builtin.set_fact:
     drill_old: "{{ drill_before.primary }}"
     drill_old_uuid: "{{ drill_before.primary_uuid }}"
@@ -35,12 +35,12 @@
     drill_plan: "{{ drill_scenarios[drill_scenario] }}"
     drill_began: "{{ now().timestamp() }}"
 
-- name: Where the journal is
+- name: Check write access to the failover journal
   ansible.builtin.include_tasks: as_root.yml
   vars:
     as_root_for: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_journal_directory') }}"
 
-- name: The drill's programs
+- name: Install the drill programs
   ansible.builtin.include_role:
     name: lossless.mysql_ha.drill
 
@@ -53,7 +53,7 @@
 
 - name: Start the load
   block:
-    - name: The writer and the observer
+    - name: Start the writer and the observer
       ansible.builtin.include_role:
         name: lossless.mysql_ha.drill
         tasks_from: start
@@ -94,9 +94,9 @@
       {{ drill_notes + ['The manager on ' ~ drill_watching | selectattr('acts') | map(attribute='host') | join(' or ') ~ ' fails over.'
                         if drill_automatic else 'The playbook runs the ' ~ drill_plan.mode ~ ' failover.'] }}
 
-- name: Fault, failover, recovery
+- name: Inject the faults, fail over and recover
   block:
-    - name: Make the faults
+    - name: Inject the faults
       ansible.builtin.include_tasks: drill_fault.yml
       loop: "{{ drill_plan.faults }}"
       loop_control:
@@ -104,7 +104,7 @@
       vars:
         drill_fault_action: inject
 
-    - name: When the last fault was made
+    - name: Record the time of the last fault
       ansible.builtin.set_fact:
         drill_fault_at: "{{ drill_fault_made_at | default(none) }}"
 
@@ -119,23 +119,23 @@
             accept_data_loss: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_accept_data_loss') }}"
             journal_directory: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_journal_directory') }}"
           register: drill_failover
-          # As a person would: the writer's large transaction is waited for, until it has run, is committed and applied.
+          # Retry as an operator would, until the writer's large transaction has been committed and applied.
           until: drill_failover.code | default('') not in ['long_transactions', 'not_lossless_lossless_uncertain', 'target_behind']
           retries: 60
           delay: 2
       rescue:
-        - name: Not done; the report judges whether that was right
+        - name: Show why the failover did not run; the report decides whether that was correct
           ansible.builtin.debug:
             msg: "{{ drill_failover.msg }}"
 
     - name: Determine the result of the failover
       ansible.builtin.include_tasks: drill_result.yml
 
-    - name: Ask every member after the failover
+    - name: Read the topology after the failover
       lossless.mysql_ha.mysql_topology_info:
       register: drill_after
 
-    - name: The new primary acknowledges
+    - name: Wait for the new primary to acknowledge writes
       when: drill_result.new_primary_uuid is not none
       ansible.builtin.include_role:
         name: lossless.mysql_ha.drill
@@ -145,14 +145,14 @@
         drill_wait_count: "{{ drill_acknowledgements_after }}"
 
   always:
-    - name: The writer ends
+    - name: Stop the writer
       ansible.builtin.include_role:
         name: lossless.mysql_ha.drill
         tasks_from: stop
       vars:
         drill_stop: [writer]
 
-    - name: Fence the deposed server before anything talks to it again
+    - name: Fence the old primary before it becomes reachable again
       ansible.builtin.include_tasks: drill_fault.yml
       loop: "{{ drill_plan.fence | default([]) }}"
       loop_control:
@@ -170,12 +170,12 @@
 
     - name: Restore the cluster while the observer watches
       block:
-        - name: Bring the deposed server back
+        - name: Rejoin the old primary
           ansible.builtin.include_tasks: bring_back.yml
           vars:
             bring_back_since: "{{ drill_began }}"
       always:
-        - name: The observer ends
+        - name: Stop the observer
           ansible.builtin.include_role:
             name: lossless.mysql_ha.drill
             tasks_from: stop
@@ -216,7 +216,7 @@
           'notes': drill_notes + drill_manager_answers | map(attribute='notes') | flatten,
           'failover': drill_result, 'rejoin': bring_back_result[drill_old] | default({'how': 'auto-position', 'errant': '', 'archive': none})} }}
 
-- name: The drill's report
+- name: Read the drill report
   ansible.builtin.set_fact:
     drill_report: "{{ lookup('ansible.builtin.file', mysql_ha_drill_report ~ '/report.json') | from_json }}"
   vars:
@@ -224,7 +224,7 @@
       {{ lookup('lossless.mysql_ha.value', 'mysql_ha_drill_report_directory')
          or lookup('ansible.builtin.env', 'PWD') ~ '/build/drill' }}
 
-- name: For the next job of a workflow
+- name: Publish the result for the next workflow job
   ansible.builtin.set_stats:
     aggregate: false
     data:
@@ -237,13 +237,13 @@
   ansible.builtin.debug:
     msg: "{{ drill_report.notes }}"
 
-- name: Verdict
+- name: Check the verdict
   ansible.builtin.assert:
     that: drill_report.verdict == 'pass'
     fail_msg: "{{ drill_scenario }}: {{ drill_report.verdict }}; zero loss {{ drill_report.zero_loss }}; {{ drill_report.reasons | join('; ') }}"
     success_msg: >-
       {{ drill_scenario }}: pass; {{ drill_report.acknowledged }} acknowledged, {{ drill_report.lost }} lost, zero loss
-      {{ drill_report.zero_loss }}, {{ 'nothing was promoted, which was right' if drill_report.write_outage_ms is none
+      {{ drill_report.zero_loss }}, {{ 'no server was promoted, as expected' if drill_report.write_outage_ms is none
       else 'writes interrupted for ' ~ drill_report.write_outage_ms ~ ' ms' }};
       {{ 'refused' if drill_report.refusal.refused else 'switchover' if drill_plan.mode == 'planned' else 'failover' }}
       by the {{ drill_performed_by.kind }} on {{ drill_performed_by.host }}, endpoint {{ drill_report.endpoint.kind }}

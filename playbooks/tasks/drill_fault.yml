@@ -1,6 +1,6 @@
 ---
-# One fault of the scenario, or its way back. Variables: drill_step, drill_fault_action.
-- name: "A fault: {{ drill_fault_action ~ ' ' ~ drill_step.name ~ ' (' ~ drill_step.host ~ ')' }}"
+# Injects or heals one fault of the scenario. Variables: drill_step, drill_fault_action.
+- name: "Run the fault step: {{ drill_fault_action ~ ' ' ~ drill_step.name ~ ' (' ~ drill_step.host ~ ')' }}"
   ansible.builtin.include_role:
     name: lossless.mysql_ha.drill
     tasks_from: fault

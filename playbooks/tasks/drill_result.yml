@@ -1,6 +1,6 @@
 ---
-# What came of the fault, whoever acted. Sets drill_result (the failover's result, as the report takes it) and
-# drill_performed_by.
+# Determines the outcome of the fault, whether a manager or the playbook acted. Sets drill_result (the failover result
+# in the report's format) and drill_performed_by.
 - name: Wait for the managers to act
   ansible.builtin.include_role:
     name: lossless.mysql_ha.drill

@@ -1,11 +1,11 @@
 ---
-# One failover and its report. Variables: failover_mode.
-- name: Where the journal is
+# Runs one failover and writes its report. Variables: failover_mode.
+- name: Check write access to the failover journal
   ansible.builtin.include_tasks: as_root.yml
   vars:
     as_root_for: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_journal_directory') }}"
 
-- name: Fail over, or say why not
+- name: Fail over and report the outcome
   block:
     - name: "Fail over ({{ failover_mode }})"
       become: "{{ as_root }}"
@@ -15,24 +15,24 @@
         accept_data_loss: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_accept_data_loss') }}"
         lower_k: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_lower_k') }}"
         block_budget: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_block_budget') }}"
-        # A manager that is refused tries again and again: a person comes next, not in vain.
+        # A manager that is refused keeps retrying. Wait for the lock, so that the operator's run goes next.
         lock_wait: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_lock_wait') }}"
         replication_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replication_password') }}"
         journal_directory: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_journal_directory') }}"
       register: mysql_ha_failover
 
   always:
-    # Whatever comes of it, it changes nothing of what was done or refused.
-    - name: Ask every member afterwards
+    # A failure here does not change the outcome of the failover.
+    - name: Read the topology afterwards
       lossless.mysql_ha.mysql_topology_info:
       register: mysql_ha_topology
       failed_when: false
 
-    - name: Topology
+    - name: Show the topology
       ansible.builtin.debug:
         msg: "{{ mysql_ha_topology.summary | default(mysql_ha_topology.msg) }}"
 
-    - name: Report
+    - name: Write the report
       ansible.builtin.include_tasks: artifact.yml
       when: mysql_ha_topology.summary is defined
       vars:

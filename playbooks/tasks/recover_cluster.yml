@@ -1,10 +1,10 @@
 ---
-- name: Where the journal is
+- name: Check write access to the failover journal
   ansible.builtin.include_tasks: as_root.yml
   vars:
     as_root_for: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_journal_directory') }}"
 
-- name: Quorum, a primary, and every member that can join
+- name: Restore quorum and the primary, and rejoin every member that can join
   become: "{{ as_root }}"
   lossless.mysql_ha.mysql_cluster:
     state: recovered
@@ -15,6 +15,6 @@
     journal_directory: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_journal_directory') }}"
   register: cluster_recovered
 
-- name: What was done
+- name: Show the steps taken
   ansible.builtin.debug:
     msg: "{{ cluster_recovered.plan + (['zero loss ' ~ cluster_recovered.zero_loss] if cluster_recovered.zero_loss else []) }}"

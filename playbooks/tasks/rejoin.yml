@@ -1,6 +1,6 @@
 ---
-# On the host that returns, twice at most: before its mysqld is started, and after that.
-- name: The way back
+# Runs on the rejoining host, at most twice: before mysqld is started, and after.
+- name: Rejoin the cluster
   lossless.mysql_ha.mysql_rejoin:
     name: "{{ inventory_hostname }}"
     way: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_way') }}"
@@ -9,9 +9,9 @@
     clone_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_clone_password') }}"
   register: rejoin_result
 
-- name: What was found, and done
+- name: Show the findings and the steps taken
   ansible.builtin.debug:
     msg: >-
-      {{ [inventory_hostname ~ ': ' ~ rejoin_result.state ~ ', way ' ~ rejoin_result.way ~ ', primary ' ~ rejoin_result.primary]
-         + ([rejoin_result.surplus ~ ' only here, archived in ' ~ rejoin_result.archive] if rejoin_result.surplus else [])
+      {{ [inventory_hostname ~ ': ' ~ rejoin_result.state ~ ', method ' ~ rejoin_result.way ~ ', primary ' ~ rejoin_result.primary]
+         + (['unacknowledged transactions ' ~ rejoin_result.surplus ~ ' archived in ' ~ rejoin_result.archive] if rejoin_result.surplus else [])
          + rejoin_result.why | map(attribute='message') | list + rejoin_result.steps }}

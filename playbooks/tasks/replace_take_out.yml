@@ -1,7 +1,7 @@
 ---
-# The old server leaves the row, or would: refused by name where fewer than k acknowledgers would be left, and for the
-# primary. Variable: replace_check.
-- name: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_old') ~ (' can be spared' if replace_check else ' is taken out of service') }}"
+# Takes the old server out of service in the membership record; with replace_check, only checks that this is possible.
+# Refused for the primary, and if fewer than k semi-sync replicas would remain.
+- name: "Take the old server out of service: {{ lookup('lossless.mysql_ha.value', 'mysql_ha_old') ~ (' (dry run)' if replace_check else '') }}"
   lossless.mysql_ha.mysql_member:
     name: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_old') }}"
     state: out_of_service

@@ -1,7 +1,7 @@
 ---
-# New servers become copies of the newest backup, and follow the primary, which gives them the binary log since then.
-# Variables: as of seed_clone.yml. The backup host was looked at before (seed_backup_host.yml).
-- name: From the newest backup
+# Clones new servers from the latest backup. They then replicate the binlog since that backup from the primary.
+# Variables: as in seed_clone.yml. seed_backup_host.yml has already checked the backup host.
+- name: Seed from the latest backup
   vars:
     seed_host: "{{ query('lossless.mysql_ha.hosts', 'backup') | first }}"
     seed_restored:
@@ -10,7 +10,7 @@
       port: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_seed_port') }}"
       foretold: "{{ hostvars[seed_host].seed_donor.donor }}"
   block:
-    - name: Who needs data, and whether these fit
+    - name: Check which servers need data and whether the backup suits them
       ansible.builtin.include_tasks:
         file: seed_clone.yml
         apply:
@@ -18,16 +18,16 @@
       vars:
         seed_looks: true
 
-    - name: The newest backup, as a server
+    - name: Start the latest backup as clone donor
       ansible.builtin.include_tasks: seed_donor.yml
       vars:
         donor_state: present
       when: seed_cloned.results | map(attribute='donor') | select | length > 0
 
-    - name: The data
+    - name: Clone from the restored backup
       ansible.builtin.include_tasks: seed_clone.yml
   always:
-    - name: Nobody needs that server any more
+    - name: Remove the clone donor
       ansible.builtin.include_tasks: seed_donor.yml
       vars:
         donor_state: absent

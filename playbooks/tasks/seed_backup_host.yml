@@ -1,39 +1,41 @@
 ---
-# Whether the newest backup can be a server here that others copy, before anything is begun. Variable: seed_new.
-- name: Whether the backup host answers
+# Checks, before any server is changed, that this host can serve the latest backup as clone donor. Variable: seed_new.
+- name: Ping the backup host
   ansible.builtin.ping:
   become: false
   ignore_unreachable: true
   register: seed_answer
 
-- name: The backup host answers
+- name: Check that the backup host is reachable
   ansible.builtin.assert:
     that: seed_answer.unreachable is not defined
-    fail_msg: "{{ inventory_hostname }} does not answer. Clone a member instead: -e mysql_ha_seed=clone. Nothing was done."
+    fail_msg: >-
+      Cannot seed from a backup: {{ inventory_hostname }} is unreachable. To clone a member instead, use -e
+      mysql_ha_seed=clone. Nothing was changed.
     quiet: true
 
-- name: Whether backups are kept here
+- name: Look for the backup configuration
   ansible.builtin.stat:
     path: /etc/lossless-mysql-ha/backup/stream.json
     get_checksum: false
   register: seed_kept
 
-- name: Backups are kept here
+- name: Check that backups are configured
   ansible.builtin.assert:
     that: seed_kept.stat.exists
     fail_msg: >-
-      {{ inventory_hostname }} keeps no backups yet: run the playbook lossless.mysql_ha.backup. Or clone a member instead:
-      -e mysql_ha_seed=clone. Nothing was done.
+      Cannot seed from a backup: {{ inventory_hostname }} has no backups yet. Run the playbook lossless.mysql_ha.backup,
+      or clone a member instead with -e mysql_ha_seed=clone. Nothing was changed.
     quiet: true
 
-- name: A place for restored copies
+- name: Create the directory for restored copies
   ansible.builtin.include_role:
     name: lossless.mysql_ha.backup
     tasks_from: place
   vars:
     backup_copy: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_into') }}"
 
-- name: A certificate, by which new members know it
+- name: Issue the clone donor's certificate
   ansible.builtin.include_role:
     name: lossless.mysql_ha.server
     tasks_from: certificate
@@ -41,7 +43,7 @@
     server_certificate_directory: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_into') | dirname }}/tls"
     server_certificate_group: lossless-mysql-backup
 
-- name: What it would be, and what speaks against it
+- name: Check that the clone donor can be started
   ansible.builtin.include_tasks:
     file: seed_donor.yml
     apply:

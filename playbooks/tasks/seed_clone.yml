@@ -1,9 +1,9 @@
 ---
-# New servers become copies of the best donor and follow the primary, one after the other; nobody counts on them yet.
-# Variables: seed_new (list), seed_members (list of members); seed_restored (instead of a member), seed_looks (only look),
-# seed_minds (the codes of those refusals that count already).
-# The loop's items are names, and the module keeps its passwords to itself, so its lines and its result can be shown.
-- name: Clone, and let it follow # noqa: no-log-password
+# Clones new servers from the best donor, one at a time, and starts replication. They are not registered yet.
+# Variables: seed_new (list), seed_members (list of members), seed_restored (a restored backup as donor instead of a
+# member), seed_looks (dry run), seed_minds (the only refusal codes that fail the task).
+# The loop items are names and the module hides its passwords, so the progress and the result can be shown.
+- name: Clone the server and start replication # noqa: no-log-password
   lossless.mysql_ha.mysql_clone:
     recipient: "{{ seed_name }}"
     members: "{{ seed_members }}"
@@ -28,7 +28,7 @@
     - seed_minds is not defined
       or seed_cloned.evidence.reasons | default([]) | map(attribute='code') | intersect(seed_minds) | length > 0
 
-- name: What was done
+- name: Show the steps taken
   ansible.builtin.debug:
     msg: "{{ seed_each.plan or seed_each.why }}"
   loop: "{{ seed_cloned.results }}"

@@ -1,9 +1,9 @@
 ---
-# The newest backup, as a server on the backup host that new members are cloned from. Variables: seed_new, donor_state.
-- name: "The newest backup, as a server: {{ donor_state }}"
+# Runs the latest backup as a clone donor on the backup host, or removes it. Variables: seed_new, donor_state.
+- name: "Set the state of the backup's clone donor: {{ donor_state }}"
   lossless.mysql_ha.mysql_donor:
     state: "{{ donor_state }}"
-    # Each run has its own, by whom it is for.
+    # Each run has its own directory, named after its first recipient.
     into: "{{ donor_place }}/donor-{{ seed_new | first }}"
     directory: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_backup_directory', host=donor_host) }}"
     cluster: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_cluster') }}"
@@ -17,7 +17,7 @@
   become_user: lossless-mysql-backup
   register: seed_donor
   vars:
-    # That user's home is the repository, in which nobody but the services writes.
+    # This user's home directory is the backup repository, which only the services may write to.
     ansible_remote_tmp: /tmp
     donor_host: "{{ query('lossless.mysql_ha.hosts', 'backup') | first }}"
     donor_place: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_into', host=donor_host) | dirname }}"

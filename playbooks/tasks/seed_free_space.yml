@@ -1,10 +1,10 @@
 ---
-# What is free where the data directory of a new server lies, for the check before the clone. Sets seed_free_bytes.
-- name: File systems
+# Sets seed_free_bytes, the free disk space for the new server's data directory, which is checked before the clone.
+- name: Gather the mounted file systems
   ansible.builtin.setup:
     gather_subset: [mounts]
 
-- name: Free where the data directory is
+- name: Record the free space for the data directory
   ansible.builtin.set_fact:
     seed_free_bytes: "{{ (seed_mounts | sort(attribute='mount') | last).size_available }}"
   when: seed_mounts | length > 0

@@ -1,36 +1,36 @@
 ---
-# The manager, the comparison and the backups know members and passwords from files of their own. Where they are installed,
-# and for this cluster, these are written anew.
-- name: What is configured here
+# The manager, the consistency checks and the backups read members and passwords from their own configuration files.
+# Rewrites those files where the service is installed for this cluster.
+- name: Look for consistency check configurations
   ansible.builtin.find:
     paths: /etc/lossless-mysql-ha/consistency
     patterns: "*.json"
   register: services_comparison
 
-- name: Whether backups are taken here
+- name: Look for the backup configuration
   ansible.builtin.stat:
     path: /etc/lossless-mysql-ha/backup/stream.json
     get_checksum: false
   register: services_backup
 
-- name: Whether a manager watches it here
+- name: Check whether a manager on this host monitors the cluster
   ansible.builtin.include_role:
     name: lossless.mysql_ha.manager
     tasks_from: watched
 
-- name: The manager
+- name: Reconfigure the manager
   ansible.builtin.include_role:
     name: lossless.mysql_ha.manager
   vars:
     manager_forget_clusters: false
   when: manager_watches.ours | length > 0
 
-- name: The comparison
+- name: Update the consistency checks
   ansible.builtin.include_role:
     name: lossless.mysql_ha.consistency
   when: services_comparison.files | length > 0
 
-- name: The backups
+- name: Update the backup services
   ansible.builtin.include_role:
     name: lossless.mysql_ha.backup
   when: services_backup.stat.exists

@@ -1,14 +1,14 @@
 ---
-# What the cluster is now, on the screen and as a report. Variables: status_name, status_title.
-- name: Ask every member
+# Shows the cluster status and writes it as a report. Variables: status_name, status_title.
+- name: Read the topology
   lossless.mysql_ha.mysql_topology_info:
   register: mysql_ha_topology
 
-- name: Topology
+- name: Show the topology
   ansible.builtin.debug:
     msg: "{{ mysql_ha_topology.summary }}"
 
-- name: Report
+- name: Write the report
   ansible.builtin.include_tasks: artifact.yml
   vars:
     artifact_name: "{{ status_name }}"

@@ -1,13 +1,13 @@
 ---
-- name: Whether there is anything to look at
-  ansible.builtin.include_tasks: foretold.yml
+- name: Skip what check mode cannot predict
+  ansible.builtin.include_tasks: end_check_mode_on_new_hosts.yml
 
-- name: Whether a manager watches it here
+- name: Check whether a manager on this host monitors the cluster
   ansible.builtin.include_role:
     name: lossless.mysql_ha.manager
     tasks_from: watched
 
-- name: The manager
+- name: Reconfigure the manager
   ansible.builtin.include_role:
     name: lossless.mysql_ha.manager
   vars:

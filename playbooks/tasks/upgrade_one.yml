@@ -1,11 +1,11 @@
 ---
-# One server that nobody writes on, and then the cluster as well as before.
-- name: The newest release
+# Upgrades one server that takes no writes, then waits until the cluster is healthy again.
+- name: Install the latest release
   ansible.builtin.include_role:
     name: lossless.mysql_ha.server
     tasks_from: upgrade
 
-- name: The cluster is well before the next server's turn
+- name: Wait until the cluster is healthy before upgrading the next server
   delegate_to: "{{ query('lossless.mysql_ha.hosts', 'control') | first }}"
   become: false
   lossless.mysql_ha.mysql_topology_info:

@@ -1,88 +1,89 @@
 ---
-# What each playbook is asked for one run. AWX's surveys are made of it; docs/variables.md has all variables.
+# The per-run arguments of each playbook. The AWX surveys are generated from them; docs/variables.md lists all
+# variables.
 argument_specs:
   site:
     short_description: Deploy or converge a semi-sync cluster
     options:
       mysql_ha_expendable:
-        description: Members whose data may be replaced by a clone
+        description: Members whose data may be overwritten by a clone
         type: str
       mysql_ha_restart_primary:
-        description: May a primary be restarted?
+        description: Allow a restart of the primary?
         type: bool
   status:
-    short_description: Say what the cluster is
+    short_description: Show the cluster status
     options: {}
   switchover:
-    short_description: Move the primary while all is well
+    short_description: Switch over to a new primary (planned)
     options:
       mysql_ha_primary:
-        description: Who is to be primary; auto chooses
+        description: The new primary; auto selects one
         type: str
   failover:
-    short_description: Replace a primary that is dead
+    short_description: Fail over from a failed primary
     options:
       mysql_ha_primary:
-        description: Who is to be primary; auto chooses
+        description: The new primary; auto selects one
         type: str
       mysql_ha_accept_data_loss:
-        description: Your name, to go on although transactions may be lost
+        description: Your name, to proceed although transactions may be lost
         type: str
       mysql_ha_lower_k:
-        description: When too few acknowledgers are left
+        description: Whether to lower k when too few semi-sync replicas remain
         type: str
         choices: [never, to_remaining]
   rejoin:
-    short_description: Bring the old primary back
+    short_description: Rejoin the old primary as a replica
     options:
       mysql_ha_returning:
-        description: The server that comes back
+        description: The server to rejoin
         type: str
         required: true
       mysql_ha_way:
-        description: How
+        description: The rejoin method
         type: str
         choices: [auto, rewind, clone]
       mysql_ha_given_up:
-        description: Transactions that you give up (a GTID set)
+        description: Transactions that you accept as lost (a GTID set)
         type: str
   add_replica:
-    short_description: Make a new server a member
+    short_description: Add a replica
     options:
       mysql_ha_new:
-        description: The new server, which is in the inventory
+        description: The new server; it must be in the inventory
         type: str
         required: true
       mysql_ha_seed:
-        description: Where its data come from
+        description: The source of its data
         type: str
         choices: [clone, backup]
       mysql_ha_donor:
-        description: The member to copy; empty chooses
+        description: The clone donor; leave empty to select one automatically
         type: str
   replace_server:
-    short_description: Replace a server that is gone for good
+    short_description: Replace a permanently lost server
     options:
       mysql_ha_old:
-        description: The server that is replaced
+        description: The server to replace
         type: str
         required: true
       mysql_ha_new:
-        description: The new server, which is in the inventory
+        description: The new server; it must be in the inventory
         type: str
         required: true
       mysql_ha_seed:
-        description: Where its data come from
+        description: The source of its data
         type: str
         choices: [clone, backup]
       mysql_ha_donor:
-        description: The member to copy; empty chooses
+        description: The clone donor; leave empty to select one automatically
         type: str
   upgrade:
-    short_description: Install the newest release of the series
+    short_description: Upgrade to the latest release of the MySQL series
     options: {}
   change_passwords:
-    short_description: Take over the passwords of the credential
+    short_description: Rotate the passwords to those in the credential
     options: {}
   manager:
     short_description: Install or update the manager
@@ -94,58 +95,58 @@ argument_specs:
     short_description: Install or update the backups
     options: {}
   point_in_time:
-    short_description: Bring any second back on the backup host
+    short_description: Run a point-in-time recovery (PITR) on the backup host
     options:
       mysql_ha_restore_table:
-        description: What happened to this table (schema.table)?
+        description: Search for changes to this table (schema.table)
         type: str
       mysql_ha_restore_before:
-        description: As it was before this transaction (uuid:number)
+        description: Restore to just before this transaction (uuid:number)
         type: str
       mysql_ha_restore_until:
-        description: Or at this moment (2026-12-23 14:00:00, UTC)
+        description: Or restore to this time (2026-12-23 14:00:00, UTC)
         type: str
       mysql_ha_restore_state:
-        description: absent removes the copy
+        description: absent removes the restored copy
         type: str
         choices: [present, absent]
   recover_table:
-    short_description: Put one table of the past beside the live one
+    short_description: Restore one table into a staging table on the primary
     options:
       mysql_ha_restore_table:
         description: The table (schema.table)
         type: str
         required: true
       mysql_ha_restore_before:
-        description: As it was before this transaction (uuid:number)
+        description: Restore to just before this transaction (uuid:number)
         type: str
       mysql_ha_restore_until:
-        description: Or at this moment (2026-12-23 14:00:00, UTC)
+        description: Or restore to this time (2026-12-23 14:00:00, UTC)
         type: str
       mysql_ha_recover_action:
-        description: What becomes of it
+        description: What to do with the restored table
         type: str
         choices: [compare, merge, swap, export, discard]
   restore_verification:
-    short_description: Restore a backup and compare it
+    short_description: Restore a backup and compare it with the primary
     options:
       mysql_ha_verify_backup:
-        description: The backup's name; empty takes the next in turn
+        description: The backup's name; leave empty for the next in rotation
         type: str
   consistency:
-    short_description: Compare the primary with its replicas
+    short_description: Check that the replicas are consistent with the primary
     options:
       mysql_ha_consistency_include:
-        description: Only these tables (schema.table, with commas)
+        description: Only these tables (schema.table, comma-separated)
         type: str
   consistency_service:
-    short_description: Install the timers that compare
+    short_description: Schedule the consistency checks
     options: {}
   failover_drill:
-    short_description: Inject a fault under load and judge the failover
+    short_description: Inject a fault under load and verify the failover
     options:
       drill_scenario:
-        description: The fault
+        description: The fault to inject
         type: str
         required: true
         choices: [switchover, primary_crash, primary_hang]
@@ -153,41 +154,41 @@ argument_specs:
     short_description: Deploy or change an InnoDB Cluster
     options:
       mysql_ha_primary:
-        description: Who is to be primary; auto chooses
+        description: The new primary; auto selects one
         type: str
       mysql_ha_remove:
-        description: Members that leave
+        description: Members to remove
         type: str
       mysql_ha_expendable:
-        description: Members whose data may be replaced by a clone
+        description: Members whose data may be overwritten by a clone
         type: str
       mysql_ha_migrate:
-        description: May servers that are in use become a group?
+        description: Allow converting servers that are in use into a group?
         type: bool
   router:
     short_description: Install or update the Routers
     options:
       router_upgrade:
-        description: Install the newest release?
+        description: Upgrade to the latest release?
         type: bool
         required: true
   recover_cluster:
-    short_description: Make an InnoDB Cluster serve again
+    short_description: Recover an InnoDB Cluster from an outage
     options:
       mysql_ha_accept_data_loss:
-        description: Your name, to go on although transactions may be lost
+        description: Your name, to proceed although transactions may be lost
         type: str
       mysql_ha_expendable:
-        description: Members whose data may be replaced by a clone
+        description: Members whose data may be overwritten by a clone
         type: str
   cluster_drill:
-    short_description: Make a fault in an InnoDB Cluster under load
+    short_description: Inject a fault into an InnoDB Cluster under load
     options:
       drill_scenario:
-        description: The fault
+        description: The fault to inject
         type: str
         required: true
         choices: [primary_crash, primary_hang]
   dissolve_cluster:
-    short_description: Go back from an InnoDB Cluster to semi-sync
+    short_description: Convert an InnoDB Cluster back to semi-sync replication
     options: {}

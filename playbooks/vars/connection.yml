@@ -1,4 +1,4 @@
 ---
-# Values that several playbooks use; see docs/variables.md. How the servers are reached says the lookup connection.
+# Values shared by several playbooks; see docs/variables.md. The connection lookup provides the connection options.
 mysql_ha_cluster_name: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_cluster') }}"
 mysql_ha_reports: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_report_directory') or (lookup('ansible.builtin.env', 'PWD') or '.') ~ '/reports' }}"

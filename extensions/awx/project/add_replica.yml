@@ -1,3 +1,3 @@
 ---
-- name: Make a new server a member
+- name: Add a replica
   ansible.builtin.import_playbook: lossless.mysql_ha.add_replica

@@ -1,3 +1,3 @@
 ---
-- name: Make a fault in an InnoDB Cluster under load
+- name: Inject a fault into an InnoDB Cluster under load
   ansible.builtin.import_playbook: lossless.mysql_ha.cluster_drill

@@ -1,3 +1,3 @@
 ---
-- name: Compare the primary with its replicas
+- name: Check that the replicas are consistent with the primary
   ansible.builtin.import_playbook: lossless.mysql_ha.consistency

@@ -1,3 +1,3 @@
 ---
-- name: Install the timers that compare
+- name: Schedule the consistency checks
   ansible.builtin.import_playbook: lossless.mysql_ha.consistency_service

@@ -1,3 +1,3 @@
 ---
-- name: Go back from an InnoDB Cluster to semi-sync
+- name: Convert an InnoDB Cluster back to semi-sync replication
   ansible.builtin.import_playbook: lossless.mysql_ha.dissolve_cluster

@@ -1,3 +1,3 @@
 ---
-- name: Replace a primary that is dead
+- name: Fail over from a failed primary
   ansible.builtin.import_playbook: lossless.mysql_ha.failover

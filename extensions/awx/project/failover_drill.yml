@@ -1,3 +1,3 @@
 ---
-- name: Make a fault under load
+- name: Inject a fault under load and verify the failover
   ansible.builtin.import_playbook: lossless.mysql_ha.failover_drill

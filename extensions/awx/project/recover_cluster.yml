@@ -1,3 +1,3 @@
 ---
-- name: Make an InnoDB Cluster serve again
+- name: Recover an InnoDB Cluster from an outage
   ansible.builtin.import_playbook: lossless.mysql_ha.recover_cluster

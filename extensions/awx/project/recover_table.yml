@@ -1,3 +1,3 @@
 ---
-- name: Put one table of the past beside the live one
+- name: Restore one table into a staging table on the primary
   ansible.builtin.import_playbook: lossless.mysql_ha.recover_table

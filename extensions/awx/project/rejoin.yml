@@ -1,3 +1,3 @@
 ---
-- name: Bring the old primary back
+- name: Rejoin the old primary as a replica
   ansible.builtin.import_playbook: lossless.mysql_ha.rejoin

@@ -1,3 +1,3 @@
 ---
-- name: Replace a server that is gone for good
+- name: Replace a permanently lost server
   ansible.builtin.import_playbook: lossless.mysql_ha.replace_server

@@ -1,3 +1,3 @@
 ---
-- name: Say what the cluster is
+- name: Show the cluster status
   ansible.builtin.import_playbook: lossless.mysql_ha.status

@@ -1,3 +1,3 @@
 ---
-- name: Move the primary while all is well
+- name: Switch over to a new primary (planned)
   ansible.builtin.import_playbook: lossless.mysql_ha.switchover

@@ -1,3 +1,3 @@
 ---
-- name: Install the newest release of the series
+- name: Upgrade to the latest release of the MySQL series
   ansible.builtin.import_playbook: lossless.mysql_ha.upgrade

@@ -1,6 +1,6 @@
 ---
-# Kill mysqld on the primary, and see to it that systemd does not start it again. Runs on hosts: mysql.
-- name: Who is primary
+# Kills mysqld on the primary and prevents systemd from restarting it. Runs on hosts: mysql.
+- name: Find the primary
   ansible.builtin.include_tasks: primary.yml
 
 - name: Stop the manager, which would fail over before the playbook under test
@@ -8,31 +8,31 @@
   vars:
     manager_state: stopped
 
-- name: Kill it
+- name: Kill the primary
   when: inventory_hostname == molecule_primary
   block:
-    - name: Directory of the drop-in
+    - name: Create the drop-in directory
       ansible.builtin.file:
         path: /run/systemd/system/mysql.service.d
         state: directory
         mode: "0755"
 
-    - name: No automatic restart
+    - name: Disable automatic restarts
       ansible.builtin.copy:
         content: "[Service]\nRestart=no\n"
         dest: /run/systemd/system/mysql.service.d/zz-molecule.conf
         mode: "0644"
 
-    - name: Tell systemd
+    - name: Reload systemd
       ansible.builtin.systemd_service:
         daemon_reload: true
 
-    - name: SIGKILL
+    - name: Send SIGKILL to mysqld
       ansible.builtin.command:
         argv: [systemctl, kill, --signal=KILL, mysql.service]
       changed_when: true
 
-    - name: It is dead
+    - name: Wait for the unit to fail
       ansible.builtin.command:
         argv: [systemctl, is-failed, mysql.service]
       register: failed_state

@@ -1,7 +1,7 @@
 ---
-# Ask one server with its own client: nothing of the collection is between the question and the answer.
-# Variables: question (SQL that returns one value), answer (what it must be); retried, because replication takes a moment.
-- name: "Ask: {{ question }}"
+# Queries one server with the mysql client, so that the result does not depend on the collection.
+# Variables: question (SQL that returns one value), answer (the expected value). Retries to allow for replication lag.
+- name: Query {{ question }}
   ansible.builtin.command:
     argv: [mysql, --batch, --skip-column-names, --execute, "{{ question }}"]
   register: asked

@@ -1,8 +1,8 @@
 ---
-# Every variable is described in meta/argument_specs.yml. The values of mysql_ha_* are shared by all roles and
-# playbooks of the collection; setting them in group_vars is the usual way to configure this role.
+# Every variable is described in meta/argument_specs.yml. The mysql_ha_* variables are shared by all roles and playbooks
+# of the collection; set them in group_vars to configure this role.
 
-# --- what is kept ---
+# --- cluster and binlog archiving ---
 backup_cluster: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_cluster') }}"
 backup_members: "{{ query('lossless.mysql_ha.members') }}"
 backup_stream_user: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_stream_user') }}"
@@ -10,14 +10,14 @@ backup_stream_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_stream_p
 backup_stream_engine: native
 backup_ca_cert: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_ca_cert') }}"
 
-# --- full backups, by timers ---
+# --- scheduled full backups ---
 backup_fulls:
   - name: clone
     on_calendar: "*-*-* 01:10:00"
 backup_full_user: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_backup_user') }}"
 backup_full_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_backup_password', optional=true) }}"
 
-# --- where and how ---
+# --- storage and retention ---
 backup_directory: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_backup_directory') }}"
 backup_compress: true
 backup_key_file: ""
@@ -26,19 +26,19 @@ backup_keep_days: "{{ backup_promise_days }}"
 backup_keep_fulls: 2
 backup_retention_on_calendar: "*-*-* 05:10:00"
 
-# --- whether they can be restored ---
+# --- restore verification ---
 backup_verification_on_calendar: "*-*-* 03:40:00"
 backup_verification_into: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_restore_into') | dirname }}/verification"
 backup_verification_include: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_consistency_include') }}"
 backup_verification_exclude: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_consistency_exclude') }}"
 backup_verification_assertions: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_consistency_assertions') }}"
 
-# --- the catalogue, for managers ---
+# --- the catalogue service, for managers ---
 backup_listen_address: 127.0.0.1
 backup_listen_port: 8307
 backup_token: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_backup_token') }}"
 
-# --- copies off-site ---
+# --- off-site copies ---
 backup_offsite_remote: ""
 backup_offsite_config: /etc/lossless-mysql-ha/backup/rclone.conf
 backup_offsite_on_calendar: "*:0/15"
@@ -46,7 +46,7 @@ backup_offsite_bandwidth: 0
 backup_offsite_bring_back: ""
 
 # --- the host ---
-# What begins with __backup_ comes from vars/<family of operating systems>.yml, read after the arguments were checked.
+# The __backup_ variables come from vars/<OS family>.yml, which is loaded after argument validation.
 backup_packages: "{{ __backup_packages | default([]) }}"
 backup_python: "{{ __backup_python | default('/usr/bin/python3') }}"
 backup_install_from: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_install_from') }}"

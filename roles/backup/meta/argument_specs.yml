@@ -1,17 +1,18 @@
 ---
-# The defaults are in defaults/main.yml, next to where they come from.
-# No no_log for what holds dictionaries: each value in it would be hidden wherever it occurs, the letter of a zone as well.
+# The defaults are in defaults/main.yml.
+# Options that hold dictionaries have no no_log: Ansible would mask each of their values everywhere, even a one-letter
+# zone.
 argument_specs:
   main:
-    short_description: Keeps a cluster's binary log and full backups on a backup host, and says what can be restored
+    short_description: Binlog archiving, full backups and the backup catalogue on a backup host
     description:
-      - Installs, on a host that is no database host, the service that receives the primary's binary log
-        (C(lossless-mysql-ha-stream.service)), a timer for each full backup of O(backup_fulls)
-        (C(lossless-mysql-ha-full@NAME.timer)), the timer that removes what no promise needs, and the service that tells
-        managers what can be restored.
-      - The database hosts hold no credential of this host. Three system users share the repository. One writes, and
-        cannot change or remove what is finished; one reads; one removes, and has neither a credential nor the key.
-      - A host keeps one cluster. Where the configuration of another one is, the role refuses before it changes anything.
+      - Installs, on a host that is not a database host, the binlog archiver (C(lossless-mysql-ha-stream.service)), a
+        timer for each full backup in O(backup_fulls) (C(lossless-mysql-ha-full@NAME.timer)), the retention timer, and
+        the catalogue service, which reports to managers what can be restored.
+      - The database hosts hold no credentials for this host. Three system users share the repository. One writes but
+        cannot change or delete finished files, one reads, and one deletes but has neither database credentials nor
+        the key.
+      - A host backs up one cluster. If it is configured for another cluster, the role fails before it changes anything.
     options:
       backup_cluster:
         description:
@@ -19,12 +20,12 @@ argument_specs:
         type: str
       backup_members:
         description:
-          - The servers, as the modules take them.
+          - The servers, in the format of the modules' C(members) option.
         type: list
         elements: dict
       backup_stream_user:
         description:
-          - The account that receives the log, of the duty V(stream).
+          - The account of the binlog archiver (duty V(stream)).
         type: str
       backup_stream_password:
         description:
@@ -34,25 +35,26 @@ argument_specs:
         no_log: true
       backup_stream_engine:
         description:
-          - Who receives the log. With V(native) the stream does; V(mysqlbinlog) is MySQL's own client, for rules that demand
-            it, and for accounts that log in by something that PyMySQL cannot do. Its packages are installed.
+          - The program that receives the binlog. V(native) is the archiver's built-in client. V(mysqlbinlog) is
+            MySQL's own client, for policies that require it and for authentication methods that PyMySQL does not
+            support. The role installs its packages.
         type: str
         choices: [native, mysqlbinlog]
       backup_fulls:
         description:
-          - The full backups. Each has C(name) (small letters, digits, underscores; begins with a letter) and C(on_calendar)
-            (when, as C(systemd.time) writes it). C(method) is V(clone) (the default), V(mydumper) or V(mysqldump); its
-            program is installed.
-          - C(source), C(program), C(compress), C(checksums), C(threads), C(data_bandwidth) and C(network_bandwidth) are those
-            of M(lossless.mysql_ha.mysql_backup). C(tries) says how often a backup is tried, ten minutes apart, before it has
-            failed.
-          - The default is one clone every night. With an empty list no full backup is taken, and so nothing can be restored
-            unless they are taken in another way.
+          - The full backup schedules. Each has C(name) (lowercase letters, digits and underscores, starting with a
+            letter) and C(on_calendar) (a C(systemd.time) calendar expression). C(method) is V(clone) (the default),
+            V(mydumper) or V(mysqldump); the role installs its program.
+          - C(source), C(program), C(compress), C(checksums), C(threads), C(data_bandwidth) and C(network_bandwidth)
+            are as in M(lossless.mysql_ha.mysql_backup). C(tries) is the number of attempts, ten minutes apart, before
+            the backup fails.
+          - The default is one clone every night. With an empty list no full backup is taken, so nothing can be
+            restored unless you take them in another way.
         type: list
         elements: dict
       backup_full_user:
         description:
-          - The account that takes full backups, of the duty V(backup).
+          - The account that takes full backups (duty V(backup)).
         type: str
       backup_full_password:
         description:
@@ -61,122 +63,127 @@ argument_specs:
         no_log: true
       backup_ca_cert:
         description:
-          - The CA file, on this host, by which the servers are verified.
+          - The CA file on this host that verifies the servers' certificates.
         type: path
       backup_directory:
         description:
-          - The repository. It belongs on a disk of its own; nobody but the services' users can read it.
+          - The backup repository. Put it on a dedicated disk. Only the services' users can read it.
         type: path
       backup_compress:
         description:
-          - Whether files of the log are compressed once they are whole, and full backups that do not say it themselves.
+          - Whether to compress completed binlog files, and full backups whose schedule does not set C(compress).
         type: bool
       backup_key_file:
         description:
-          - A file with a key (32 bytes as base64, mode 0600, owned by C(lossless-mysql-backup)) to encrypt with. Keep a copy
-            where the backups are not. Empty for no encryption; required where C(binlog_encryption) is on at the servers,
-            for the log arrives decrypted.
+          - The encryption key file (32 bytes as base64, mode 0600, owned by C(lossless-mysql-backup)). Keep a copy
+            apart from the backups. Empty for no encryption. Required if the servers use C(binlog_encryption), because
+            the binlog arrives decrypted.
         type: str
       backup_promise_days:
         description:
-          - Any second of so many days is to be restorable.
+          - The point-in-time recovery (PITR) window, in days. Every second in it must be restorable.
         type: float
       backup_keep_days:
         description:
-          - Everything that is needed for so many days is kept.
+          - The retention period, in days. Everything needed to restore to a point in it is kept.
         type: float
       backup_keep_fulls:
         description:
-          - So many of the newest full backups are kept at least.
+          - The minimum number of recent full backups to keep.
         type: int
       backup_retention_on_calendar:
         description:
-          - When what is not needed any more is removed, as C(systemd.time) writes it.
+          - When retention deletes expired backups, as a C(systemd.time) calendar expression.
         type: str
       backup_verification_on_calendar:
         description:
-          - When a full backup is restored and compared with the live primary, as C(systemd.time) writes it. Each method has its
-            turn. Needs C(mysqld) on this host, which the method V(clone) installs, and room for all data.
-          - Empty for never. Nothing is compared, either, where O(backup_fulls) is empty.
+          - When a full backup is restored and compared with the live primary, as a C(systemd.time) calendar
+            expression. The backup methods take turns. Needs C(mysqld) on this host, which the method V(clone)
+            installs, and disk space for all data.
+          - Empty disables verification, as does an empty O(backup_fulls).
         type: str
       backup_verification_into:
         description:
-          - Where the copy lies meanwhile. It is removed afterwards. Reports go into C(reports) beside it.
+          - The directory of the temporary restored copy, which is removed afterwards. Reports go to the sibling
+            directory C(reports).
         type: path
       backup_verification_include:
         description:
-          - The tables that are compared, as the playbook C(consistency) takes them. Empty for all.
+          - The tables to compare, in the format of the playbook C(consistency). Empty for all.
         type: list
         elements: str
       backup_verification_exclude:
         description:
-          - Tables that are not compared.
+          - The tables to exclude from the comparison.
         type: list
         elements: str
       backup_verification_assertions:
         description:
-          - What has to hold on the copy and on the primary; see docs/consistency-assertions.md.
+          - Business assertions that must hold on the copy and on the primary; see docs/consistency-assertions.md.
         type: list
         elements: dict
       backup_listen_address:
         description:
-          - Where the catalogue is told. It is plain HTTP; for managers on other hosts put a proxy with TLS in front of it.
+          - The listen address of the catalogue service. It uses plain HTTP; for managers on other hosts, put a TLS
+            proxy in front of it.
         type: str
       backup_listen_port:
         description:
-          - Its port.
+          - The port of the catalogue service.
         type: int
       backup_token:
         description:
-          - Who has it may read the catalogue, and nothing else. Empty for no catalogue over HTTP.
+          - The token that grants read access to the catalogue, and nothing else. Empty disables the catalogue service.
         type: str
         no_log: true
       backup_offsite_remote:
         description:
-          - Where everything that is closed is copied to, as C(rclone) names it, for example V(offsite:bucket/ledger). Each
-            cluster needs a path of its own. Empty for nowhere.
+          - The C(rclone) remote path to which all finished files are copied, for example V(offsite:bucket/ledger).
+            Each cluster needs its own path. Empty disables off-site copies.
         type: str
       backup_offsite_config:
         description:
-          - The configuration file of C(rclone) on this host, with that remote and its secrets. It has to be there; this role
-            gives it to the user who copies, and changes nothing in it.
+          - The C(rclone) configuration file on this host, with that remote and its secrets. It must exist. The role
+            makes the off-site user its owner and does not change its content.
         type: path
       backup_offsite_on_calendar:
         description:
-          - When it is looked whether there is something to copy, as C(systemd.time) writes it.
+          - When to check for new files to copy, as a C(systemd.time) calendar expression.
         type: str
       backup_offsite_bandwidth:
         description:
-          - MiB a second that copying takes at most. V(0) for no limit.
+          - The bandwidth limit for off-site copies, in MiB/s. V(0) for no limit.
         type: int
       backup_offsite_bring_back:
         description:
-          - For one run, on a new backup host, with C(-e). V(all) brings the whole repository back from O(backup_offsite_remote)
-            before the stream begins, V(newest) only the newest full backup and the stream from there on.
+          - Set with C(-e) for one run on a new backup host. V(all) downloads the whole repository from
+            O(backup_offsite_remote) before binlog archiving starts. V(newest) downloads only the latest full backup
+            and the archived binlog after it.
         type: str
         choices: ["", all, newest]
       backup_packages:
         description:
-          - Packages that the services need. The default goes by the operating system.
+          - The packages that the services need. The default depends on the operating system.
         type: list
         elements: str
       backup_python:
         description:
-          - The Python (3.9 or later, with PyMySQL) that runs them. The default goes by the operating system.
+          - The Python interpreter (3.9 or later, with PyMySQL) of the services. The default depends on the operating
+            system.
         type: path
       backup_install_from:
         description:
-          - Where the programs of the full backups' methods come from, as C(server_install_from) has it for the servers. With
-            V(present) nothing is installed.
+          - The package source of the backup programs, with the same choices as C(server_install_from). V(present)
+            installs nothing.
         type: str
         choices: [distribution, mysql_repository, percona_repository, present]
   place:
-    short_description: Make the directory in which restored copies lie
+    short_description: Create the directory for restored copies
     description:
-      - A directory that belongs to somebody else is refused, and stays as it is.
+      - Fails, and changes nothing, if the directory belongs to another user.
     options:
       backup_copy:
         description:
-          - Where a copy will go; the directory above it is meant.
+          - The path of a restored copy. Its parent directory is created.
         type: path
         required: true

@@ -1,7 +1,7 @@
 ---
 galaxy_info:
   author: lossless.mysql_ha maintainers
-  description: Keeps the binary log of a MySQL cluster on a backup host, live, and says what can be restored
+  description: Continuous binlog archiving and full backups of a MySQL cluster, for point-in-time recovery
   license: GPL-3.0-or-later
   min_ansible_version: "2.19"
   platforms:

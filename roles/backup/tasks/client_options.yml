@@ -1,5 +1,5 @@
 ---
-- name: Options | the directory
+- name: Options | Create the option file directory
   ansible.builtin.file:
     path: "{{ __backup_client_options | dirname }}"
     state: directory
@@ -8,7 +8,7 @@
     mode: "0755"
 
 # The packages of repo.mysql.com read /etc/my.cnf only.
-- name: Options | the directory is read
+- name: Options | Include the directory from /etc/my.cnf
   ansible.builtin.lineinfile:
     path: /etc/my.cnf
     regexp: "^!includedir +/etc/my.cnf.d/? *$"
@@ -20,10 +20,10 @@
     mode: "0644"
   when: ansible_facts.os_family == 'RedHat'
 
-- name: Options | of mysqldump alone
+- name: Options | Write the mysqldump options
   ansible.builtin.copy:
     content: |
-      # Written by the role lossless.mysql_ha.backup: a dump by hand is one of a single moment, and locks nobody out.
+      # Written by the role lossless.mysql_ha.backup: makes a manual dump a consistent snapshot that locks no tables.
       [mysqldump]
       single-transaction
     dest: "{{ __backup_client_options }}"

@@ -1,36 +1,36 @@
 ---
-- name: The role backup
+- name: Run the role backup
   tags: [mysql_ha_backup]
   block:
-    - name: Check this host, and what is wanted
+    - name: Check the variables and the host
       ansible.builtin.include_tasks: preflight.yml
 
-    - name: What the services need
+    - name: Install the packages and the library
       ansible.builtin.include_tasks: install.yml
 
-    - name: Users and directories
+    - name: Create the users and directories
       ansible.builtin.include_tasks: users.yml
 
-    - name: What cannot be foretold
+    - name: Report what check mode cannot predict
       ansible.builtin.debug:
-        msg: "{{ inventory_hostname }} keeps no backups yet: their users, services and timers would be made."
+        msg: "{{ inventory_hostname }} is not a backup host yet: the backup users, services and timers would be created."
       when: ansible_check_mode and __backup_users_made is changed
 
-    - name: Copies off-site, and what comes back from there
+    - name: Configure off-site copies, and download the repository if requested
       ansible.builtin.include_tasks: offsite.yml
       when: backup_offsite_remote != '' and not (ansible_check_mode and __backup_users_made is changed)
 
-    - name: Configurations, services and timers
+    - name: Configure the services and timers
       ansible.builtin.include_tasks: service.yml
       when: not (ansible_check_mode and __backup_users_made is changed)
 
-    - name: Restored by a timer, or not
+    - name: Enable or disable scheduled restore verification
       ansible.builtin.include_tasks: "verification{{ '' if __backup_is_verified else '_stop' }}.yml"
       when: not ansible_check_mode
 
-    - name: Copies off-site by a timer, or none
+    - name: Enable or disable scheduled off-site copies
       ansible.builtin.include_tasks: "{{ 'offsite_service' if backup_offsite_remote else 'offsite_stop' }}.yml"
       when: not ansible_check_mode
 
-    - name: Full backups that are no longer wanted
+    - name: Remove obsolete full backup schedules
       ansible.builtin.include_tasks: remove.yml

@@ -1,6 +1,7 @@
 ---
-# Copies off-site. What comes back from there has to be here before custody makes a repository in the empty directory.
-- name: Off-site | whether rclone is here
+# Off-site copies. A download must finish before the ownership transfer service (custody) initializes a repository in
+# the empty directory.
+- name: Off-site | Look for rclone
   ansible.builtin.command:
     argv: [rclone, version]
   register: __backup_rclone
@@ -8,12 +9,12 @@
   check_mode: false
   failed_when: false
 
-- name: Off-site | what the distribution has
+- name: Off-site | Update the package index
   ansible.builtin.apt:
     update_cache: true
   when: __backup_rclone.rc != 0 and ansible_facts.os_family == 'Debian'
 
-- name: Off-site | rclone
+- name: Off-site | Install rclone
   ansible.builtin.include_role:
     name: lossless.mysql_ha.server
     tasks_from: packages
@@ -21,12 +22,12 @@
     server_install: [rclone]
   when: __backup_rclone.rc != 0
 
-- name: Off-site | a group for whoever copies
+- name: Off-site | Create the off-site group
   ansible.builtin.group:
     name: "{{ __backup_copier }}"
     system: true
 
-- name: Off-site | he reads the repository, and has the remote's login
+- name: Off-site | Create the off-site user, who reads the repository and holds the remote's credentials
   ansible.builtin.user:
     name: "{{ __backup_copier }}"
     comment: Copies backups of MySQL servers off-site
@@ -38,7 +39,7 @@
     home: "{{ backup_directory }}"
     create_home: false
 
-- name: Off-site | rclone's configuration is there, and nobody else reads it
+- name: Off-site | Restrict the rclone configuration to the off-site user
   ansible.builtin.file:
     path: "{{ backup_offsite_config }}"
     state: file
@@ -47,7 +48,7 @@
     mode: "0600"
   when: not ansible_check_mode
 
-- name: Off-site | configuration
+- name: Off-site | Write the configuration
   ansible.builtin.template:
     src: offsite.json.j2
     dest: "{{ __backup_configuration }}/offsite.json"
@@ -56,7 +57,7 @@
     mode: "0600"
   when: not ansible_check_mode
 
-- name: Off-site | the remote answers, and has nothing of another cluster
+- name: Off-site | Check that the remote is reachable and holds no other cluster's backups
   ansible.builtin.command:
     argv:
       - runuser
@@ -73,6 +74,6 @@
   changed_when: false
   when: not ansible_check_mode
 
-- name: Off-site | bring the repository back
-  ansible.builtin.include_tasks: offsite_bring.yml
+- name: Off-site | Download the repository
+  ansible.builtin.include_tasks: offsite_download.yml
   when: backup_offsite_bring_back != '' and not ansible_check_mode

@@ -1,10 +1,10 @@
 ---
-# The repository belongs to the user who removes. For this once he has the remote's login.
-- name: Off-site | while the repository comes back
+# The retention user owns the repository, so it gets the remote's credentials for the duration of the download.
+- name: Off-site | Download the repository with temporary credentials
   vars:
     __backup_lent: "{{ __backup_configuration }}/offsite-bring"
   block:
-    - name: Off-site | lend the remote's login
+    - name: Off-site | Copy the remote's credentials for the retention user
       ansible.builtin.copy:
         src: "{{ backup_offsite_config }}"
         remote_src: true
@@ -14,7 +14,7 @@
         mode: "0600"
       diff: false
 
-    - name: Off-site | from where it comes
+    - name: Off-site | Write the download configuration
       ansible.builtin.template:
         src: offsite.json.j2
         dest: "{{ __backup_lent }}.json"
@@ -24,8 +24,8 @@
       vars:
         backup_offsite_config: "{{ __backup_lent }}.conf"
 
-    # Hours, for a large one. Who runs this again after a broken connection finds it going on.
-    - name: Off-site | bring it
+    # A large repository takes hours. After a lost connection, run the playbook again to resume the download.
+    - name: Off-site | Run the download
       ansible.builtin.command:
         argv: "{{ __backup_bring + (['--newest'] if backup_offsite_bring_back == 'newest' else []) }}"
       vars:
@@ -46,11 +46,11 @@
       register: __backup_brought
       changed_when: __backup_brought.rc == 0 and (__backup_brought.stdout | from_json).changed
 
-    - name: Off-site | what came
+    - name: Off-site | Show the result of the download
       ansible.builtin.debug:
         msg: "{{ __backup_brought.stdout | from_json }}"
 
-    - name: Off-site | what is known of the copies is the copier's
+    - name: Off-site | Give the off-site state directory to the off-site user
       ansible.builtin.file:
         path: "{{ backup_directory }}/offsite"
         state: directory
@@ -59,7 +59,7 @@
         group: "{{ __backup_reader }}"
       when: __backup_brought is changed  # noqa: no-handler - has to be before the services start
   always:
-    - name: Off-site | take the login back
+    - name: Off-site | Remove the temporary credentials
       ansible.builtin.file:
         path: "{{ __backup_lent }}.{{ __backup_item }}"
         state: absent

@@ -1,5 +1,5 @@
 ---
-- name: Off-site | where the copier notes what is there
+- name: Off-site | Create the off-site state directory
   ansible.builtin.file:
     path: "{{ backup_directory }}/offsite"
     state: directory
@@ -7,7 +7,7 @@
     group: "{{ __backup_reader }}"
     mode: "0750"
 
-- name: Off-site | units
+- name: Off-site | Install the units
   ansible.builtin.template:
     src: "{{ __backup_item }}.j2"
     dest: "{{ __backup_units }}/lossless-mysql-ha-{{ __backup_item }}"
@@ -19,12 +19,12 @@
     loop_var: __backup_item
   register: __backup_offsite_written
 
-- name: Off-site | systemd reads them
+- name: Off-site | Reload systemd
   ansible.builtin.systemd_service:
     daemon_reload: true
   when: __backup_offsite_written is changed  # noqa: no-handler - has to be before the start
 
-- name: Off-site | by a timer
+- name: Off-site | Enable the timer
   ansible.builtin.systemd_service:
     name: lossless-mysql-ha-offsite.timer
     state: "{{ 'restarted' if __backup_offsite_written is changed else 'started' }}"

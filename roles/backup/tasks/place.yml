@@ -1,21 +1,23 @@
 ---
-# An entry point of its own: the directory above a restored copy, for copies and what lies beside them. Variable: backup_copy.
-- name: Place | whose the directory for copies is
+# Entry point: creates the parent directory of a restored copy, for copies and their related files. Variable:
+# backup_copy.
+- name: Restore directory | Read the owner
   ansible.builtin.stat:
     path: "{{ backup_copy | dirname }}"
     follow: true
     get_checksum: false
   register: __backup_place
 
-- name: Place | it is taken from nobody
+- name: Restore directory | Refuse a directory of another user
   ansible.builtin.assert:
     that: not __backup_place.stat.exists or __backup_place.stat.pw_name | default('') == __backup_user
     fail_msg: >-
-      {{ backup_copy | dirname }} does not belong to {{ __backup_user }}, and copies need a directory of their own. Name one below it:
-      -e mysql_ha_restore_into={{ [backup_copy | dirname, 'restored', 'copy'] | path_join }}
+      {{ backup_copy | dirname }} does not belong to {{ __backup_user }}, and restored copies need a dedicated
+      directory. Use a subdirectory: -e mysql_ha_restore_into={{ [backup_copy | dirname, 'restored', 'copy'] | path_join
+      }}
     quiet: true
 
-- name: Place | for copies
+- name: Restore directory | Create the directory
   ansible.builtin.file:
     path: "{{ backup_copy | dirname }}"
     state: directory

@@ -1,11 +1,11 @@
 ---
-- name: Remove | timers that are there
+- name: Remove | List the installed timers
   ansible.builtin.find:
     paths: "{{ __backup_units }}"
     patterns: "lossless-mysql-ha-full@*.timer"
   register: __backup_found
 
-- name: Remove | timers that are no longer in the list
+- name: Remove | Disable the timers of removed schedules
   ansible.builtin.systemd_service:
     name: "lossless-mysql-ha-full@{{ __backup_item }}.timer"
     state: stopped
@@ -16,8 +16,8 @@
     loop_var: __backup_item
   register: __backup_stopped
 
-# Else a last failure of theirs would be told for ever.
-- name: Remove | what systemd remembers of them # noqa: command-instead-of-module - the module has no word for it
+# Otherwise their last failure would be reported forever.
+- name: Remove | Reset the failed state of their services # noqa: command-instead-of-module - no module does this
   ansible.builtin.command:
     argv: [systemctl, reset-failed, "lossless-mysql-ha-full@{{ __backup_item }}.service"]
   loop: "{{ __backup_stopped.results | map(attribute='__backup_item') | list }}"
@@ -26,8 +26,8 @@
   changed_when: false
   failed_when: false
 
-# The backups that they took stay.
-- name: Remove | their files
+# Their backups are kept.
+- name: Remove | Delete the files of removed schedules
   ansible.builtin.file:
     path: "{{ __backup_item[1] | replace('NAME', __backup_item[0]) }}"
     state: absent

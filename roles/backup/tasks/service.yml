@@ -1,7 +1,7 @@
 ---
-# The program itself checks one before it replaces the one that is there. The passwords are in no output: not in a
-# difference, for there is none, and the loop has names only.
-- name: Services | configurations
+# The program validates its configuration before the old file is replaced. No password reaches the output: diff is off,
+# and the loop items are only names.
+- name: Services | Write the configuration files
   ansible.builtin.template:
     src: service.json.j2
     dest: "{{ __backup_configuration }}/{{ __backup_item }}.json"
@@ -15,7 +15,7 @@
     loop_var: __backup_item
   register: __backup_configured
 
-- name: Services | units
+- name: Services | Install the units
   ansible.builtin.template:
     src: "{{ __backup_item }}.j2"
     dest: "{{ __backup_units }}/lossless-mysql-ha-{{ __backup_item }}"
@@ -27,7 +27,7 @@
     loop_var: __backup_item
   register: __backup_written
 
-- name: Services | timers of the full backups
+- name: Services | Install the full backup timers
   ansible.builtin.template:
     src: full.timer.j2
     dest: "{{ __backup_units }}/lossless-mysql-ha-full@{{ __backup_item }}.timer"
@@ -39,10 +39,10 @@
     loop_var: __backup_item
   register: __backup_timers_written
 
-- name: Services | systemd reads them
+- name: Services | Reload systemd
   ansible.builtin.systemd_service:
     daemon_reload: true
   when: __backup_written is changed or __backup_timers_written is changed  # noqa: no-handler - has to be before the start
 
-- name: Services | they run
+- name: Services | Start the services
   ansible.builtin.include_tasks: start.yml

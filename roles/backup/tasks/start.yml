@@ -1,17 +1,17 @@
 ---
-- name: Services | custody makes the repository, and keeps what is finished from its writer
+- name: Services | Start the ownership transfer service (custody), which initializes the repository
   ansible.builtin.systemd_service:
     name: lossless-mysql-ha-custody.service
     state: "{{ 'restarted' if 'custody.service' in __backup_changed or 'removal' in __backup_changed else 'started' }}"
     enabled: true
 
-- name: Services | the repository is there
+- name: Services | Wait for the repository
   ansible.builtin.wait_for:
     path: "{{ backup_directory }}/repository.json"
     timeout: 30
   when: not ansible_check_mode
 
-- name: Services | the catalogue
+- name: Services | Start or stop the catalogue service
   ansible.builtin.systemd_service:
     name: lossless-mysql-ha-catalogue.service
     state: "{{ __backup_catalogue if backup_token else 'stopped' }}"
@@ -19,14 +19,14 @@
   vars:
     __backup_catalogue: "{{ 'restarted' if __backup_changed | intersect(['catalogue.service', 'catalogue']) else 'started' }}"
 
-- name: Services | what no promise needs goes by a timer
+- name: Services | Enable the retention timer
   ansible.builtin.systemd_service:
     name: lossless-mysql-ha-removal.timer
     state: "{{ 'restarted' if 'removal.timer' in __backup_changed else 'started' }}"
     enabled: true
 
-# A backup that is being taken is not ended by this: it is another unit than its timer.
-- name: Services | full backups are taken by timers
+# This does not interrupt a running backup: the service is a separate unit from its timer.
+- name: Services | Enable the full backup timers
   ansible.builtin.systemd_service:
     name: "lossless-mysql-ha-full@{{ __backup_item.__backup_item }}.timer"
     state: "{{ 'restarted' if __backup_item is changed else 'started' }}"
@@ -37,21 +37,21 @@
     label: "{{ __backup_item.__backup_item }}"
   when: not (ansible_check_mode and __backup_item is changed)  # systemd may not know it yet
 
-- name: Services | the stream begins anew with what changed
+- name: Services | Restart the binlog archiver if its configuration changed
   ansible.builtin.systemd_service:
     name: lossless-mysql-ha-stream.service
     state: restarted
   when: __backup_changed | intersect(['stream.service', 'stream']) | length > 0
 
-- name: Services | the stream receives
+- name: Services | Wait until the binlog archiver is streaming
   lossless.mysql_ha.mysql_binlog_stream:
     directory: "{{ backup_directory }}"
     state: streaming
   vars:
     ansible_python_interpreter: "{{ backup_python }}"
 
-# What is wrong with this host is known now, and not in the first night.
-- name: Full backups | whether each could be taken
+# Find problems with this host now, instead of at the first scheduled backup.
+- name: Full backups | Dry-run each schedule
   ansible.builtin.command:
     argv:
       - runuser
@@ -73,16 +73,16 @@
   failed_when: false
   check_mode: false
 
-- name: Full backups | nothing on this host is in their way
+- name: Full backups | Fail on problems that need an operator
   ansible.builtin.assert:
     that: __backup_hindered | length == 0
-    fail_msg: "{{ __backup_hindered | join(' ') }} All else runs."
+    fail_msg: "{{ __backup_hindered | join(' ') }} All other backup services are running."
     quiet: true
   vars:
     __backup_hindered: >-
       {{ __backup_against | select('search', '[[](backup_program_|versions_differ|repository_|disk_space_short|unknown_member)') }}
 
-- name: Full backups | what may pass by itself until then
+- name: Full backups | Show problems that may clear before the first backup
   ansible.builtin.debug:
     msg: "{{ __backup_against | join(' ') }}"
   when: __backup_against | length > 0

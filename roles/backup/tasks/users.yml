@@ -1,5 +1,5 @@
 ---
-- name: Users | a group for each
+- name: Users | Create a group for each user
   ansible.builtin.group:
     name: "{{ __backup_item }}"
     system: true
@@ -7,7 +7,7 @@
   loop_control:
     loop_var: __backup_item
 
-- name: Users | one writes, one reads, one removes; all come in by the reader's group
+- name: Users | Create the writer, reader and retention users, all in the reader's group
   ansible.builtin.user:
     name: "{{ __backup_item.key }}"
     comment: "{{ __backup_item.value }}"
@@ -28,7 +28,7 @@
       {{ {__backup_user: 'Backups of MySQL servers', __backup_reader: 'Reads backups of MySQL servers',
           __backup_remover: 'Removes backups of MySQL servers'} }}
 
-- name: Users | directories of the configurations
+- name: Users | Create the configuration directories
   ansible.builtin.file:
     path: "{{ __backup_item }}"
     state: directory
@@ -39,8 +39,8 @@
   loop_control:
     loop_var: __backup_item
 
-# What is in it, custody arranges.
-- name: Users | the repository, into which nobody else comes
+# The ownership transfer service (custody) creates its contents.
+- name: Users | Create the repository directory, accessible only to these users
   ansible.builtin.file:
     path: "{{ backup_directory }}"
     state: directory

@@ -4,7 +4,7 @@ __backup_packages:
   - python3
   - python3-cryptography
   - python3-pymysql
-# What each of them needs, by where MySQL comes from. The core of a server has no service and no data.
+# The packages of each method, by package source. The server core package has no service and no data directory.
 __backup_program_packages:
   distribution:
     clone: "{{ ['mysql-server-core-8.0'] if __backup_old_ubuntu else ['mysql-server-core'] }}"

@@ -1,9 +1,9 @@
 ---
-# Three users share the repository: one writes, one reads, one removes. The writer's group has his name.
+# Three users share the repository: writer, reader and retention. The writer's group has the writer's name.
 __backup_user: lossless-mysql-backup
 __backup_reader: lossless-mysql-backup-read
 __backup_remover: lossless-mysql-backup-remove
-# Where copies go off-site, a fourth one reads, and has the remote's login.
+# With off-site copies, a fourth user reads the repository and holds the remote's credentials.
 __backup_copier: lossless-mysql-backup-offsite
 __backup_configuration: /etc/lossless-mysql-ha/backup
 __backup_library: /usr/lib/lossless-mysql-ha
@@ -22,19 +22,19 @@ __backup_full_keys:
   - network_bandwidth
   - tries
 
-# As they are meant: with -e, and in an INI inventory, lists are text.
+# Parsed values: with -e and in an INI inventory, lists are strings.
 __backup_fulls: "{{ lookup('lossless.mysql_ha.value', 'backup_fulls') }}"
 __backup_members: "{{ lookup('lossless.mysql_ha.value', 'backup_members') }}"
 __backup_calendars: "{{ __backup_fulls | items2dict(key_name='name', value_name='on_calendar') }}"
 
-# By name: what each program reads.
+# The content of each configuration file, by name.
 __backup_files: >-
   {{ {'stream': __backup_stream_file, 'catalogue': __backup_catalogue_file, 'removal': __backup_removal_file}
      | combine(__backup_full_files)
      | combine({'verification': __backup_verification_file} if __backup_is_verified else {}) }}
-# By name: whose each is. Who removes has neither a credential nor the key; who reads has the token alone.
+# The owner of each file, by name. The retention user gets no credentials and no key; the reader gets only the token.
 __backup_owners: "{{ {'catalogue': __backup_reader, 'removal': __backup_remover} }}"
-# How the program checks it.
+# The commands that validate the files.
 __backup_check: >-
   /usr/bin/env PYTHONDONTWRITEBYTECODE=1 PYTHONPATH={{ __backup_library }} {{ backup_python }} -m {{ __backup_package }}
 __backup_checks:
@@ -90,29 +90,29 @@ __backup_verification_file:
   assertions: "{{ backup_verification_assertions }}"
   report_directory: "{{ backup_verification_into | dirname }}/reports"
 
-# The stream speaks to them as a replica does.
+# The binlog archiver connects to the members as a replica does.
 __backup_sources: >-
   {%- set found = [] -%}
   {%- for each in __backup_members -%}
   {%- set _ = found.append({'name': each.name, 'host': each.host, 'port': each.replication_port | default(3306) | int}) -%}
   {%- endfor -%}
   {{ found }}
-# A replica's number, unlike every server's: those of the collection are made of addresses, and stay below this.
+# A server_id that no member has: the members' ids are derived from IPv4 addresses and stay below this value.
 __backup_server_id: "{{ 4294000000 + (backup_cluster | hash('sha1'))[:4] | int(base=16) }}"
 __backup_units: /etc/systemd/system
-# Methods, and the stream's engine: their programs are installed here. Every restore needs mysqld and its client, which come with
-# clone and mysqldump.
+# The backup methods and the archiver engine whose programs are installed. Every restore needs mysqld and the mysql
+# client, which come with clone and mysqldump.
 __backup_used: >-
   {{ (__backup_fulls | map(attribute='method', default='clone') | list + [backup_stream_engine, 'clone', 'mysqldump']) | unique }}
 __backup_needed: >-
   {{ __backup_used | map('extract', __backup_program_packages[backup_install_from]) | select('defined') | flatten }}
-# Names of files that this run has written anew.
+# The names of the files that this run changed.
 __backup_changed: >-
   {{ (__backup_written.results + __backup_configured.results) | select('changed') | map(attribute='__backup_item') | list }}
-# What speaks against each full backup now.
+# The problems that would prevent each full backup now.
 __backup_against: >-
   {%- set found = [] -%}
   {%- for each in __backup_foreseen.results if each.rc -%}
-  {%- set _ = found.append('The full backup ' ~ each.__backup_item ~ ' would not be taken now: ' ~ each.stderr) -%}
+  {%- set _ = found.append('The full backup ' ~ each.__backup_item ~ ' cannot run now: ' ~ each.stderr) -%}
   {%- endfor -%}
   {{ found }}

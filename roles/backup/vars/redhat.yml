@@ -11,7 +11,7 @@ __backup_packages_beside:
   - python3.11
   - python3.11-PyMySQL
   - python3.11-cryptography
-# What each of them needs, by where MySQL comes from.
+# The packages of each method, by package source.
 __backup_program_packages:
   distribution:
     clone: "{{ ['mysql8.4-server'] if __backup_modern else ['mysql-server'] }}"

@@ -1,18 +1,19 @@
 ---
-# The defaults are in defaults/main.yml, next to where they come from.
-# No no_log for what holds dictionaries: each value in it would be hidden wherever it occurs, the letter of a zone as well.
+# The defaults are in defaults/main.yml.
+# Options that hold dictionaries have no no_log: Ansible would mask each of their values everywhere, even a one-letter
+# zone.
 argument_specs:
   main:
-    short_description: Compares a primary with its replicas by a timer
+    short_description: Scheduled consistency checks between a primary and its replicas
     description:
-      - Installs, on a host that is no database host, one timer for each run of O(consistency_runs). A run compares the
-        primary with its replicas as M(lossless.mysql_ha.mysql_consistency) does, writes a report (JSON and a page) and
-        metrics for node_exporter, and says each finding in the journal. It changes no data.
-      - A unit C(lossless-mysql-ha-consistency@NAME.service) that has failed is a run that was no pass. See
+      - Installs, on a host that is not a database host, one timer for each run in O(consistency_runs). A run compares
+        the primary with its replicas as M(lossless.mysql_ha.mysql_consistency) does, writes a report (JSON and HTML)
+        and metrics for node_exporter, and logs each finding to the systemd journal. It changes no data.
+      - The unit C(lossless-mysql-ha-consistency@NAME.service) fails when its run does not pass. See
         C(docs/consistency.md) for modes, verdicts and exit codes.
-      - Each configuration is checked by the program itself before it replaces the one that is there. What a run has that
-        is no longer in the list is removed; its reports stay.
-      - A host compares one cluster. Where configurations of another one are, the role refuses before it changes anything.
+      - The program validates each configuration before the old file is replaced. A run that is no longer in the list
+        is removed; its reports are kept.
+      - A host checks one cluster. If it is configured for another cluster, the role fails before it changes anything.
     options:
       consistency_cluster:
         description:
@@ -20,12 +21,12 @@ argument_specs:
         type: str
       consistency_members:
         description:
-          - The servers, as the modules take them.
+          - The servers, in the format of the modules' C(members) option.
         type: list
         elements: dict
       consistency_user:
         description:
-          - The account that compares, of the duty V(reconcile). It reads every table and changes nothing.
+          - The account that runs the check (duty V(reconcile)). It reads every table and changes nothing.
         type: str
       consistency_password:
         description:
@@ -35,7 +36,7 @@ argument_specs:
         no_log: true
       consistency_admin_user:
         description:
-          - The account that may hold commits for an instant and stop an applier, of the duty V(admin).
+          - The account that may briefly block commits and stop an applier (duty V(admin)).
         type: str
       consistency_admin_password:
         description:
@@ -44,13 +45,14 @@ argument_specs:
         no_log: true
       consistency_ca_cert:
         description:
-          - The CA file, on this host, by which the servers are verified.
+          - The CA file on this host that verifies the servers' certificates.
         type: path
       consistency_runs:
         description:
-          - The runs. Each has C(name) (small letters, digits, underscores; begins with a letter), C(modes) and
-            C(on_calendar) (when, as C(systemd.time) writes it). Every other key of the program's file may be given,
-            such as C(include), C(replicas), C(limits), C(assertions); what is left out comes from the variables below.
+          - The scheduled runs. Each has C(name) (lowercase letters, digits and underscores, starting with a letter),
+            C(modes) and C(on_calendar) (a C(systemd.time) calendar expression). Any other key of the program's
+            configuration file is allowed, such as C(include), C(replicas), C(limits) and C(assertions). Omitted keys
+            default to the variables below.
           - The default is one run, V(whole), every night. An empty list removes the runs of this cluster from the host,
             and nothing else is done.
         type: list
@@ -62,12 +64,12 @@ argument_specs:
         elements: str
       consistency_exclude:
         description:
-          - Tables not to compare, likewise.
+          - Tables to exclude, in the same format.
         type: list
         elements: str
       consistency_time_column:
         description:
-          - The column that says when a row was last changed, for the mode V(recent_time). Empty to find it.
+          - The column that holds a row's last modification time, for the mode V(recent_time). Empty to detect it.
         type: str
       consistency_assertions:
         description:
@@ -76,16 +78,17 @@ argument_specs:
         elements: dict
       consistency_reveal:
         description:
-          - Whether reports show values of rows that differ. Without it they have keys and names of columns.
+          - Whether reports show the values of rows that differ. Otherwise they show only keys and column names.
         type: bool
       consistency_limits:
         description:
-          - How much a run may ask of the servers. Keys are those of C(limits) in C(docs/consistency.md).
+          - Limits on the load that a run puts on the servers. The keys are those of C(limits) in
+            C(docs/consistency.md).
         type: dict
       consistency_report_directory:
         description:
-          - Where the reports are. Anywhere else than below C(/var/lib/lossless-mysql-ha-consistency), the service's user
-            has to be able to write there.
+          - The report directory. If it is outside C(/var/lib/lossless-mysql-ha-consistency), the service's user needs
+            write access to it.
         type: path
       consistency_keep:
         description:
@@ -93,22 +96,23 @@ argument_specs:
         type: int
       consistency_metrics_directory:
         description:
-          - The directory of node_exporter's textfile collector, such as C(/var/lib/prometheus/node-exporter); it is given
-            to the service's group. Empty for no metrics.
+          - The directory of node_exporter's textfile collector, such as C(/var/lib/prometheus/node-exporter). Its
+            group is set to the service's group. Empty for no metrics.
         type: str
       consistency_packages:
         description:
-          - Packages that the program needs. The default goes by the operating system.
+          - The packages that the program needs. The default depends on the operating system.
         type: list
         elements: str
       consistency_python:
         description:
-          - The Python (3.9 or later, with PyMySQL) that runs it. The default goes by the operating system.
+          - The Python interpreter (3.9 or later, with PyMySQL) of the service. The default depends on the operating
+            system.
         type: path
   check:
-    short_description: Looks whether a host compares another cluster
+    short_description: Check whether a host is configured for another cluster
     description:
-      - Fails where configurations of another cluster are, unless O(consistency_runs) is empty. It changes nothing.
+      - Fails if the host has configurations of another cluster, unless O(consistency_runs) is empty. Changes nothing.
     options:
       consistency_cluster:
         description:

@@ -1,7 +1,7 @@
 ---
 galaxy_info:
   author: lossless.mysql_ha maintainers
-  description: Compares a MySQL primary with its replicas by a timer, without trusting replication
+  description: Scheduled consistency checks between a MySQL primary and its replicas, independent of replication
   license: GPL-3.0-or-later
   min_ansible_version: "2.19"
   platforms:

@@ -1,23 +1,23 @@
 ---
-- name: The role consistency
+- name: Run the role consistency
   tags: [mysql_ha_consistency]
   block:
-    - name: Check what is there
+    - name: Check the installed configurations
       ansible.builtin.include_tasks: check.yml
 
-    - name: What is wanted
+    - name: Install the scheduled runs
       when: __consistency_runs | length > 0
       block:
         - name: Check this host
           ansible.builtin.include_tasks: preflight.yml
 
-        - name: Whether the authority's certificate is here
+        - name: Look for the CA certificate
           ansible.builtin.stat:
             path: "{{ consistency_ca_cert }}"
             get_checksum: false
           register: __consistency_ca
 
-        - name: The authority's certificate
+        - name: Install the CA certificate
           ansible.builtin.include_role:
             name: lossless.mysql_ha.server
             tasks_from: ca_client
@@ -28,8 +28,8 @@
             name: lossless.mysql_ha.server
             tasks_from: library
 
-        - name: Configurations, service and timers
+        - name: Configure the service and timers
           ansible.builtin.include_tasks: service.yml
 
-    - name: What is no longer wanted
+    - name: Remove obsolete runs
       ansible.builtin.include_tasks: remove.yml

@@ -1,7 +1,7 @@
 ---
-# Variables: __consistency_stale, items of runs (key) and of their metrics (value) that nobody writes any more. Left where
-# they are, they would say for ever what the last run found.
-- name: Metrics | a run at work would write them once more
+# Removes metrics files that no run writes any more; they would report the last result forever.
+# Variable: __consistency_stale, items of run name (key) and metrics file (value).
+- name: Metrics | Stop running checks, which would write the files again
   ansible.builtin.systemd_service:
     name: "{{ __consistency_unit }}@{{ __consistency_item.key }}.service"
     state: stopped
@@ -10,7 +10,7 @@
     loop_var: __consistency_item
     label: "{{ __consistency_item.key }}"
 
-- name: Metrics | files that nobody writes any more
+- name: Metrics | Delete the stale metrics files
   ansible.builtin.file:
     path: "{{ __consistency_item.value }}"
     state: absent

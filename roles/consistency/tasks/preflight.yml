@@ -1,13 +1,13 @@
 ---
-- name: Preflight | which family of operating systems it is of
+- name: Preflight | Gather the operating system family
   ansible.builtin.setup:
     gather_subset: [min]
   when: ansible_facts.os_family is not defined
 
-- name: Preflight | variables of this family of operating systems
+- name: Preflight | Load the variables of the operating system family
   ansible.builtin.include_vars: "{{ ansible_facts.os_family | lower }}.yml"
 
-- name: Preflight | every run has a name of its own, modes, and a time
+- name: Preflight | Check that every run has a unique name, modes and a schedule
   ansible.builtin.assert:
     that:
       - __consistency_runs | map(attribute='name') | unique | length == __consistency_runs | length
@@ -15,19 +15,19 @@
       - __consistency_runs | rejectattr('modes', 'defined') | length == 0
       - __consistency_runs | rejectattr('on_calendar', 'defined') | length == 0
     fail_msg: >-
-      Each run in consistency_runs needs a name of its own (small letters, digits, underscores; a letter first), modes, and
-      on_calendar.
+      Each run in consistency_runs needs a unique name (lowercase letters, digits and underscores, starting with a
+      letter), modes and on_calendar.
     quiet: true
   no_log: true
 
-- name: Preflight | packages
+- name: Preflight | Install the packages
   ansible.builtin.include_role:
     name: lossless.mysql_ha.server
     tasks_from: packages
   vars:
     server_install: "{{ lookup('lossless.mysql_ha.value', 'consistency_packages') }}"
 
-- name: Preflight | systemd understands the times
+- name: Preflight | Validate the calendar expressions
   ansible.builtin.command:
     argv: [systemd-analyze, calendar, "{{ __consistency_item }}"]
   loop: "{{ __consistency_calendars.values() | unique }}"
@@ -36,7 +36,7 @@
   changed_when: false
   check_mode: false
 
-- name: Preflight | an account without rights
+- name: Preflight | Create the unprivileged service user
   ansible.builtin.user:
     name: "{{ __consistency_user }}"
     comment: Comparison of MySQL servers

@@ -1,12 +1,12 @@
 ---
-- name: Remove | timers that are there
+- name: Remove | List the installed timers
   ansible.builtin.find:
     paths: /etc/systemd/system
     patterns: "{{ __consistency_unit }}@*.timer"
   register: __consistency_found
 
-# Runs of another cluster are left alone: a host that is not to compare this one may compare that one.
-- name: Remove | timers of runs that are no longer in the list
+# Keep the runs of other clusters: a host that does not check this cluster may check another one.
+- name: Remove | Disable the timers of removed runs
   ansible.builtin.systemd_service:
     name: "{{ __consistency_item }}"
     state: stopped
@@ -20,13 +20,13 @@
          | map('regex_replace', '^(.*)$', __consistency_unit ~ '@\1.timer') | list }}
   register: __consistency_stopped
 
-# Before the configurations that know them are removed.
-- name: Remove | their metrics
+# Must come before deleting the configurations, which hold the metrics paths.
+- name: Remove | Delete the metrics of removed runs
   ansible.builtin.include_tasks: metrics.yml
   vars:
     __consistency_stale: "{{ __consistency_left | dict2items | rejectattr('key', 'in', __consistency_calendars) }}"
 
-- name: Remove | their files
+- name: Remove | Delete the files of removed runs
   ansible.builtin.file:
     path: "{{ __consistency_item }}"
     state: absent

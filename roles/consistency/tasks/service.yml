@@ -1,6 +1,6 @@
 ---
-# The one above as well: where the authority is it may have been made for the authority alone.
-- name: Service | directories of the configurations
+# Include the parent directory: on the CA host it may have been created with the CA's restrictive mode.
+- name: Service | Create the configuration directories
   ansible.builtin.file:
     path: "{{ __consistency_item }}"
     state: directory
@@ -11,8 +11,8 @@
   loop_control:
     loop_var: __consistency_item
 
-# Whose it is stays as it is: other collectors may write there, too.
-- name: Service | directory of the metrics, where the service may write
+# Keep the owner: other collectors may write there too.
+- name: Service | Create the metrics directory, writable by the service
   ansible.builtin.file:
     path: "{{ consistency_metrics_directory }}"
     state: directory
@@ -20,7 +20,7 @@
     mode: "0775"
   when: consistency_metrics_directory != ''
 
-- name: Service | directory of the reports, if it is not the service's own
+- name: Service | Create the report directory, if it is outside the state directory
   ansible.builtin.file:
     path: "{{ consistency_report_directory }}"
     state: directory
@@ -29,15 +29,15 @@
     mode: "0750"
   when: not consistency_report_directory.startswith(__consistency_state ~ '/')
 
-# Before the configuration that knows them is replaced.
-- name: Service | metrics that go somewhere else now
+# Must come before replacing the configuration, which holds the old metrics path.
+- name: Service | Delete metrics files whose path has changed
   ansible.builtin.include_tasks: metrics.yml
   vars:
     __consistency_stale: "{{ __consistency_left | dict2items | selectattr('key', 'in', __consistency_calendars) }}"
 
-# The program itself checks it before it replaces the one that is there, and says the line that is wrong. Its password is
-# in no output: not in a difference, for there is none, and what the check says quotes no value. The loop has names only.
-- name: Service | configurations
+# The program validates the file before the old one is replaced, and reports the invalid line. No password reaches the
+# output: diff is off, validation errors quote no values, and the loop items are only names.
+- name: Service | Write the configuration files
   ansible.builtin.template:
     src: consistency.json.j2
     dest: "{{ __consistency_directory }}/{{ __consistency_item }}.json"
@@ -52,7 +52,7 @@
   loop_control:
     loop_var: __consistency_item
 
-- name: Service | unit
+- name: Service | Install the unit
   ansible.builtin.template:
     src: consistency@.service.j2
     dest: /etc/systemd/system/{{ __consistency_unit }}@.service
@@ -61,7 +61,7 @@
     mode: "0644"
   register: __consistency_unit_written
 
-- name: Service | timers
+- name: Service | Install the timers
   ansible.builtin.template:
     src: consistency.timer.j2
     dest: /etc/systemd/system/{{ __consistency_unit }}@{{ __consistency_item }}.timer
@@ -73,13 +73,13 @@
     loop_var: __consistency_item
   register: __consistency_timers_written
 
-- name: Service | systemd reads them
+- name: Service | Reload systemd
   ansible.builtin.systemd_service:
     daemon_reload: true
   when: __consistency_unit_written is changed or __consistency_timers_written is changed  # noqa: no-handler - has to be before the start
 
-# A run that is at work is not ended by this: it is another unit than its timer.
-- name: Service | timers are started, or restarted when they changed
+# This does not interrupt a running check: the service is a separate unit from its timer.
+- name: Service | Start the timers, or restart those that changed
   ansible.builtin.systemd_service:
     name: "{{ __consistency_unit }}@{{ __consistency_item.__consistency_item }}.timer"
     state: "{{ 'restarted' if __consistency_item is changed else 'started' }}"

@@ -6,11 +6,11 @@ __consistency_library: /usr/lib/lossless-mysql-ha
 __consistency_package: ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency
 __consistency_state: /var/lib/lossless-mysql-ha-consistency
 
-# As they are meant: with -e, and in an INI inventory, lists and mappings are text.
+# Parsed values: with -e and in an INI inventory, lists and mappings are strings.
 __consistency_runs: "{{ lookup('lossless.mysql_ha.value', 'consistency_runs') }}"
 __consistency_limits: "{{ lookup('lossless.mysql_ha.value', 'consistency_limits') }}"
 
-# By name: what the program reads. A run's own keys win, but for limits, which are merged one by one.
+# The configuration of each run, by name. A run's own keys take precedence; limits are merged key by key.
 __consistency_base:
   cluster: "{{ consistency_cluster }}"
   members: "{{ lookup('lossless.mysql_ha.value', 'consistency_members') }}"
@@ -39,7 +39,7 @@ __consistency_files: >-
   {%- set _ = found.update({run.name: whole}) -%}
   {%- endfor -%}
   {{ found }}
-# By name of a file: what the configurations say that are there (check.yml), without their secrets.
+# The installed configurations (read by check.yml) without their secrets, by file name.
 __consistency_installed: >-
   {%- set found = {} -%}
   {%- for each in __consistency_read.results -%}
@@ -48,7 +48,7 @@ __consistency_installed: >-
         'cluster': said.cluster | default(''), 'metrics_directory': said.metrics_directory | default('')}}) -%}
   {%- endfor -%}
   {{ found }}
-# Those among them of a cluster that is neither this one nor that of a run in the list; by name, the cluster's name.
+# Maps run name to cluster name for installed runs whose cluster is neither this one nor that of a listed run.
 __consistency_others: >-
   {%- set ours = [consistency_cluster]
         + (__consistency_runs | selectattr('cluster', 'defined') | map(attribute='cluster') | list) -%}
@@ -57,7 +57,7 @@ __consistency_others: >-
   {%- set _ = found.update({name: said.cluster}) -%}
   {%- endfor -%}
   {{ found }}
-# By name of a run: its file of metrics, as consistency/report/files.py names it, when nobody writes that one any more.
+# Maps run name to its stale metrics file, named as the consistency report code names it.
 __consistency_left: >-
   {%- set found = {} -%}
   {%- for name, there in __consistency_installed.items() if name not in __consistency_others -%}

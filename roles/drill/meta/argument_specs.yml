@@ -1,21 +1,21 @@
 ---
 argument_specs:
   main:
-    short_description: The programs on the application host
+    short_description: Install the drill programs on the application host
     description:
       - Installs the writer, the observer, the checker and the report program. Starts nothing.
     options:
       drill_members:
         type: list
         elements: dict
-        description: The members of the cluster, as the modules take them.
+        description: The members of the cluster, in the format of the modules' C(members) option.
       drill_addresses:
         type: list
         elements: str
         description: Addresses to write through instead of the inventory's endpoint; the writer uses the first one.
       drill_ca_cert:
         type: path
-        description: The CA by which the programs verify the servers, on the application host.
+        description: The CA file on the application host that verifies the servers' certificates.
       drill_app_host:
         type: str
         description: The application host, by its inventory name.
@@ -43,10 +43,10 @@ argument_specs:
           name where the collection issued the certificates and the endpoint is the inventory's.
       drill_directory:
         type: path
-        description: Where programs, logs and reports lie on the application host.
+        description: The directory for programs, logs and reports on the application host.
       drill_report_directory:
         type: path
-        description: Where the report is fetched to, on the controller.
+        description: The directory on the controller that the report is fetched to.
       drill_connections:
         type: int
         description: Threads of the writer that keep their connection.
@@ -59,19 +59,18 @@ argument_specs:
       drill_large_transactions:
         type: list
         elements: dict
-        description: >-
-          Large transactions beside them, a thread for each entry. The default is none.
+        description: Additional large transactions, with one thread for each entry. The default is none.
         options:
           megabytes:
             type: int
             required: true
-            description: The size of one.
+            description: The size of each transaction, in MB.
           every:
             type: float
-            description: Seconds between two of them. Without it there is one.
+            description: Seconds between two such transactions. If omitted, only one is written.
       drill_change_tables_every:
         type: float
-        description: Seconds between two changes of a table's definition; 0 for none.
+        description: Seconds between DDL statements; 0 for none.
       drill_acknowledgements_before:
         type: int
         description: How many acknowledgements to wait for before the fault.
@@ -80,12 +79,12 @@ argument_specs:
         description: How many acknowledgements of the new primary to wait for.
       drill_patience:
         type: int
-        description: Seconds to wait for either.
+        description: The timeout for each wait for acknowledgements, in seconds.
       drill_stop:
         type: list
         elements: str
         choices: [writer, observer]
-        description: Which programs the entry point C(stop) ends.
+        description: The programs that the entry point C(stop) stops.
       drill_unit:
         type: str
         description: The systemd unit of mysqld.
@@ -94,11 +93,11 @@ argument_specs:
         description: The socket of mysqld.
       drill_address_lease_ms:
         type: int
-        description: The stated bound for two holders of one VIP or of the write port, in ms.
+        description: The documented limit for which two hosts may both hold a VIP or the write port, in ms.
   start:
     short_description: Start the writer and the observer
     description:
-      - Starts both as transient systemd units on the application host and waits until enough was acknowledged.
+      - Starts both as transient systemd units on the application host and waits for enough acknowledged transactions.
     options:
       drill_primary:
         type: str
@@ -106,7 +105,7 @@ argument_specs:
         description: The primary before the fault, by its inventory name.
       drill_observe:
         type: bool
-        description: Whether the observer runs, which watches who holds the virtual addresses.
+        description: Whether to run the observer, which monitors which host holds the VIPs.
       drill_primary_uuid:
         type: str
         required: true
@@ -114,14 +113,14 @@ argument_specs:
       drill_members:
         type: list
         elements: dict
-        description: The members of the cluster, as the modules take them.
+        description: The members of the cluster, in the format of the modules' C(members) option.
       drill_addresses:
         type: list
         elements: str
         description: Addresses to write through instead of the inventory's endpoint; the writer uses the first one.
       drill_ca_cert:
         type: path
-        description: The CA by which the programs verify the servers, on the application host.
+        description: The CA file on the application host that verifies the servers' certificates.
       drill_app_host:
         type: str
         description: The application host, by its inventory name.
@@ -149,10 +148,10 @@ argument_specs:
           name where the collection issued the certificates and the endpoint is the inventory's.
       drill_directory:
         type: path
-        description: Where programs, logs and reports lie on the application host.
+        description: The directory for programs, logs and reports on the application host.
       drill_report_directory:
         type: path
-        description: Where the report is fetched to, on the controller.
+        description: The directory on the controller that the report is fetched to.
       drill_connections:
         type: int
         description: Threads of the writer that keep their connection.
@@ -165,19 +164,18 @@ argument_specs:
       drill_large_transactions:
         type: list
         elements: dict
-        description: >-
-          Large transactions beside them, a thread for each entry. The default is none.
+        description: Additional large transactions, with one thread for each entry. The default is none.
         options:
           megabytes:
             type: int
             required: true
-            description: The size of one.
+            description: The size of each transaction, in MB.
           every:
             type: float
-            description: Seconds between two of them. Without it there is one.
+            description: Seconds between two such transactions. If omitted, only one is written.
       drill_change_tables_every:
         type: float
-        description: Seconds between two changes of a table's definition; 0 for none.
+        description: Seconds between DDL statements; 0 for none.
       drill_acknowledgements_before:
         type: int
         description: How many acknowledgements to wait for before the fault.
@@ -186,12 +184,12 @@ argument_specs:
         description: How many acknowledgements of the new primary to wait for.
       drill_patience:
         type: int
-        description: Seconds to wait for either.
+        description: The timeout for each wait for acknowledgements, in seconds.
       drill_stop:
         type: list
         elements: str
         choices: [writer, observer]
-        description: Which programs the entry point C(stop) ends.
+        description: The programs that the entry point C(stop) stops.
       drill_unit:
         type: str
         description: The systemd unit of mysqld.
@@ -200,32 +198,32 @@ argument_specs:
         description: The socket of mysqld.
       drill_address_lease_ms:
         type: int
-        description: The stated bound for two holders of one VIP or of the write port, in ms.
+        description: The documented limit for which two hosts may both hold a VIP or the write port, in ms.
   fault:
-    short_description: Make a fault, or heal it
+    short_description: Inject or heal a fault
     description:
-      - Runs one named fault, or its way back, on a database host or by a command of the controller.
+      - Injects or heals one named fault, on a database host or with a command on the controller.
     options:
       drill_fault:
         type: dict
         required: true
-        description: The fault, C(name), C(host) and, for one that the controller makes, C(command) and C(heal_command).
+        description: The fault, with C(name), C(host) and, if the controller injects it, C(command) and C(heal_command).
       drill_fault_action:
         type: str
         choices: [inject, heal]
         required: true
-        description: Whether to make it or to undo it.
+        description: Whether to inject or heal the fault.
       drill_members:
         type: list
         elements: dict
-        description: The members of the cluster, as the modules take them.
+        description: The members of the cluster, in the format of the modules' C(members) option.
       drill_addresses:
         type: list
         elements: str
         description: Addresses to write through instead of the inventory's endpoint; the writer uses the first one.
       drill_ca_cert:
         type: path
-        description: The CA by which the programs verify the servers, on the application host.
+        description: The CA file on the application host that verifies the servers' certificates.
       drill_app_host:
         type: str
         description: The application host, by its inventory name.
@@ -241,10 +239,10 @@ argument_specs:
         description: The port to write through; 0 for that of the endpoint.
       drill_directory:
         type: path
-        description: Where programs, logs and reports lie on the application host.
+        description: The directory for programs, logs and reports on the application host.
       drill_report_directory:
         type: path
-        description: Where the report is fetched to, on the controller.
+        description: The directory on the controller that the report is fetched to.
       drill_connections:
         type: int
         description: Threads of the writer that keep their connection.
@@ -257,19 +255,18 @@ argument_specs:
       drill_large_transactions:
         type: list
         elements: dict
-        description: >-
-          Large transactions beside them, a thread for each entry. The default is none.
+        description: Additional large transactions, with one thread for each entry. The default is none.
         options:
           megabytes:
             type: int
             required: true
-            description: The size of one.
+            description: The size of each transaction, in MB.
           every:
             type: float
-            description: Seconds between two of them. Without it there is one.
+            description: Seconds between two such transactions. If omitted, only one is written.
       drill_change_tables_every:
         type: float
-        description: Seconds between two changes of a table's definition; 0 for none.
+        description: Seconds between DDL statements; 0 for none.
       drill_acknowledgements_before:
         type: int
         description: How many acknowledgements to wait for before the fault.
@@ -278,12 +275,12 @@ argument_specs:
         description: How many acknowledgements of the new primary to wait for.
       drill_patience:
         type: int
-        description: Seconds to wait for either.
+        description: The timeout for each wait for acknowledgements, in seconds.
       drill_stop:
         type: list
         elements: str
         choices: [writer, observer]
-        description: Which programs the entry point C(stop) ends.
+        description: The programs that the entry point C(stop) stops.
       drill_unit:
         type: str
         description: The systemd unit of mysqld.
@@ -292,11 +289,11 @@ argument_specs:
         description: The socket of mysqld.
       drill_address_lease_ms:
         type: int
-        description: The stated bound for two holders of one VIP or of the write port, in ms.
+        description: The documented limit for which two hosts may both hold a VIP or the write port, in ms.
   wait:
     short_description: Wait for acknowledgements
     description:
-      - Waits until one server has acknowledged enough of the writer, counted from its log.
+      - Waits until the writer's log shows enough transactions acknowledged by one server.
     options:
       drill_wait_uuid:
         type: str
@@ -309,14 +306,14 @@ argument_specs:
       drill_members:
         type: list
         elements: dict
-        description: The members of the cluster, as the modules take them.
+        description: The members of the cluster, in the format of the modules' C(members) option.
       drill_addresses:
         type: list
         elements: str
         description: Addresses to write through instead of the inventory's endpoint; the writer uses the first one.
       drill_ca_cert:
         type: path
-        description: The CA by which the programs verify the servers, on the application host.
+        description: The CA file on the application host that verifies the servers' certificates.
       drill_app_host:
         type: str
         description: The application host, by its inventory name.
@@ -332,10 +329,10 @@ argument_specs:
         description: The port to write through; 0 for that of the endpoint.
       drill_directory:
         type: path
-        description: Where programs, logs and reports lie on the application host.
+        description: The directory for programs, logs and reports on the application host.
       drill_report_directory:
         type: path
-        description: Where the report is fetched to, on the controller.
+        description: The directory on the controller that the report is fetched to.
       drill_connections:
         type: int
         description: Threads of the writer that keep their connection.
@@ -348,19 +345,18 @@ argument_specs:
       drill_large_transactions:
         type: list
         elements: dict
-        description: >-
-          Large transactions beside them, a thread for each entry. The default is none.
+        description: Additional large transactions, with one thread for each entry. The default is none.
         options:
           megabytes:
             type: int
             required: true
-            description: The size of one.
+            description: The size of each transaction, in MB.
           every:
             type: float
-            description: Seconds between two of them. Without it there is one.
+            description: Seconds between two such transactions. If omitted, only one is written.
       drill_change_tables_every:
         type: float
-        description: Seconds between two changes of a table's definition; 0 for none.
+        description: Seconds between DDL statements; 0 for none.
       drill_acknowledgements_before:
         type: int
         description: How many acknowledgements to wait for before the fault.
@@ -369,12 +365,12 @@ argument_specs:
         description: How many acknowledgements of the new primary to wait for.
       drill_patience:
         type: int
-        description: Seconds to wait for either.
+        description: The timeout for each wait for acknowledgements, in seconds.
       drill_stop:
         type: list
         elements: str
         choices: [writer, observer]
-        description: Which programs the entry point C(stop) ends.
+        description: The programs that the entry point C(stop) stops.
       drill_unit:
         type: str
         description: The systemd unit of mysqld.
@@ -383,23 +379,23 @@ argument_specs:
         description: The socket of mysqld.
       drill_address_lease_ms:
         type: int
-        description: The stated bound for two holders of one VIP or of the write port, in ms.
+        description: The documented limit for which two hosts may both hold a VIP or the write port, in ms.
   stop:
     short_description: Stop the writer and the observer
     description:
-      - Ends both and waits until their logs are complete.
+      - Stops both and waits until their logs are complete.
     options:
       drill_members:
         type: list
         elements: dict
-        description: The members of the cluster, as the modules take them.
+        description: The members of the cluster, in the format of the modules' C(members) option.
       drill_addresses:
         type: list
         elements: str
         description: Addresses to write through instead of the inventory's endpoint; the writer uses the first one.
       drill_ca_cert:
         type: path
-        description: The CA by which the programs verify the servers, on the application host.
+        description: The CA file on the application host that verifies the servers' certificates.
       drill_app_host:
         type: str
         description: The application host, by its inventory name.
@@ -415,10 +411,10 @@ argument_specs:
         description: The port to write through; 0 for that of the endpoint.
       drill_directory:
         type: path
-        description: Where programs, logs and reports lie on the application host.
+        description: The directory for programs, logs and reports on the application host.
       drill_report_directory:
         type: path
-        description: Where the report is fetched to, on the controller.
+        description: The directory on the controller that the report is fetched to.
       drill_connections:
         type: int
         description: Threads of the writer that keep their connection.
@@ -431,19 +427,18 @@ argument_specs:
       drill_large_transactions:
         type: list
         elements: dict
-        description: >-
-          Large transactions beside them, a thread for each entry. The default is none.
+        description: Additional large transactions, with one thread for each entry. The default is none.
         options:
           megabytes:
             type: int
             required: true
-            description: The size of one.
+            description: The size of each transaction, in MB.
           every:
             type: float
-            description: Seconds between two of them. Without it there is one.
+            description: Seconds between two such transactions. If omitted, only one is written.
       drill_change_tables_every:
         type: float
-        description: Seconds between two changes of a table's definition; 0 for none.
+        description: Seconds between DDL statements; 0 for none.
       drill_acknowledgements_before:
         type: int
         description: How many acknowledgements to wait for before the fault.
@@ -452,12 +447,12 @@ argument_specs:
         description: How many acknowledgements of the new primary to wait for.
       drill_patience:
         type: int
-        description: Seconds to wait for either.
+        description: The timeout for each wait for acknowledgements, in seconds.
       drill_stop:
         type: list
         elements: str
         choices: [writer, observer]
-        description: Which programs the entry point C(stop) ends.
+        description: The programs that the entry point C(stop) stops.
       drill_unit:
         type: str
         description: The systemd unit of mysqld.
@@ -466,31 +461,32 @@ argument_specs:
         description: The socket of mysqld.
       drill_address_lease_ms:
         type: int
-        description: The stated bound for two holders of one VIP or of the write port, in ms.
+        description: The documented limit for which two hosts may both hold a VIP or the write port, in ms.
   report:
     short_description: Check and report
     description:
-      - Compares what was acknowledged with what every server has, judges the invariants, writes and fetches the report.
+      - Checks every server for the acknowledged transactions, evaluates the invariants, and writes and fetches the
+        report.
     options:
       drill_document:
         type: dict
         required: true
-        description: What the playbook saw, as the report program takes it.
+        description: The playbook's observations, in the input format of the report program.
       drill_checker:
         type: dict
         required: true
-        description: What the checker has to know, the servers with their roles and the times of fault and promotion.
+        description: The checker's input, with the servers, their roles, and the times of the fault and the promotion.
       drill_members:
         type: list
         elements: dict
-        description: The members of the cluster, as the modules take them.
+        description: The members of the cluster, in the format of the modules' C(members) option.
       drill_addresses:
         type: list
         elements: str
         description: Addresses to write through instead of the inventory's endpoint; the writer uses the first one.
       drill_ca_cert:
         type: path
-        description: The CA by which the programs verify the servers, on the application host.
+        description: The CA file on the application host that verifies the servers' certificates.
       drill_app_host:
         type: str
         description: The application host, by its inventory name.
@@ -506,10 +502,10 @@ argument_specs:
         description: The port to write through; 0 for that of the endpoint.
       drill_directory:
         type: path
-        description: Where programs, logs and reports lie on the application host.
+        description: The directory for programs, logs and reports on the application host.
       drill_report_directory:
         type: path
-        description: Where the report is fetched to, on the controller.
+        description: The directory on the controller that the report is fetched to.
       drill_connections:
         type: int
         description: Threads of the writer that keep their connection.
@@ -522,19 +518,18 @@ argument_specs:
       drill_large_transactions:
         type: list
         elements: dict
-        description: >-
-          Large transactions beside them, a thread for each entry. The default is none.
+        description: Additional large transactions, with one thread for each entry. The default is none.
         options:
           megabytes:
             type: int
             required: true
-            description: The size of one.
+            description: The size of each transaction, in MB.
           every:
             type: float
-            description: Seconds between two of them. Without it there is one.
+            description: Seconds between two such transactions. If omitted, only one is written.
       drill_change_tables_every:
         type: float
-        description: Seconds between two changes of a table's definition; 0 for none.
+        description: Seconds between DDL statements; 0 for none.
       drill_acknowledgements_before:
         type: int
         description: How many acknowledgements to wait for before the fault.
@@ -543,12 +538,12 @@ argument_specs:
         description: How many acknowledgements of the new primary to wait for.
       drill_patience:
         type: int
-        description: Seconds to wait for either.
+        description: The timeout for each wait for acknowledgements, in seconds.
       drill_stop:
         type: list
         elements: str
         choices: [writer, observer]
-        description: Which programs the entry point C(stop) ends.
+        description: The programs that the entry point C(stop) stops.
       drill_unit:
         type: str
         description: The systemd unit of mysqld.
@@ -557,27 +552,28 @@ argument_specs:
         description: The socket of mysqld.
       drill_address_lease_ms:
         type: int
-        description: The stated bound for two holders of one VIP or of the write port, in ms.
+        description: The documented limit for which two hosts may both hold a VIP or the write port, in ms.
   check:
-    short_description: Check
+    short_description: Check for lost transactions
     description:
-      - Compares what was acknowledged with what every server has, into C(checked.json) on the application host.
+      - Checks every server for the acknowledged transactions and writes C(checked.json) on the application host.
     options:
       drill_checker:
         type: dict
         required: true
-        description: What the checker has to know, the servers with their roles and the times of fault and promotion.
+        description: The checker's input, with the servers, their roles, and the times of the fault and the promotion.
   find_managers:
     short_description: Find the managers of this cluster
     description:
-      - Looks on the manager hosts and the control hosts, and sets C(drill_managers), which says for each whether it will act.
+      - Searches the manager hosts and the control hosts. Sets C(drill_managers), which states whether each manager
+        will act.
     options:
       drill_primary_uuid:
         type: str
         required: true
         description: The server UUID of the primary, which every manager must see as healthy.
   ask_managers:
-    short_description: Ask the managers
+    short_description: Query the managers
     description:
       - Runs one step of the manager client on each manager's host, and sets C(drill_manager_answers).
     options:
@@ -585,12 +581,14 @@ argument_specs:
         type: str
         choices: [inspect, outcome, finish]
         required: true
-        description: Whether it will act, what it did about the fault, or whether it is ready again.
+        description: >-
+          V(inspect) checks whether it will act, V(outcome) reads its response to the fault, V(finish) waits until it is
+          ready again.
       drill_manager_baselines:
         type: list
         elements: dict
         required: true
-        description: The managers to ask, as the step V(inspect) returned them.
+        description: The managers to query, as the step V(inspect) returned them.
       drill_manager_request:
         type: dict
         required: true

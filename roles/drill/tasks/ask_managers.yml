@@ -1,6 +1,6 @@
 ---
 # One step of manager_client.py on each manager's host. Sets drill_manager_answers.
-- name: "Ask the managers: {{ drill_manager_step }}"
+- name: "Query the managers: {{ drill_manager_step }}"
   delegate_to: "{{ __drill_baseline.host }}"
   become: true
   ansible.builtin.command:

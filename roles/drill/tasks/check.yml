@@ -1,5 +1,5 @@
 ---
-- name: Configuration of the checker
+- name: Write the checker's configuration
   delegate_to: "{{ drill_app_host }}"
   become: true
   no_log: true
@@ -16,7 +16,7 @@
                    {'servers': drill_checker.servers | rejectattr('name', 'in', __drill_delayed) | list}) }}
     __drill_delayed: "{{ __drill_servers | selectattr('delayed') | map(attribute='name') | list }}"
 
-- name: Hold what was acknowledged against what every server has
+- name: Check every server for the acknowledged transactions
   delegate_to: "{{ drill_app_host }}"
   become: true
   ansible.builtin.command:

@@ -1,10 +1,10 @@
 ---
-- name: When the fault is made
+- name: Record the time of the fault
   when: drill_fault_action == 'inject'
   ansible.builtin.set_fact:
     drill_fault_made_at: "{{ now().timestamp() }}"
 
-- name: "A fault by the controller: {{ drill_fault_action ~ ' ' ~ drill_fault.name }}"
+- name: "Run the fault command on the controller: {{ drill_fault_action ~ ' ' ~ drill_fault.name }}"
   when: drill_fault.command is defined
   delegate_to: localhost
   become: false
@@ -13,12 +13,12 @@
   register: __drill_fault_command
   changed_when: true
 
-- name: A fault on the host
+- name: Inject or heal the fault on the host
   when: drill_fault.command is not defined
   delegate_to: "{{ drill_fault.host }}"
   become: true
   block:
-    - name: Directory for the fault program
+    - name: Create the directory of the fault program
       ansible.builtin.file:
         path: "{{ drill_directory }}"
         state: directory
@@ -26,7 +26,7 @@
         group: root
         mode: "0700"
 
-    - name: The fault program
+    - name: Install the fault program
       ansible.builtin.copy:
         src: fault.py
         dest: "{{ drill_directory }}/fault.py"
@@ -34,7 +34,7 @@
         group: root
         mode: "0644"
 
-    - name: "A fault: {{ drill_fault_action ~ ' ' ~ drill_fault.name ~ ' on ' ~ drill_fault.host }}"
+    - name: "Run the fault program: {{ drill_fault_action ~ ' ' ~ drill_fault.name ~ ' on ' ~ drill_fault.host }}"
       ansible.builtin.command:
         argv:
           - "{{ hostvars[drill_fault.host].ansible_python_interpreter | default('/usr/bin/python3') }}"
@@ -45,7 +45,7 @@
       register: __drill_fault_result
       changed_when: true
 
-    - name: When the fault was made, by the host itself
+    - name: Record the time of the fault by the host's clock
       when: drill_fault_action == 'inject'
       ansible.builtin.set_fact:
         drill_fault_made_at: "{{ (__drill_fault_result.stdout | from_json).at }}"

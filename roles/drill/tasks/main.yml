@@ -1,5 +1,5 @@
 ---
-- name: Every value can be meant
+- name: Validate the variables
   ansible.builtin.assert:
     that: __drill_unclear | length == 0
     fail_msg: "{{ __drill_unclear | join(' ') }}"
@@ -24,7 +24,7 @@
       cluster has neither. Nothing was changed. Set mysql_ha_write_port and run the playbook lossless.mysql_ha.site.
     quiet: true
 
-- name: Directory for programs, logs and reports
+- name: Create the directory for programs, logs and reports
   delegate_to: "{{ drill_app_host }}"
   become: true
   ansible.builtin.file:
@@ -34,7 +34,7 @@
     group: root
     mode: "0700"
 
-- name: Programs
+- name: Install the drill programs
   delegate_to: "{{ drill_app_host }}"
   become: true
   ansible.builtin.copy:

@@ -1,8 +1,8 @@
 ---
-- name: What the servers have
+- name: Check the servers for lost transactions
   ansible.builtin.include_tasks: check.yml
 
-- name: The drill's document
+- name: Write the report's input document
   delegate_to: "{{ drill_app_host }}"
   become: true
   ansible.builtin.copy:
@@ -21,7 +21,7 @@
       {{ __drill_servers | selectattr('delayed') | map(attribute='name')
          | map('regex_replace', '$', ' is a delayed replica and was not checked.') | list }}
 
-- name: Configuration of the report
+- name: Write the report's configuration
   delegate_to: "{{ drill_app_host }}"
   become: true
   ansible.builtin.copy:
@@ -33,14 +33,14 @@
     group: root
     mode: "0600"
 
-- name: Judge and report
+- name: Evaluate the drill and write the report
   delegate_to: "{{ drill_app_host }}"
   become: true
   ansible.builtin.command:
     argv: ["{{ __drill_python }}", "{{ drill_directory }}/report.py", --config, "{{ drill_directory }}/report.conf.json"]
   changed_when: false
 
-- name: Directory of the report
+- name: Create the report directory
   delegate_to: localhost
   become: false
   ansible.builtin.file:

@@ -1,5 +1,5 @@
 ---
-- name: Account of the drill's application
+- name: Create the drill's account
   delegate_to: "{{ drill_primary }}"
   become: true
   lossless.mysql_ha.mysql_account:
@@ -8,10 +8,10 @@
     password: "{{ drill_password }}"
     login_unix_socket: "{{ drill_socket }}"
 
-- name: Nothing is left of an earlier drill
+- name: Stop the programs of an earlier drill
   ansible.builtin.include_tasks: stop.yml
 
-- name: Logs of an earlier drill are gone
+- name: Delete the logs of an earlier drill
   delegate_to: "{{ drill_app_host }}"
   become: true
   ansible.builtin.file:
@@ -21,7 +21,7 @@
   loop_control:
     loop_var: __drill_log
 
-- name: Interface of the application host
+- name: Gather the network facts of the application host
   delegate_to: "{{ drill_app_host }}"
   become: true
   delegate_facts: true
@@ -29,7 +29,7 @@
   ansible.builtin.setup:
     gather_subset: [network]
 
-- name: Configuration of the observer
+- name: Write the observer's configuration
   delegate_to: "{{ drill_app_host }}"
   become: true
   no_log: true
@@ -45,7 +45,7 @@
           'interface': hostvars[drill_app_host].ansible_facts.default_ipv4.interface if __drill_addresses else ''}
          | combine({'user': drill_user, 'password': drill_password}, __drill_tls) }}
 
-- name: Configuration of the writer
+- name: Write the writer's configuration
   delegate_to: "{{ drill_app_host }}"
   become: true
   no_log: true
@@ -90,7 +90,7 @@
   ansible.builtin.debug:
     msg: "Writing through {{ __drill_kind }}: {{ __drill_endpoint_names | join(', ') }}"
 
-- name: Enough is acknowledged before the fault
+- name: Wait for enough acknowledged transactions before the fault
   ansible.builtin.include_tasks: wait.yml
   vars:
     drill_wait_uuid: "{{ drill_primary_uuid }}"

@@ -1,5 +1,5 @@
 ---
-- name: What is running of the drill
+- name: List the running drill units
   delegate_to: "{{ drill_app_host }}"
   become: true
   ansible.builtin.command:
@@ -7,7 +7,7 @@
   register: __drill_units
   changed_when: false
 
-- name: Stop what is running
+- name: Stop the running drill units
   delegate_to: "{{ drill_app_host }}"
   become: true
   ansible.builtin.systemd_service:

@@ -1,11 +1,11 @@
 ---
 # Also an entry point. Changes nothing.
-- name: Check | gather facts
+- name: Check | Gather facts
   ansible.builtin.setup:
     gather_subset: [min, network]
   when: ansible_facts.all_ipv4_addresses is not defined
 
-- name: Check | validate the variables
+- name: Check | Validate the variables
   ansible.builtin.assert:
     that: __haproxy_unclear | length == 0
     fail_msg: "{{ __haproxy_unclear | join(' ') }}"
@@ -13,10 +13,10 @@
   vars:
     __haproxy_unclear: "{{ query('lossless.mysql_ha.unclear', 'haproxy') }}"
 
-- name: Check | the instance can be deployed
+- name: Check | Check that the instance can be deployed
   when: haproxy_state == 'present'
   block:
-    - name: Check | refuse an InnoDB Cluster
+    - name: Check | Refuse an InnoDB Cluster
       ansible.builtin.assert:
         that: not lookup('lossless.mysql_ha.value', 'mysql_ha_innodb_cluster')
         fail_msg: >-
@@ -24,14 +24,14 @@
           the playbook lossless.mysql_ha.router instead, and take {{ inventory_hostname }} out of the HAProxy hosts.
         quiet: true
 
-    - name: Check | refuse unsupported operating systems
+    - name: Check | Refuse unsupported operating systems
       ansible.builtin.assert:
         that: ansible_facts.os_family in ['Debian', 'RedHat']
         fail_msg: >-
           {{ inventory_hostname }} runs {{ ansible_facts.distribution }}. This role supports Debian, Ubuntu and the RHEL family.
         quiet: true
 
-    - name: Check | validate the limits
+    - name: Check | Validate the limits
       ansible.builtin.assert:
         that: __haproxy_too_low | length == 0
         fail_msg: "{{ __haproxy_too_low | join(' ') }}"
@@ -46,7 +46,7 @@
           {%- endfor -%}
           {{ found }}
 
-    - name: Check | inspect addresses, ports and other instances
+    - name: Check | Inspect addresses, ports and other instances
       ansible.builtin.command:
         argv: ["{{ ansible_facts.python.executable }}", "-", "{{ __haproxy_request | to_json }}"]
         stdin: "{{ lookup('ansible.builtin.file', 'preflight.py') }}"
@@ -55,7 +55,7 @@
       changed_when: false
       check_mode: false
 
-    - name: Check | report what prevents the deployment
+    - name: Check | Report what prevents the deployment
       ansible.builtin.assert:
         that: __haproxy_plan.problems | length == 0
         fail_msg: "HAProxy on {{ inventory_hostname }} was not changed. {{ __haproxy_plan.problems | join(' ') }}"

@@ -1,22 +1,22 @@
 ---
-- name: Install | look for an existing HAProxy
+- name: Install | Look for an existing HAProxy
   ansible.builtin.stat:
     path: "{{ haproxy_program }}"
     get_checksum: false
   register: __haproxy_program_before
 
-- name: Install | look for an existing haproxy.service
+- name: Install | Look for an existing haproxy.service
   ansible.builtin.systemd_service:
     name: haproxy.service
   register: __haproxy_stock_unit
   when: ansible_facts.os_family == 'Debian'
 
-- name: Install | list the installed packages
+- name: Install | List the installed packages
   ansible.builtin.package_facts:
     manager: auto
   when: ansible_facts.os_family == 'Debian'
 
-- name: Install | install the packages with apt
+- name: Install | Install the packages with apt
   ansible.builtin.apt:
     name: "{{ __haproxy_missing_packages }}"
     state: present
@@ -32,7 +32,7 @@
       {{ lookup('lossless.mysql_ha.value', 'haproxy_packages') | reject('in', ansible_facts.packages | default({})) | list }}
 
 # Debian enables it on installation. A service that was there before belongs to the host's owner.
-- name: Install | disable the haproxy.service that came with the package
+- name: Install | Disable the haproxy.service that came with the package
   ansible.builtin.systemd_service:
     name: haproxy.service
     enabled: false
@@ -41,7 +41,7 @@
     - __haproxy_stock_unit.status.LoadState == 'not-found'
     - "'haproxy' in lookup('lossless.mysql_ha.value', 'haproxy_packages')"
 
-- name: Install | install the packages with dnf
+- name: Install | Install the packages with dnf
   ansible.builtin.include_role:
     name: lossless.mysql_ha.server
     tasks_from: packages
@@ -49,7 +49,7 @@
     server_install: "{{ lookup('lossless.mysql_ha.value', 'haproxy_packages') }}"
   when: ansible_facts.os_family == 'RedHat' and lookup('lossless.mysql_ha.value', 'haproxy_packages') | length > 0
 
-- name: Install | read the SELinux boolean for HAProxy's ports
+- name: Install | Read the SELinux boolean for HAProxy's ports
   ansible.builtin.command:
     argv: [getsebool, haproxy_connect_any]
   register: __haproxy_selinux
@@ -58,13 +58,13 @@
   when: ansible_facts.selinux.status | default('disabled') == 'enabled'
 
 # The policy allows neither the MySQL ports nor the reader port, and this boolean is its only switch for them.
-- name: Install | let SELinux allow these ports
+- name: Install | Let SELinux allow these ports
   ansible.builtin.command:
     argv: [setsebool, -P, haproxy_connect_any, "on"]
   changed_when: true
   when: ansible_facts.selinux.status | default('disabled') == 'enabled' and __haproxy_selinux.stdout is search('off$')
 
-- name: Install | create the directories
+- name: Install | Create the directories
   ansible.builtin.file:
     path: "{{ item }}"
     state: directory
@@ -76,7 +76,7 @@
     - "{{ __haproxy_run_directory }}"
     - "{{ __haproxy_control_script | dirname }}"
 
-- name: Install | copy the control program
+- name: Install | Copy the control program
   ansible.builtin.copy:
     src: control.py
     dest: "{{ __haproxy_control_script }}"
@@ -85,7 +85,7 @@
     mode: "0644"
 
 # A changed unit takes effect at the next start: a restart would end every connection.
-- name: Install | write the command and the unit
+- name: Install | Write the command and the unit
   ansible.builtin.template:
     src: "{{ item.src }}"
     dest: "{{ item.dest }}"

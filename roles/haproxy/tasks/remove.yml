@@ -1,19 +1,19 @@
 ---
 # The package and the shared files stay: other clusters' instances may use them.
-- name: Remove | look for the instance
+- name: Remove | Look for the instance
   ansible.builtin.stat:
     path: "{{ __haproxy_config }}"
     get_checksum: false
   register: __haproxy_configured
 
-- name: Remove | stop and disable the instance
+- name: Remove | Stop and disable the instance
   ansible.builtin.systemd_service:
     name: "{{ __haproxy_unit }}"
     state: stopped
     enabled: false
   when: __haproxy_configured.stat.exists
 
-- name: Remove | delete its files
+- name: Remove | Delete its files
   ansible.builtin.file:
     path: "{{ item }}"
     state: absent

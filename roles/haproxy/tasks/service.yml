@@ -1,18 +1,18 @@
 ---
-- name: Service | read HAProxy's version
+- name: Service | Read HAProxy's version
   ansible.builtin.command:
     argv: ["{{ haproxy_program }}", -v]
   register: __haproxy_version_output
   changed_when: false
   check_mode: false
 
-- name: Service | refuse a version without seamless reloads
+- name: Service | Refuse a version without seamless reloads
   ansible.builtin.assert:
     that: __haproxy_version is version('1.8', '>=')
     fail_msg: "{{ haproxy_program }} is HAProxy {{ __haproxy_version }}. Install 1.8 or later."
     quiet: true
 
-- name: Service | validate and install the configuration
+- name: Service | Validate and install the configuration
   ansible.builtin.template:
     src: haproxy.cfg.j2
     dest: "{{ __haproxy_config }}"
@@ -21,10 +21,10 @@
     mode: "0644"
     validate: "{{ haproxy_program }} -c -f %s"
 
-- name: Service | run the instance with that configuration
+- name: Service | Run the instance with that configuration
   when: not (ansible_check_mode and __haproxy_files is changed)
   block:
-    - name: Service | start the instance and enable it at boot
+    - name: Service | Start the instance and enable it at boot
       ansible.builtin.systemd_service:
         name: "{{ __haproxy_unit }}"
         state: started
@@ -32,7 +32,7 @@
         daemon_reload: "{{ __haproxy_files is changed }}"
 
     # The process is asked, not the template task, so that the next run completes an interrupted one.
-    - name: Service | compare the running configuration with the file
+    - name: Service | Compare the running configuration with the file
       ansible.builtin.command:
         argv: ["{{ __haproxy_control }}", status, "{{ __haproxy_instance }}"]
       register: __haproxy_status
@@ -41,7 +41,7 @@
       delay: 1
       when: not ansible_check_mode
 
-    - name: Service | reload without dropping connections
+    - name: Service | Reload without dropping connections
       ansible.builtin.systemd_service:
         name: "{{ __haproxy_unit }}"
         state: reloaded

@@ -1,12 +1,12 @@
 ---
-- name: Verify | connect through both endpoints and to every member
+- name: Verify | Connect through both endpoints and to every member
   ansible.builtin.command:
     argv: ["{{ __haproxy_control }}", verify, "{{ __haproxy_instance }}", --timeout, "{{ haproxy_verify_timeout | int }}"]
   register: __haproxy_verified
   changed_when: false
   failed_when: __haproxy_verified.stdout == ''
 
-- name: Verify | require working endpoints
+- name: Verify | Require working endpoints
   ansible.builtin.assert:
     that: __haproxy_report.problems | length == 0
     fail_msg: "{{ __haproxy_report.problems | join(' ') }} See: journalctl -u {{ __haproxy_unit }}"

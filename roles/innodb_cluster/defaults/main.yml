@@ -1,5 +1,5 @@
 ---
-# Described in meta/argument_specs.yml. All else are variables of the collection (docs/variables.md).
+# Described in meta/argument_specs.yml. All other settings are collection variables (docs/variables.md).
 innodb_cluster_state: present
 innodb_cluster_settings: {}
 innodb_cluster_writers: []

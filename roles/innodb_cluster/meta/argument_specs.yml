@@ -1,11 +1,11 @@
 ---
 argument_specs:
   main:
-    short_description: The database hosts as one InnoDB Cluster
+    short_description: Configure the database hosts as one InnoDB Cluster
     description:
       - Run it on all database hosts in one play, after the role C(server) with C(mysql_ha_innodb_cluster).
-      - Asks whether it would be refused, ends what belongs to semi-synchronous replication, makes the cluster, and
-        installs the service that brings a member back after each start.
+      - Runs the preflight checks, stops the semi-sync services, creates the cluster, and installs the service that
+        rejoins a member after each start.
     options:
       innodb_cluster_state:
         description:
@@ -14,19 +14,21 @@ argument_specs:
         choices: [present, absent]
       innodb_cluster_settings:
         description:
-          - Variables of Group Replication, as M(lossless.mysql_ha.mysql_cluster) takes them.
+          - Group Replication variables, in the format of M(lossless.mysql_ha.mysql_cluster).
         type: dict
       innodb_cluster_writers:
         description:
-          - Who writes which schema on which member, as that module takes it.
+          - The account that writes to each schema, and its member, in the format of that module.
         type: list
         elements: dict
       innodb_cluster_keep_address:
         description:
-          - Whether the virtual addresses stay on the primary, for applications without a Router. They follow no election.
+          - Whether the VIPs stay on the current primary, for applications without a Router. They do not move after an
+            election.
         type: bool
       innodb_cluster_mysqlsh_user:
-        description: An administrator as whom MySQL Shell writes the metadata, where the control host has it.
+        description: >-
+          The administrator account with which MySQL Shell writes the metadata, if the control host has MySQL Shell.
         type: str
       innodb_cluster_mysqlsh_password:
         description: That administrator's password.

@@ -1,7 +1,7 @@
 ---
 galaxy_info:
   author: lossless.mysql_ha maintainers
-  description: The database hosts as one InnoDB Cluster, which comes back by itself after a power cut
+  description: An InnoDB Cluster on the database hosts that recovers automatically after a power failure
   license: GPL-3.0-or-later
   min_ansible_version: "2.19"
   platforms:

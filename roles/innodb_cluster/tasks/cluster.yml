@@ -1,5 +1,5 @@
 ---
-- name: "Cluster | {{ 'the plan' if __innodb_cluster_only_ask else innodb_cluster_state }}" # noqa: run-once[task] - one for all
+- name: Cluster | Converge to the state {{ innodb_cluster_state ~ (' (dry run)' if __innodb_cluster_only_ask else '') }} # noqa: run-once[task] - one for all
   delegate_to: "{{ __innodb_cluster_control }}"
   run_once: true
   module_defaults:
@@ -11,7 +11,7 @@
     remove: "{{ __innodb_cluster_leaving }}"
     expendable: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_expendable') }}"
     migrate: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_migrate') }}"
-    # The service joins instead: it compares first, and can start a group, too.
+    # The group service joins instead: it compares GTID sets first, and can also bootstrap a group.
     settings: "{{ {'start_on_boot': 'OFF'} | combine(lookup('lossless.mysql_ha.value', 'innodb_cluster_settings')) }}"
     writers: "{{ lookup('lossless.mysql_ha.value', 'innodb_cluster_writers') }}"
     recovery_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replication_password') }}"

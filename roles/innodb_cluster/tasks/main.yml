@@ -1,8 +1,8 @@
 ---
-- name: The role innodb_cluster
+- name: Run the role innodb_cluster
   tags: [mysql_ha_innodb_cluster]
   block:
-    - name: Every value can be meant
+    - name: Validate the variables
       ansible.builtin.assert:
         that: __innodb_cluster_unclear | length == 0
         fail_msg: "{{ __innodb_cluster_unclear | join(' ') }}"
@@ -10,32 +10,32 @@
       vars:
         __innodb_cluster_unclear: "{{ query('lossless.mysql_ha.unclear', 'innodb_cluster') }}"
 
-    - name: Names and paths of the server
+    - name: Load the server variables
       ansible.builtin.include_role:
         name: lossless.mysql_ha.server
         tasks_from: variables
         public: true
 
-    - name: What would be done, and whether it would be refused
+    - name: Plan the changes and run the preflight checks
       ansible.builtin.include_tasks: cluster.yml
       vars:
         __innodb_cluster_only_ask: true
 
-    - name: This host as a member
+    - name: Configure this host as a member
       ansible.builtin.include_tasks: member.yml
       when: __innodb_cluster_stays
 
     - name: Stop the keeper, and place the VIPs
-      ansible.builtin.include_tasks: address.yml
+      ansible.builtin.include_tasks: vip.yml
 
-    - name: The cluster
+    - name: Apply the plan
       ansible.builtin.include_tasks: cluster.yml
       vars:
         __innodb_cluster_only_ask: "{{ ansible_check_mode }}"
       when: innodb_cluster_result.plan | length > 0
 
-    # Without it the group's service does not start, and those of semi-sync do.
-    - name: This host is no member any more
+    # Without this file the group service does not start, and the semi-sync services do.
+    - name: Remove the group configuration from a former member
       ansible.builtin.file:
         path: "{{ __innodb_cluster_config }}"
         state: absent

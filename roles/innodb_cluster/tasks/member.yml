@@ -1,5 +1,5 @@
 ---
-- name: Member | who the others are
+- name: Member | Write the group configuration
   ansible.builtin.template:
     src: group.json.j2
     dest: "{{ __innodb_cluster_config }}"
@@ -8,7 +8,7 @@
     mode: "0600"
   diff: false
 
-- name: Member | what brings it back after a start
+- name: Member | Install the unit that rejoins the group after a start
   ansible.builtin.template:
     src: group.service.j2
     dest: "/etc/systemd/system/{{ __innodb_cluster_unit }}"
@@ -17,14 +17,14 @@
     mode: "0644"
   register: __innodb_cluster_unit_file
 
-- name: Member | that starts with the server
+- name: Member | Enable the unit to start with mysqld
   ansible.builtin.systemd_service:
     name: "{{ __innodb_cluster_unit }}"
     enabled: true
     daemon_reload: true
   when: not (ansible_check_mode and __innodb_cluster_unit_file is changed)
 
-- name: Member | it follows no primary of semi-sync
+- name: Member | Stop the semi-sync rejoin service
   ansible.builtin.systemd_service:
     name: "{{ __server_rejoin_unit }}"
     state: stopped

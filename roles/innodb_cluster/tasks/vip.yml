@@ -1,18 +1,18 @@
 ---
-# A keeper would take a primary without semi-sync for deposed. So it ends, and the addresses stay where they are.
-- name: Address | whether there is a keeper
+# A keeper would treat a primary without semi-sync as demoted. So the keeper is stopped, and the VIPs no longer move.
+- name: VIP | Look for a keeper
   ansible.builtin.stat:
     path: /etc/systemd/system/lossless-mysql-ha-keeper.service
     get_checksum: false
   register: __innodb_cluster_keeper
 
-- name: Address | without a keeper
+- name: VIP | Replace the keeper with static VIPs
   when: __innodb_cluster_keeper.stat.exists and innodb_cluster_state == 'present'
   vars:
     __innodb_cluster_holds: >-
       {{ innodb_cluster_keep_address | bool and inventory_hostname == __innodb_cluster_seen.primary }}
   block:
-    - name: Address | who is primary # noqa: run-once[task] - one for all
+    - name: VIP | Find the primary # noqa: run-once[task] - one for all
       delegate_to: "{{ __innodb_cluster_control }}"
       run_once: true
       module_defaults:
@@ -20,13 +20,13 @@
       lossless.mysql_ha.mysql_topology_info:
       register: __innodb_cluster_seen
 
-    - name: Address | the keeper ends
+    - name: VIP | Stop and disable the keeper
       ansible.builtin.systemd_service:
         name: lossless-mysql-ha-keeper
         state: stopped
         enabled: false
 
-    - name: Address | on the primary, or nowhere
+    - name: VIP | Keep the VIPs on the primary, or remove them
       lossless.mysql_ha.mysql_vip:
         address: "{{ item }}"
         interface: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_vip_interface') }}"
@@ -35,6 +35,6 @@
       loop: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_vip_addresses') }}"
       # A routed VIP ends with the keeper, as the write port does.
       when: lookup('lossless.mysql_ha.value', 'mysql_ha_vip_mode') == 'layer2'
-      # Another host may be letting it go just now.
+      # Another host may still be releasing the VIP.
       retries: 3
       delay: 1

@@ -1,9 +1,9 @@
 ---
-# Every variable is described in meta/argument_specs.yml. The values of mysql_ha_* are shared by all roles and
-# playbooks of the collection; setting them in group_vars is the usual way to configure this role.
+# Every variable is described in meta/argument_specs.yml. The mysql_ha_* variables are shared by all roles and playbooks
+# of the collection; set them in group_vars to configure this role.
 
-# --- what is watched ---
-# One cluster, the inventory's own. For many, give a list; an entry may leave out what the values below say.
+# --- monitored clusters ---
+# The inventory's cluster. For several clusters, give a list; keys that an entry omits default to the values below.
 manager_clusters:
   - name: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_cluster') }}"
     members: "{{ query('lossless.mysql_ha.members') }}"
@@ -14,7 +14,7 @@ manager_clusters:
 manager_cluster_defaults: {}
 manager_forget_clusters: true
 
-# --- the account and the replicas' accounts, for clusters that name no others ---
+# --- default accounts of the manager and the replicas ---
 manager_user: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_manager_user') }}"
 manager_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_manager_password') }}"
 manager_ca_cert: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_ca_cert') }}"
@@ -22,20 +22,20 @@ manager_replication_user_prefix: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha
 manager_replication_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replication_password') }}"
 manager_replication_ca: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replication_ca') }}"
 
-# --- how it acts ---
+# --- behaviour ---
 manager_tick: 0.5
 manager_dry_run: false
 manager_recoveries_at_once: 4
-# The same as of the modules that run on this host: what one of them left is taken up by the other.
+# Shared with the modules that run on this host, so that either can resume a failover that the other started.
 manager_journal_directory: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_journal_directory') }}"
 
-# --- its HTTP service ---
+# --- HTTP service ---
 manager_listen_address: 127.0.0.1
 manager_listen_port: 8306
 manager_token: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_manager_token') }}"
 
 # --- the host ---
-# What begins with __manager_ comes from vars/<family of operating systems>.yml, read after the arguments were checked.
+# The __manager_ variables come from vars/<OS family>.yml, which is loaded after argument validation.
 manager_packages: "{{ __manager_packages | default([]) }}"
 manager_python: "{{ __manager_python | default('/usr/bin/python3') }}"
 manager_start_timeout: 30

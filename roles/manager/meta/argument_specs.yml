@@ -1,35 +1,36 @@
 ---
-# The defaults are in defaults/main.yml, next to where they come from.
-# No no_log for what holds dictionaries: each value in it would be hidden wherever it occurs, the letter of a zone as well.
+# The defaults are in defaults/main.yml.
+# Options that hold dictionaries have no no_log: Ansible would mask each of their values everywhere, even a one-letter
+# zone.
 argument_specs:
   main:
-    short_description: The manager, which fails over by itself
+    short_description: The manager, which provides automatic failover
     description:
-      - Installs the manager on a host that is no database host, a service that watches any number of clusters, fails
-        over when a primary is lost, and shows what it sees and did; and its command line, C(mysql-ha).
-      - The configuration is checked by the manager itself before it replaces the one that is there. A manager whose
-        files changed is restarted, one host after the other, and not while it fails over.
-      - Several managers may watch the same clusters; the lock on the servers lets one of them act.
+      - Installs the manager and its CLI, C(mysql-ha), on a host that is not a database host. The manager monitors any
+        number of clusters, fails over when a primary is lost, and shows their status and history.
+      - The manager validates its configuration before the old file is replaced. Managers whose files changed are
+        restarted one host at a time, and never during a failover.
+      - Several managers may monitor the same clusters; the cluster lock on the servers lets only one of them act.
     options:
       manager_clusters:
         description:
-          - The clusters to watch, by default the one of the inventory. C(name) and C(members) are needed; every other key
-            that a cluster may have in the manager's file may be given, and what is left out comes from
-            O(manager_cluster_defaults), then from the account variables below.
+          - The clusters to monitor; by default the inventory's cluster. C(name) and C(members) are required. Any
+            other cluster key of the manager's configuration file is allowed. Omitted keys default to
+            O(manager_cluster_defaults), then to the account variables below.
         type: list
         elements: dict
       manager_cluster_defaults:
         description:
-          - Keys for every cluster that does not have them, such as C(cooldown), C(hooks), C(thresholds), C(maintenance).
+          - Default keys for all clusters, such as C(cooldown), C(hooks), C(thresholds) and C(maintenance).
         type: dict
       manager_forget_clusters:
         description:
-          - Whether clusters are given up that the manager on this host watches and O(manager_clusters) does not name.
-            With V(false) the role fails and leaves it as it is; the playbook C(site) says so.
+          - Whether the manager on this host stops monitoring clusters that are not in O(manager_clusters). With
+            V(false), which the playbook C(site) sets, the role fails instead and leaves the manager unchanged.
         type: bool
       manager_user:
         description:
-          - The account that watches and fails over, of the duty V(manager).
+          - The account for monitoring and failover (duty V(manager)).
         type: str
       manager_password:
         description:
@@ -39,11 +40,11 @@ argument_specs:
         no_log: true
       manager_ca_cert:
         description:
-          - The CA file, on the manager's host, by which the servers are verified.
+          - The CA file on the manager's host that verifies the servers' certificates.
         type: path
       manager_replication_user_prefix:
         description:
-          - The replicas' accounts are this and the number of the server.
+          - The prefix of the replication account names, which end in the server_id.
         type: str
       manager_replication_password:
         description:
@@ -53,30 +54,30 @@ argument_specs:
         no_log: true
       manager_replication_ca:
         description:
-          - The CA file, on the replicas, by which they verify their source.
+          - The CA file on the replicas that verifies their source's certificate.
         type: path
       manager_tick:
         description:
-          - Seconds between two looks at each member.
+          - Seconds between polls of each member.
         type: float
       manager_dry_run:
         description:
-          - Whether it only says what it would do.
+          - Whether the manager only reports what it would do.
         type: bool
       manager_recoveries_at_once:
         description:
-          - How many clusters it fails over at the same time.
+          - The maximum number of concurrent failovers.
         type: int
       manager_journal_directory:
         description:
-          - Where the journals of failovers are, those of C(mysql_failover) on this host too, so that the manager takes up
-            what a module left, and the other way round. It is shared with the group C(lossless-mysql-ha); a module that
-            does not run as root runs as a member of that group.
+          - The directory of the failover journals. C(mysql_failover) on this host uses it too, so either can resume a
+            failover that the other started. It is shared with the group C(lossless-mysql-ha); a module that does not
+            run as root must run as a member of that group.
         type: path
       manager_listen_address:
         description:
-          - The address of the HTTP service. It speaks plain HTTP. Before anything but loopback is given, put a proxy with
-            TLS in front, or a network that nobody else reaches.
+          - The listen address of the HTTP service, which uses plain HTTP. Use an address other than loopback only
+            behind a TLS proxy or on a private network.
         type: str
       manager_listen_port:
         description:
@@ -84,29 +85,30 @@ argument_specs:
         type: int
       manager_token:
         description:
-          - What a change over HTTP has to bring. Empty for a service that is read-only over TCP; C(mysql-ha) on the
-            manager's host needs no token in any case.
+          - The token required for changes over HTTP. If empty, the service is read-only over TCP. C(mysql-ha) on the
+            manager's host never needs a token.
         type: str
         no_log: true
       manager_packages:
         description:
-          - Packages that the manager needs. The default goes by the operating system.
+          - The packages that the manager needs. The default depends on the operating system.
         type: list
         elements: str
       manager_python:
         description:
-          - The Python (3.9 or later, with PyMySQL) that runs it. The default goes by the operating system.
+          - The Python interpreter (3.9 or later, with PyMySQL) of the service. The default depends on the operating
+            system.
         type: path
       manager_start_timeout:
         description:
-          - Seconds until the manager must tick after it was started, and for which a restart waits for a failover that
-            is under way.
+          - Seconds to wait for the manager's first poll after a start, and for a running failover to end before a
+            restart.
         type: int
   watched:
-    short_description: Says which clusters the manager of a host knows
+    short_description: List the clusters that a host's manager monitors
     description:
-      - Sets the fact C(manager_watches), with the names of those that O(manager_clusters) has in C(ours), and all others in
-        C(others). Both are empty where no manager is installed. It changes nothing.
+      - Sets the fact C(manager_watches). C(ours) lists the monitored clusters that are in O(manager_clusters), and
+        C(others) the rest. Both are empty if no manager is installed. Changes nothing.
     options:
       manager_clusters:
         description:

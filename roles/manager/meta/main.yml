@@ -1,7 +1,7 @@
 ---
 galaxy_info:
   author: lossless.mysql_ha maintainers
-  description: The manager, which watches MySQL clusters and fails over by itself, and its command line
+  description: The manager, which monitors MySQL clusters and fails over automatically, and its CLI
   license: GPL-3.0-or-later
   min_ansible_version: "2.19"
   platforms:

@@ -1,17 +1,17 @@
 ---
-- name: The role manager
+- name: Run the role manager
   tags: [mysql_ha_manager]
   block:
     - name: Check this host
       ansible.builtin.include_tasks: preflight.yml
 
-    - name: Whether the authority's certificate is here
+    - name: Look for the CA certificate
       ansible.builtin.stat:
         path: "{{ manager_ca_cert }}"
         get_checksum: false
       register: __manager_ca
 
-    - name: The authority's certificate
+    - name: Install the CA certificate
       ansible.builtin.include_role:
         name: lossless.mysql_ha.server
         tasks_from: ca_client
@@ -22,8 +22,8 @@
         name: lossless.mysql_ha.server
         tasks_from: library
 
-    - name: Configuration and service
+    - name: Configure and start the service
       ansible.builtin.include_tasks: service.yml
 
-    - name: Verification
+    - name: Verify the deployment
       ansible.builtin.include_tasks: verify.yml

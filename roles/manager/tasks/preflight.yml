@@ -1,13 +1,13 @@
 ---
-- name: Preflight | which family of operating systems it is of
+- name: Preflight | Gather the operating system family
   ansible.builtin.setup:
     gather_subset: [min]
   when: ansible_facts.os_family is not defined
 
-- name: Preflight | variables of this family of operating systems
+- name: Preflight | Load the variables of the operating system family
   ansible.builtin.include_vars: "{{ ansible_facts.os_family | lower }}.yml"
 
-- name: Preflight | every value can be meant
+- name: Preflight | Validate the variables
   ansible.builtin.assert:
     that: __manager_unclear | length == 0
     fail_msg: "{{ __manager_unclear | join(' ') }}"
@@ -15,38 +15,40 @@
   vars:
     __manager_unclear: "{{ query('lossless.mysql_ha.unclear', 'manager') }}"
 
-# Two inventories may name the same host: the second one must not end the watch over the clusters of the first.
-- name: Preflight | no cluster is given up by the way
+# Two inventories may share a manager host. The second must not end the monitoring of the first one's clusters.
+- name: Preflight | Protect the other monitored clusters
   when: not manager_forget_clusters | bool
   block:
-    - name: Preflight | the clusters that are watched now
+    - name: Preflight | List the monitored clusters
       ansible.builtin.include_tasks: watched.yml
 
-    - name: Preflight | each of them is named
+    - name: Preflight | Check that manager_clusters includes every monitored cluster
       ansible.builtin.assert:
         that: manager_watches.others | length == 0
         fail_msg: >-
-          The manager on {{ inventory_hostname }} also watches {{ manager_watches.others | join(', ') }}, and would no longer: no
-          failover there by itself. The manager was left as it is. To watch all of them, name them in manager_clusters (role
-          manager), or take another host for this cluster (mysql_ha_manager_hosts). To give them up, run the playbook
-          lossless.mysql_ha.manager.
+          The manager on {{ inventory_hostname }} also monitors {{ manager_watches.others | join(', ') }}, which would
+          lose automatic failover. The manager was not changed. To monitor all clusters, list them in manager_clusters,
+          or choose another host for this cluster with mysql_ha_manager_hosts. To stop monitoring the others, run the
+          playbook lossless.mysql_ha.manager.
         quiet: true
 
-- name: Preflight | packages
+- name: Preflight | Install the packages
   ansible.builtin.include_role:
     name: lossless.mysql_ha.server
     tasks_from: packages
   vars:
     server_install: "{{ lookup('lossless.mysql_ha.value', 'manager_packages') }}"
 
-- name: Preflight | a token that nobody guesses, or none
+- name: Preflight | Check the length of the token
   ansible.builtin.assert:
     that: manager_token == '' or manager_token | length >= 16
-    fail_msg: The token has fewer than 16 characters. Whoever guesses it may switch primaries.
+    fail_msg: >-
+      The token is too short: anyone who guesses it can switch primaries. Set mysql_ha_manager_token to at least 16
+      characters.
     quiet: true
   no_log: true
 
-- name: Preflight | an account without rights
+- name: Preflight | Create the unprivileged service user
   ansible.builtin.user:
     name: "{{ __manager_user }}"
     comment: Manager of MySQL clusters

@@ -1,5 +1,5 @@
 ---
-- name: Service | directory of the configuration
+- name: Service | Create the configuration directory
   ansible.builtin.file:
     path: "{{ __manager_config | dirname }}"
     state: directory
@@ -7,8 +7,8 @@
     group: root
     mode: "0755"
 
-# A module that ran here first made it by the umask of its own.
-- name: Service | directory above the journals, if it is the collection's
+# A module that ran here earlier may have created it with its own umask.
+- name: Service | Create the default parent directory of the failover journals
   ansible.builtin.file:
     path: /var/lib/lossless-mysql-ha
     state: directory
@@ -17,8 +17,8 @@
     mode: "0755"
   when: manager_journal_directory is match('/var/lib/lossless-mysql-ha/')
 
-# The setgid bit says that it is shared: what the collection makes in it is given to that group (journal.py).
-- name: Service | directory of the journals, shared with the modules that run here
+# The setgid bit marks the directory as shared: the collection gives files created in it to that group (journal.py).
+- name: Service | Create the failover journal directory, shared with the modules
   ansible.builtin.file:
     path: "{{ manager_journal_directory }}"
     state: directory
@@ -26,8 +26,8 @@
     group: "{{ __manager_user }}"
     mode: "02770"
 
-# Without following links: the manager's user may write in there, and root must not be led elsewhere.
-- name: Service | journals that modules wrote before it was shared
+# Do not follow links: the manager's user can write here and must not be able to redirect root.
+- name: Service | Share the existing failover journals
   ansible.builtin.file:
     path: "{{ manager_journal_directory }}"
     state: directory
@@ -36,9 +36,9 @@
     group: "{{ __manager_user }}"
     mode: u+rwX,g+rwX,o-rwx
 
-# The manager itself checks it before it replaces the one that is there, and says the line that is wrong. Its passwords
-# are in no output: not in a difference, for there is none, and what the check says quotes no value.
-- name: Service | configuration
+# The manager validates the file before the old one is replaced, and reports the invalid line. No password reaches the
+# output: diff is off, and validation errors quote no values.
+- name: Service | Write the configuration
   ansible.builtin.template:
     src: manager.json.j2
     dest: "{{ __manager_config }}"
@@ -50,7 +50,7 @@
       {{ manager_python }} -m {{ __manager_package }}.service --check --config %s
   diff: false
 
-- name: Service | command line
+- name: Service | Install the CLI
   ansible.builtin.template:
     src: mysql-ha.j2
     dest: /usr/local/bin/mysql-ha
@@ -58,7 +58,7 @@
     group: root
     mode: "0755"
 
-- name: Service | its manual page, and completion for bash
+- name: Service | Install the man page and the bash completion
   ansible.builtin.copy:
     src: share/
     dest: /usr/local/share/
@@ -67,7 +67,7 @@
     mode: "0644"
     directory_mode: "0755"
 
-- name: Service | unit
+- name: Service | Install the unit
   ansible.builtin.template:
     src: manager.service.j2
     dest: /etc/systemd/system/{{ __manager_unit }}.service
@@ -76,12 +76,12 @@
     mode: "0644"
   register: __manager_unit_written
 
-- name: Service | systemd reads it
+- name: Service | Reload systemd
   ansible.builtin.systemd_service:
     daemon_reload: true
   when: __manager_unit_written is changed  # noqa: no-handler - has to be before the start, not at the end of the play
 
-- name: Service | the files that the manager runs from
+- name: Service | List the manager's program and configuration files
   ansible.builtin.find:
     paths:
       - "{{ __manager_library }}"
@@ -94,8 +94,8 @@
     recurse: true
   register: __manager_files
 
-# A manager is not restarted in the middle of a failover; -1 is a manager that does not run.
-- name: Service | what the manager says
+# Never restart a manager during a failover. Status -1 means that the manager is not running.
+- name: Service | Wait until no failover is in progress
   ansible.builtin.uri:
     url: http://localhost/health
     unix_socket: "{{ __manager_socket }}"
@@ -107,7 +107,7 @@
   changed_when: false
   check_mode: false
 
-- name: Service | started, or restarted when its files are newer than it
+- name: Service | Start the manager, or restart it if its files changed
   ansible.builtin.systemd_service:
     name: "{{ __manager_unit }}"
     state: "{{ 'restarted' if __manager_said.status != -1 and __manager_outdated else 'started' }}"

@@ -1,5 +1,5 @@
 ---
-- name: Verify | it has looked at the clusters that it was given
+- name: Verify | Wait until the manager has polled every cluster
   ansible.builtin.uri:
     url: http://localhost/api/clusters
     unix_socket: "{{ __manager_socket }}"
@@ -13,7 +13,7 @@
   delay: 1
   when: not ansible_check_mode
 
-- name: Verify | its loop ticks in time
+- name: Verify | Wait for the manager's health check
   ansible.builtin.uri:
     url: http://localhost/health
     unix_socket: "{{ __manager_socket }}"
@@ -23,7 +23,7 @@
   delay: 1
   when: not ansible_check_mode
 
-- name: Verify | what it sees
+- name: Verify | Show the status of each cluster
   ansible.builtin.debug:
     msg: "{{ __manager_item.name }}: {{ __manager_item.headline }}"
   loop: "{{ __manager_verified.json.clusters }}"

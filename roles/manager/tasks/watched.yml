@@ -1,20 +1,20 @@
 ---
-# An entry point of its own: says in manager_watches which clusters the manager of this host knows, and changes nothing.
-- name: Watched | whether there is a configuration
+# Entry point: sets manager_watches to the clusters that this host's manager monitors. Changes nothing.
+- name: Watched | Look for the manager's configuration
   ansible.builtin.stat:
     path: "{{ __manager_config }}"
     get_checksum: false
   register: __manager_configured
 
-# It has passwords.
-- name: Watched | what it says
+# It contains passwords.
+- name: Watched | Read the configuration
   ansible.builtin.slurp:
     src: "{{ __manager_config }}"
   when: __manager_configured.stat.exists
   register: __manager_read
   no_log: true
 
-- name: Watched | its clusters, by whether they are those of this run
+- name: Watched | Separate the clusters of this run from the others
   ansible.builtin.set_fact:
     manager_watches:
       ours: "{{ __manager_watched | intersect(__manager_named) }}"

@@ -7,7 +7,7 @@ __manager_package: ansible_collections.lossless.mysql_ha.plugins.module_utils.ma
 __manager_state: /var/lib/lossless-mysql-ha-manager
 __manager_socket: /run/lossless-mysql-ha-manager/manager.sock
 
-# Every cluster with what it does not say itself.
+# The clusters, with defaults for the keys that they omit.
 __manager_base:
   user: "{{ manager_user }}"
   password: "{{ manager_password }}"

@@ -1,6 +1,6 @@
 ---
-# Every variable is described in meta/argument_specs.yml. The values of mysql_ha_* are shared by all roles and
-# playbooks of the collection; setting them in group_vars is the usual way to configure this role.
+# Every variable is described in meta/argument_specs.yml. The mysql_ha_* variables are shared by all roles and playbooks
+# of the collection; set them in group_vars to configure this role.
 replication_cluster: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_cluster') }}"
 replication_members: "{{ query('lossless.mysql_ha.members') }}"
 replication_admin_user: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_admin_user') }}"

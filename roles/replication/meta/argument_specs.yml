@@ -1,19 +1,20 @@
 ---
-# The defaults are in defaults/main.yml, next to where they come from.
+# The defaults are in defaults/main.yml.
 argument_specs:
   main:
     short_description: Lossless replication between the members
     description:
-      - Makes the members one primary with replicas that acknowledge every commit, by one call of the module
-        C(mysql_replication). Runs once, on a control host.
+      - Configures the members as one primary with semi-sync replicas that acknowledge every commit, with one call of
+        the module C(mysql_replication). Runs once, on a control host.
     options:
       replication_cluster:
         description:
-          - The name of the cluster. Runs on the same name exclude each other.
+          - The name of the cluster. Runs with the same name are mutually exclusive.
         type: str
       replication_members:
         description:
-          - Every server of the cluster, as the modules take them. The playbooks compute the list from the inventory.
+          - Every server of the cluster, in the format of the modules' C(members) option. The playbooks derive the
+            list from the inventory.
         type: list
         elements: dict
         options:
@@ -39,27 +40,27 @@ argument_specs:
             default: 3306
           zone:
             description:
-              - The failure domain inside its city that the server stands in.
+              - The server's failure domain within its city (region).
             type: str
             default: ""
           city:
             description:
-              - The city that the server stands in.
+              - The server's city (region).
             type: str
             default: ""
           priority:
             description:
-              - Among equals the server with the highest priority becomes the first primary.
+              - Among otherwise equal servers, the one with the highest priority becomes the first primary.
             type: int
             default: 100
           acknowledges:
             description:
-              - Whether the server's acknowledgement counts while it is a replica.
+              - Whether the server is a semi-sync replica, whose acknowledgement counts, while it is not the primary.
             type: bool
             default: true
           replication_delay:
             description:
-              - Seconds by which the server applies transactions late. A delayed replica does not acknowledge.
+              - The replication delay, in seconds. A delayed replica is not a semi-sync replica.
             type: int
             default: 0
           never_promote:
@@ -69,7 +70,7 @@ argument_specs:
             default: false
       replication_admin_user:
         description:
-          - The administrator's account on every server, made by the role server.
+          - The administrator account on every server, created by the role C(server).
         type: str
       replication_admin_password:
         description:
@@ -78,15 +79,15 @@ argument_specs:
         no_log: true
       replication_ca_cert:
         description:
-          - The file on the control host with the certificate of the authority that signed the servers' certificates.
+          - The CA file on the control host that verifies the servers' certificates.
         type: path
       replication_connect_timeout:
         description:
-          - Seconds for connecting to a server.
+          - The connect timeout, in seconds.
         type: float
       replication_primary:
         description:
-          - The server to be primary when all servers are new. It never moves a primary.
+          - The first primary, when all servers are new. It never moves an existing primary.
         type: str
       replication_acknowledgements:
         description:
@@ -94,14 +95,16 @@ argument_specs:
         type: int
       replication_acknowledgement:
         description:
-          - What an acknowledgement means. V(disk) survives the power loss of the replica too, V(memory) is faster.
+          - The durability of an acknowledgement. V(disk) also survives a power failure of the replica; V(memory) is
+            faster.
         type: str
         choices:
           - disk
           - memory
       replication_survive:
         description:
-          - What must be survivable without loss; refused when O(replication_acknowledgements) is too small for it.
+          - The failure domains whose loss must not lose data. Refused if O(replication_acknowledgements) is too small
+            for them.
         type: list
         elements: str
         choices:
@@ -110,12 +113,13 @@ argument_specs:
           - city
       replication_expendable:
         description:
-          - Names of servers whose data may be wiped and replaced by a clone if they cannot follow as they are.
+          - The servers that may be overwritten by a clone if they cannot replicate from the primary with their
+            current data.
         type: list
         elements: str
       replication_user_prefix:
         description:
-          - The replicas' accounts are named by this and their server_id.
+          - The prefix of the replication account names, which end in the server_id.
         type: str
       replication_password:
         description:
@@ -124,11 +128,11 @@ argument_specs:
         no_log: true
       replication_ca:
         description:
-          - The file with the authority's certificate on the database hosts.
+          - The CA file on the database hosts.
         type: path
       replication_clone_user:
         description:
-          - The account by which an empty server is seeded from another one.
+          - The account that clones an empty server from another one.
         type: str
       replication_clone_password:
         description:
@@ -141,40 +145,41 @@ argument_specs:
         type: float
       replication_connect_retry:
         description:
-          - Seconds after which a replica tries again to reach its source.
+          - Seconds between a replica's attempts to reconnect to its source.
         type: int
       replication_statement_timeout:
         description:
-          - Seconds for one statement, or for looking at one server.
+          - The timeout for one statement, or for reading one server's state, in seconds.
         type: float
       replication_receiver_timeout:
         description:
-          - Seconds for a replica to connect to its source.
+          - The timeout for a replica to connect to its source, in seconds.
         type: float
       replication_stall_timeout:
         description:
-          - Seconds without any progress after which a replica that should catch up counts as stuck.
+          - Seconds without progress after which a replica that is catching up counts as stalled.
         type: float
       replication_clone_timeout:
         description:
-          - Seconds for copying one server.
+          - The timeout for cloning one server, in seconds.
         type: float
       replication_restart_timeout:
         description:
-          - Seconds for a cloned server to come back.
+          - The timeout for a cloned server to restart, in seconds.
         type: float
   preflight:
-    short_description: What would be done, and what would keep it from being done
+    short_description: Show the planned changes and anything that prevents them
     description:
       - The same call in check mode. Changes nothing; fails with all reasons when convergence would be refused.
     options:
       replication_cluster:
         description:
-          - The name of the cluster. Runs on the same name exclude each other.
+          - The name of the cluster. Runs with the same name are mutually exclusive.
         type: str
       replication_members:
         description:
-          - Every server of the cluster, as the modules take them. The playbooks compute the list from the inventory.
+          - Every server of the cluster, in the format of the modules' C(members) option. The playbooks derive the
+            list from the inventory.
         type: list
         elements: dict
         options:
@@ -200,27 +205,27 @@ argument_specs:
             default: 3306
           zone:
             description:
-              - The failure domain inside its city that the server stands in.
+              - The server's failure domain within its city (region).
             type: str
             default: ""
           city:
             description:
-              - The city that the server stands in.
+              - The server's city (region).
             type: str
             default: ""
           priority:
             description:
-              - Among equals the server with the highest priority becomes the first primary.
+              - Among otherwise equal servers, the one with the highest priority becomes the first primary.
             type: int
             default: 100
           acknowledges:
             description:
-              - Whether the server's acknowledgement counts while it is a replica.
+              - Whether the server is a semi-sync replica, whose acknowledgement counts, while it is not the primary.
             type: bool
             default: true
           replication_delay:
             description:
-              - Seconds by which the server applies transactions late. A delayed replica does not acknowledge.
+              - The replication delay, in seconds. A delayed replica is not a semi-sync replica.
             type: int
             default: 0
           never_promote:
@@ -230,7 +235,7 @@ argument_specs:
             default: false
       replication_admin_user:
         description:
-          - The administrator's account on every server, made by the role server.
+          - The administrator account on every server, created by the role C(server).
         type: str
       replication_admin_password:
         description:
@@ -239,15 +244,15 @@ argument_specs:
         no_log: true
       replication_ca_cert:
         description:
-          - The file on the control host with the certificate of the authority that signed the servers' certificates.
+          - The CA file on the control host that verifies the servers' certificates.
         type: path
       replication_connect_timeout:
         description:
-          - Seconds for connecting to a server.
+          - The connect timeout, in seconds.
         type: float
       replication_primary:
         description:
-          - The server to be primary when all servers are new. It never moves a primary.
+          - The first primary, when all servers are new. It never moves an existing primary.
         type: str
       replication_acknowledgements:
         description:
@@ -255,14 +260,16 @@ argument_specs:
         type: int
       replication_acknowledgement:
         description:
-          - What an acknowledgement means. V(disk) survives the power loss of the replica too, V(memory) is faster.
+          - The durability of an acknowledgement. V(disk) also survives a power failure of the replica; V(memory) is
+            faster.
         type: str
         choices:
           - disk
           - memory
       replication_survive:
         description:
-          - What must be survivable without loss; refused when O(replication_acknowledgements) is too small for it.
+          - The failure domains whose loss must not lose data. Refused if O(replication_acknowledgements) is too small
+            for them.
         type: list
         elements: str
         choices:
@@ -271,12 +278,13 @@ argument_specs:
           - city
       replication_expendable:
         description:
-          - Names of servers whose data may be wiped and replaced by a clone if they cannot follow as they are.
+          - The servers that may be overwritten by a clone if they cannot replicate from the primary with their
+            current data.
         type: list
         elements: str
       replication_user_prefix:
         description:
-          - The replicas' accounts are named by this and their server_id.
+          - The prefix of the replication account names, which end in the server_id.
         type: str
       replication_password:
         description:
@@ -285,11 +293,11 @@ argument_specs:
         no_log: true
       replication_ca:
         description:
-          - The file with the authority's certificate on the database hosts.
+          - The CA file on the database hosts.
         type: path
       replication_clone_user:
         description:
-          - The account by which an empty server is seeded from another one.
+          - The account that clones an empty server from another one.
         type: str
       replication_clone_password:
         description:
@@ -302,25 +310,25 @@ argument_specs:
         type: float
       replication_connect_retry:
         description:
-          - Seconds after which a replica tries again to reach its source.
+          - Seconds between a replica's attempts to reconnect to its source.
         type: int
       replication_statement_timeout:
         description:
-          - Seconds for one statement, or for looking at one server.
+          - The timeout for one statement, or for reading one server's state, in seconds.
         type: float
       replication_receiver_timeout:
         description:
-          - Seconds for a replica to connect to its source.
+          - The timeout for a replica to connect to its source, in seconds.
         type: float
       replication_stall_timeout:
         description:
-          - Seconds without any progress after which a replica that should catch up counts as stuck.
+          - Seconds without progress after which a replica that is catching up counts as stalled.
         type: float
       replication_clone_timeout:
         description:
-          - Seconds for copying one server.
+          - The timeout for cloning one server, in seconds.
         type: float
       replication_restart_timeout:
         description:
-          - Seconds for a cloned server to come back.
+          - The timeout for a cloned server to restart, in seconds.
         type: float

@@ -1,8 +1,8 @@
 ---
-- name: The role replication
+- name: Run the role replication
   tags: [mysql_ha_replication]
   block:
-    - name: Every value can be meant
+    - name: Validate the variables
       ansible.builtin.assert:
         that: __replication_unclear | length == 0
         fail_msg: "{{ __replication_unclear | join(' ') }}"
@@ -10,7 +10,7 @@
       vars:
         __replication_unclear: "{{ query('lossless.mysql_ha.unclear', 'replication') }}"
 
-    - name: Lossless replication between the members
+    - name: Converge lossless replication
       lossless.mysql_ha.mysql_replication:
         cluster: "{{ replication_cluster }}"
         members: "{{ lookup('lossless.mysql_ha.value', 'replication_members') }}"

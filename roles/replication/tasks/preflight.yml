@@ -1,5 +1,5 @@
 ---
-- name: Preflight | every value can be meant
+- name: Preflight | Validate the variables
   ansible.builtin.assert:
     that: __replication_unclear | length == 0
     fail_msg: "{{ __replication_unclear | join(' ') }}"
@@ -7,7 +7,7 @@
   vars:
     __replication_unclear: "{{ query('lossless.mysql_ha.unclear', 'replication') }}"
 
-- name: Preflight | what would be done, and whether it would be refused
+- name: Preflight | Plan the changes in check mode
   lossless.mysql_ha.mysql_replication:
     cluster: "{{ replication_cluster }}"
     members: "{{ lookup('lossless.mysql_ha.value', 'replication_members') }}"

@@ -1,5 +1,5 @@
 ---
-# Described in meta/argument_specs.yml. All else are variables of the collection (docs/variables.md).
+# Described in meta/argument_specs.yml. All other settings are collection variables (docs/variables.md).
 router_instances:
   - name: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_cluster') }}"
 router_packages: "{{ __router_packages[lookup('lossless.mysql_ha.value', 'mysql_ha_install_from')] }}"

@@ -1,16 +1,17 @@
 ---
 argument_specs:
   main:
-    short_description: MySQL Router beside the application
+    short_description: MySQL Router on the application hosts
     description:
       - Installs Router, and runs an instance for each application under systemd, on loopback or on Unix sockets.
-      - An instance is restarted when its configuration, its certificate or the program has changed. The role ends when
-        each leads to a primary.
+      - An instance is restarted when its configuration, its certificate or the program has changed. The role ends
+        when every instance routes to a primary.
     options:
       router_instances:
         description:
-          - Each has a C(name). It may have C(port), C(bind_address), C(max_connections), C(options) and C(state) as
-            M(lossless.mysql_ha.mysql_router) takes them, and C(sockets), for Unix sockets instead of ports.
+          - The instances. Each has a C(name). Optional keys are C(port), C(bind_address), C(max_connections),
+            C(options) and C(state), as in M(lossless.mysql_ha.mysql_router), and C(sockets), for Unix sockets instead
+            of ports.
         type: list
         elements: dict
       router_packages:
@@ -24,5 +25,5 @@ argument_specs:
         type: path
       router_upgrade:
         description:
-          - Whether the newest release of the packages is installed.
+          - Whether to upgrade the packages to the latest release.
         type: bool

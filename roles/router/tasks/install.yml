@@ -1,12 +1,12 @@
 ---
-- name: Install | packages
+- name: Install | Install the packages
   ansible.builtin.include_role:
     name: lossless.mysql_ha.server
     tasks_from: programs
   vars:
     server_packages: "{{ lookup('lossless.mysql_ha.value', 'router_packages') }}"
 
-- name: Install | the newest release, by apt # noqa: package-latest - that is what was asked for
+- name: Install | Upgrade to the latest release with apt # noqa: package-latest - requested by router_upgrade
   ansible.builtin.apt:
     name: "{{ lookup('lossless.mysql_ha.value', 'router_packages') }}"
     state: latest
@@ -14,7 +14,7 @@
   when: router_upgrade | bool and ansible_facts.os_family == 'Debian'
 
 # Ansible's module does not work on RHEL 8.
-- name: Install | the newest release, by dnf
+- name: Install | Upgrade to the latest release with dnf
   ansible.builtin.command:
     argv: "{{ ['dnf', '--assumeyes', '--refresh', 'upgrade'] + lookup('lossless.mysql_ha.value', 'router_packages') }}"
   environment:
@@ -23,13 +23,13 @@
   changed_when: "'Nothing to do' not in __router_upgraded.stdout"
   when: router_upgrade | bool and ansible_facts.os_family == 'RedHat'
 
-- name: Install | its user
+- name: Install | Create the Router user
   ansible.builtin.user:
     name: "{{ __router_user }}"
     system: true
     create_home: false
 
-- name: Install | where the instances lie
+- name: Install | Create the directory of the instances
   ansible.builtin.file:
     path: "{{ __router_home }}"
     state: directory
@@ -37,13 +37,13 @@
     group: root
     mode: "0755"
 
-- name: Install | the library of the health check
+- name: Install | Install the library of the health check
   ansible.builtin.include_role:
     name: lossless.mysql_ha.server
     tasks_from: library
     public: true
 
-- name: Install | unit and health check
+- name: Install | Install the unit and the health check
   ansible.builtin.template:
     src: "{{ item.src }}"
     dest: "{{ item.dest }}"
@@ -55,7 +55,7 @@
     - {src: check.j2, dest: "{{ __router_check }}", mode: "0755"}
   register: __router_files
 
-- name: Install | a certificate that applications can verify
+- name: Install | Issue a certificate that applications can verify
   ansible.builtin.include_role:
     name: lossless.mysql_ha.server
     tasks_from: certificate

@@ -1,17 +1,17 @@
 ---
-- name: "Instance | {{ __router_instance.name }}"
+- name: Instance | Configure {{ __router_instance.name }}
   vars:
     __router_state: "{{ __router_instance.state | default('present') }}"
     __router_service: "{{ __router_unit }}@{{ __router_instance.name }}.service"
   block:
-    - name: Instance | stopped
+    - name: Instance | Stop an instance that is to be removed
       ansible.builtin.systemd_service:
         name: "{{ __router_service }}"
         state: stopped
         enabled: false
       when: __router_state == 'absent'
 
-    - name: Instance | bootstrapped, or removed
+    - name: Instance | Bootstrap or remove the instance
       lossless.mysql_ha.mysql_router:
         name: "{{ __router_instance.name }}"
         state: "{{ __router_state }}"
@@ -36,7 +36,7 @@
       vars:
         ansible_python_interpreter: "{{ server_python }}"
 
-    - name: Instance | running, and at boot
+    - name: Instance | Start the instance and enable it at boot
       ansible.builtin.systemd_service:
         name: "{{ __router_service }}"
         state: "{{ 'restarted' if __router_made.restart else 'started' }}"
@@ -44,7 +44,7 @@
         daemon_reload: true
       when: __router_state == 'present'
 
-    - name: Instance | it leads to a primary
+    - name: Instance | Wait until the instance routes to a primary
       ansible.builtin.command:
         argv: ["{{ __router_check }}", "{{ __router_instance.name }}"]
       changed_when: false

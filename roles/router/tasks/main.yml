@@ -1,8 +1,8 @@
 ---
-- name: The role router
+- name: Run the role router
   tags: [mysql_ha_router]
   block:
-    - name: Every value can be meant
+    - name: Validate the variables
       ansible.builtin.assert:
         that: __router_unclear | length == 0
         fail_msg: "{{ __router_unclear | join(' ') }}"
@@ -10,24 +10,25 @@
       vars:
         __router_unclear: "{{ query('lossless.mysql_ha.unclear', 'router') }}"
 
-    - name: The instances can be told apart
+    - name: Check that the instances have unique names and ports
       ansible.builtin.assert:
         that:
           - __router_instances | map('list') | flatten | difference(__router_keys) | length == 0
           - __router_names | unique | length == __router_instances | length
           - __router_ports | unique | length == __router_ports | length
         fail_msg: >-
-          Each of router_instances needs a name of its own (letters, digits, dots, dashes, underscores), and a port that is
-          at least five away from the others. It may have {{ __router_keys | join(', ') }}. Nothing was changed.
+          Invalid router_instances. Each entry needs a unique name (letters, digits, dots, dashes, underscores) and a
+          port that differs from the others by at least five. Valid keys: {{ __router_keys | join(', ') }}. Nothing was
+          changed.
         quiet: true
       vars:
         __router_names: >-
           {{ __router_instances | map(attribute='name', default='') | select('match', '[A-Za-z0-9_][A-Za-z0-9_.-]*$') }}
 
-    - name: What all instances share
+    - name: Install MySQL Router
       ansible.builtin.include_tasks: install.yml
 
-    - name: Each instance
+    - name: Configure each instance
       ansible.builtin.include_tasks: instance.yml
       loop: "{{ __router_instances }}"
       loop_control:

@@ -11,7 +11,7 @@ __router_packages:
   mysql_repository: [mysql-router-community]
   percona_repository: [percona-mysql-router]
   present: []
-# Each takes five, one after the other.
+# Each instance uses five consecutive ports.
 __router_ports: >-
   {%- set found = [] -%}
   {%- for each in __router_instances if not each.sockets | default(false) | bool and each.state | default('') != 'absent' -%}

@@ -1,10 +1,10 @@
 ---
-# Every variable is described in meta/argument_specs.yml. The values of mysql_ha_* are shared by all roles and
-# playbooks of the collection; setting them in group_vars is the usual way to configure this role.
+# Every variable is described in meta/argument_specs.yml. The mysql_ha_* variables are shared by all roles and playbooks
+# of the collection; set them in group_vars to configure this role.
 
-# --- where MySQL comes from ---
+# --- package source ---
 server_install_from: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_install_from') }}"
-# What begins with __server_ comes from vars/<family of operating systems>.yml, read after the arguments were checked.
+# The __server_ variables come from vars/<OS family>.yml, which is loaded after argument validation.
 server_packages: "{{ (__server_packages | default({}))[server_install_from] | default([]) }}"
 server_python: "{{ __server_python | default('/usr/bin/python3') }}"
 server_python_packages: "{{ __server_python_packages | default([]) }}"
@@ -21,10 +21,10 @@ server_percona_yum_baseurl: "https://repo.percona.com/{{ server_percona_product 
 server_percona_telemetry_apt_uri: https://repo.percona.com/telemetry/apt
 server_percona_telemetry_yum_baseurl: "https://repo.percona.com/telemetry/yum/release/{{ __server_release }}/RPMS/$basearch"
 server_percona_key: https://repo.percona.com/yum/PERCONA-PACKAGING-KEY
-# A file of tasks that installs the new release in a way of your own (entry point upgrade).
+# A custom task file that installs the new release (entry point upgrade).
 server_upgrade_tasks: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_upgrade_tasks') }}"
 
-# --- who this server is ---
+# --- identity, addresses and paths ---
 server_hosts: "{{ query('ansible.builtin.inventory_hostnames', lookup('lossless.mysql_ha.value', 'mysql_ha_hosts')) }}"
 server_id: "{{ __server_ids[inventory_hostname] }}"
 server_address: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_address') }}"
@@ -35,7 +35,7 @@ server_admin_address: "{{ server_address }}"
 server_datadir: /var/lib/mysql
 server_socket: "{{ __server_socket | default('/run/mysqld/mysqld.sock') }}"
 
-# --- how it is tuned ---
+# --- tuning ---
 server_memory_fraction: 0.6
 server_innodb_buffer_pool_size: "{{ [(__server_memory * (server_memory_fraction | float)) | int, 128] | max }}M"
 server_innodb_redo_log_capacity: 2G
@@ -46,7 +46,7 @@ server_binlog_retention: 604800
 server_replica_parallel_workers: 4
 server_settings: {}
 
-# --- how safe ---
+# --- durability, restarts and the pre-start check ---
 server_acknowledgement: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_acknowledgement') }}"
 server_wait_for_replica_count: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_wait_for_replica_count') }}"
 server_require_secure_transport: false
@@ -88,14 +88,14 @@ server_keeper_user: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_keeper_user'
 server_keeper_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_keeper_password') }}"
 server_clone_user: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_clone_user') }}"
 server_clone_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_clone_password') }}"
-# Without a password there is no such account; of the next one neither.
+# The stream and backup accounts are created only if their password is set.
 server_stream_user: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_stream_user') }}"
 server_stream_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_stream_password', optional=true) }}"
 server_backup_user: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_backup_user') }}"
 server_backup_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_backup_password', optional=true) }}"
 server_replication_user_prefix: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replication_user_prefix') }}"
 server_replication_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replication_password') }}"
-# The accounts of an InnoDB Cluster; without a password there is none for Routers.
+# InnoDB Cluster accounts. The Router account is created only if its password is set.
 server_innodb_cluster: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_innodb_cluster') }}"
 server_group_user: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_group_user') }}"
 server_group_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_group_password', optional=true) }}"

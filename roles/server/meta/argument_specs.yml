@@ -1,15 +1,15 @@
 ---
-# The defaults are in defaults/main.yml, next to where they come from.
+# The defaults are in defaults/main.yml.
 argument_specs:
   main:
-    short_description: A MySQL server that loses nothing it acknowledged
+    short_description: A MySQL server configured to lose no acknowledged transaction
     description:
-      - Installs MySQL, makes certificates, writes the configuration, guards the stop, restarts replicas one after the
-        other when that is needed, and makes the accounts.
+      - Installs MySQL, issues certificates, writes the configuration, installs the guarded stop, performs a rolling
+        restart of the replicas when needed, and creates the accounts.
     options:
       server_install_from:
         description:
-          - Where MySQL comes from. V(present) installs nothing and takes what is there.
+          - The package source of MySQL. V(present) installs nothing and uses the existing installation.
         type: str
         choices:
           - distribution
@@ -18,21 +18,22 @@ argument_specs:
           - present
       server_packages:
         description:
-          - The packages of the server. The default goes by the operating system and O(server_install_from).
+          - The server packages. The default depends on the operating system and O(server_install_from).
         type: list
         elements: str
       server_python:
         description:
-          - The Python (3.9 or later) of the services on the host. The default goes by the operating system.
+          - The Python interpreter (3.9 or later) of the services on the host. The default depends on the operating
+            system.
         type: path
       server_python_packages:
         description:
-          - Packages that bring Python, PyMySQL and openssl.
+          - The packages that provide Python, PyMySQL and openssl.
         type: list
         elements: str
       server_mysql_series:
         description:
-          - The series to take from the repository of MySQL or Percona.
+          - The release series to install from the MySQL or Percona repository.
         type: str
       server_mysql_apt_uri:
         description:
@@ -73,8 +74,8 @@ argument_specs:
         type: str
       server_percona_telemetry_apt_uri:
         description:
-          - Repository for Debian and Ubuntu of C(percona-telemetry-agent), which Percona's server needs to be installed. The
-            agent itself is kept from running.
+          - Repository for Debian and Ubuntu of C(percona-telemetry-agent), a dependency of Percona Server. The
+            agent's service is masked.
         type: str
       server_percona_telemetry_yum_baseurl:
         description:
@@ -87,13 +88,12 @@ argument_specs:
         no_log: false
       server_hosts:
         description:
-          - The names of all database hosts of the cluster, those outside the run too.
+          - The names of all database hosts of the cluster, including those outside this run.
         type: list
         elements: str
       server_id:
         description:
-          - >-
-            The number of this server. The default comes from its IPv4 address; C(mysql_ha_server_id) on the host
+          - The C(server_id). The default is derived from the IPv4 address; the host variable C(mysql_ha_server_id)
             overrides it.
         type: int
       server_address:
@@ -106,7 +106,7 @@ argument_specs:
         type: int
       server_bind_address:
         description:
-          - The addresses that the client port listens on. The virtual address has to be among them.
+          - The addresses that the client port listens on. They must include the VIPs.
         type: str
       server_admin_port:
         description:
@@ -118,7 +118,7 @@ argument_specs:
         type: str
       server_datadir:
         description:
-          - The data directory. On a server that has data, give the one it has; nothing is moved.
+          - The data directory. For a server with existing data, set its current directory; the role moves nothing.
         type: path
       server_socket:
         description:
@@ -126,7 +126,7 @@ argument_specs:
         type: path
       server_memory_fraction:
         description:
-          - The part of the memory that the buffer pool gets.
+          - The fraction of the host's memory used for the buffer pool.
         type: float
       server_innodb_buffer_pool_size:
         description:
@@ -138,40 +138,40 @@ argument_specs:
         type: str
       server_max_connections:
         description:
-          - How many client connections there may be.
+          - The maximum number of client connections.
         type: int
       server_binlog_basename:
         description:
-          - The base name of the binary log files. On a server that has data, give the name it has.
+          - The base name of the binlog files. For a server with existing data, set its current name.
         type: str
       server_relay_log_basename:
         description:
-          - The base name of the relay log files. On a server that replicates already, give the name it has.
+          - The base name of the relay log files. For an existing replica, set its current name.
         type: str
       server_binlog_retention:
         description:
-          - Seconds that the binary log is kept. At least the promise of point-in-time recovery.
+          - The binlog retention period, in seconds. It should cover at least the point-in-time recovery (PITR) window.
         type: int
       server_replica_parallel_workers:
         description:
-          - How many threads of a replica execute transactions.
+          - The number of applier worker threads on a replica.
         type: int
       server_settings:
         description:
-          - Further options for the section C([mysqld]). Those that a promise rests on are refused by name.
+          - Additional options for the section C([mysqld]). Options that a guarantee depends on are refused.
         type: dict
       server_acknowledgement:
         description:
-          - >-
-            What an acknowledgement means. V(disk) survives the power loss of the replica too, V(memory) does not
-            and is faster.
+          - The durability of an acknowledgement. V(disk) also survives a power failure of the replica; V(memory) does
+            not, and is faster.
         type: str
         choices:
           - disk
           - memory
       server_wait_for_replica_count:
         description:
-          - The number of acknowledgements in the file. Replication sets the number in force at run time.
+          - The number of required acknowledgements (k) in the option file. The role C(replication) sets the effective
+            value at run time.
         type: int
       server_require_secure_transport:
         description:
@@ -179,100 +179,102 @@ argument_specs:
         type: bool
       server_restart_primary:
         description:
-          - Whether a server that applications write on may be restarted. It comes back read-only.
+          - Whether a server that takes application writes may be restarted. It restarts read-only.
         type: bool
       server_restart_timeout:
         description:
-          - Seconds that a restarted replica may take until it replicates again.
+          - The timeout for a restarted replica to resume replication, in seconds.
         type: float
       server_stop_patience:
         description:
-          - Seconds that a stop waits for acknowledgements before it ends the sessions of applications.
+          - Seconds that the guarded stop waits for acknowledgements before it kills application sessions.
         type: float
       server_stop_budget:
         description:
-          - Seconds after which a stop kills mysqld when commits still wait.
+          - The time limit of the guarded stop, in seconds. If commits are still waiting then, it kills mysqld.
         type: float
       server_stop_timeout:
         description:
-          - Seconds that the clean shutdown after that may take until systemd kills mysqld.
+          - Seconds allowed for the clean shutdown that follows, before systemd kills mysqld.
         type: int
       server_cluster:
         description:
-          - Name of the cluster; it stands in the archives' manifests, and in the name of the cluster's lock.
+          - The name of the cluster, used in the manifests of rejoin archives and in the name of the cluster lock.
         type: str
       server_gate_patience:
         description:
-          - Seconds for which a start after a crash waits for its peers' answers before it starts without them.
+          - The timeout of the pre-start check (gate), in seconds. After a crash it waits this long for the other
+            servers to respond, then lets mysqld start without them.
         type: float
       server_gate_settle:
         description:
-          - >-
-            Seconds that a start after a crash waits for a failover to show itself when no other server is primary yet.
-            Longer than a manager takes to notice a crash and to promote.
+          - Seconds that the pre-start check waits for a failover to become visible, when no other server is primary
+            yet. Must exceed the time that a manager needs to detect a crash and promote a replica.
         type: float
       server_archive_directory:
         description:
-          - Where transactions that only this server has are archived before they are undone.
+          - The directory of the rejoin archives, where this server's unacknowledged transactions are saved before
+            they are undone.
         type: path
       server_tls_ca_host:
         description:
-          - The host that holds the authority and its key.
+          - The host that holds the certificate authority (CA) and its key.
         type: str
       server_tls_ca_days:
         description:
-          - Days that the authority is valid.
+          - The validity of the CA certificate, in days.
         type: int
       server_tls_ca_subject:
         description:
-          - The name of the authority.
+          - The subject of the CA certificate.
         type: str
       server_tls_ca_cert:
         description:
-          - The certificate of an authority that is given, as text or as a path on the control node.
+          - The certificate of your own CA, as PEM text or as a path on the control node.
         type: str
       server_tls_cert:
         description:
-          - The certificate of this server, given likewise.
+          - Your own certificate for this server, as PEM text or as a path on the control node.
         type: str
       server_tls_key:
         description:
-          - The key of this server, given likewise.
+          - The key of that certificate, as PEM text or as a path on the control node.
         type: str
         no_log: true
       server_tls_days:
         description:
-          - Days that a server certificate is valid.
+          - The validity of a server certificate, in days.
         type: int
       server_tls_renew_before:
         description:
-          - A certificate that ends within so many days is renewed, without a restart.
+          - A certificate that expires within this many days is renewed, without a restart.
         type: int
       server_tls_names:
         description:
-          - Further names and addresses for the certificate.
+          - Additional DNS names and IP addresses for the certificate.
         type: list
         elements: str
       server_tls_virtual_addresses:
         description:
-          - The virtual addresses, which clients verify the certificate by.
+          - The VIPs, which the certificate must name so that clients can verify it.
         type: list
         elements: str
       server_root_password:
         description:
-          - The password of the server's own root, where a server that was there before has one. It is used once, to make an
-            account that lets the host's root in through the socket, and not changed. C(~/.my.cnf) of the host's root does as well.
+          - The MySQL root password of an existing server, if it has one. It is used once, to create a
+            socket-authenticated account for the host's root user, and is not changed. The host root user's
+            C(~/.my.cnf) works too.
         type: str
         no_log: true
       server_discard_old_passwords:
         description:
-          - Whether the passwords before the present ones stop working. Until then an account whose password was changed has
-            both, so that nobody is logged out.
+          - Whether to discard the previous passwords. Until then, an account whose password was changed accepts both,
+            so that no client is locked out.
         type: bool
         no_log: false
       server_account_host:
         description:
-          - From where the accounts may connect.
+          - The host pattern from which the accounts may connect.
         type: str
       server_admin_user:
         description:
@@ -336,11 +338,11 @@ argument_specs:
         no_log: true
       server_stream_user:
         description:
-          - The account for the duty stream, which receives the binary log for backups.
+          - The account for the duty stream, used by the binlog archiver.
         type: str
       server_stream_password:
         description:
-          - Its password. Without one there is no such account.
+          - Its password. If empty, the account is not created.
         type: str
         no_log: true
       server_backup_user:
@@ -349,16 +351,16 @@ argument_specs:
         type: str
       server_backup_password:
         description:
-          - Its password. Without one there is no such account.
+          - Its password. If empty, the account is not created.
         type: str
         no_log: true
       server_innodb_cluster:
         description:
-          - Whether the accounts of an InnoDB Cluster are made, too.
+          - Whether to also create the InnoDB Cluster accounts.
         type: bool
       server_group_user:
         description:
-          - The account for the duty group, which makes and mends an InnoDB Cluster.
+          - The account for the duty group, which creates and repairs an InnoDB Cluster.
         type: str
       server_group_password:
         description:
@@ -371,12 +373,12 @@ argument_specs:
         type: str
       server_router_password:
         description:
-          - Its password. Without one there is no such account.
+          - Its password. If empty, the account is not created.
         type: str
         no_log: true
       server_replication_user_prefix:
         description:
-          - Each replica's account is called by this and its server number.
+          - The prefix of the replication account names, which end in the server_id.
         type: str
       server_replication_password:
         description:
@@ -385,13 +387,13 @@ argument_specs:
         required: true
         no_log: true
   preflight:
-    short_description: Whether a host can be served
+    short_description: Check that a host meets the requirements
     description:
-      - Refuses by name what cannot work, and changes nothing.
+      - Fails with the reason if the host or the variables are unsuitable. Changes nothing.
     options:
       server_install_from:
         description:
-          - Where MySQL comes from. V(present) installs nothing and takes what is there.
+          - The package source of MySQL. V(present) installs nothing and uses the existing installation.
         type: str
         choices:
           - distribution
@@ -400,54 +402,53 @@ argument_specs:
           - present
       server_hosts:
         description:
-          - The names of all database hosts of the cluster, those outside the run too.
+          - The names of all database hosts of the cluster, including those outside this run.
         type: list
         elements: str
       server_id:
         description:
-          - >-
-            The number of this server. The default comes from its IPv4 address; C(mysql_ha_server_id) on the host
+          - The C(server_id). The default is derived from the IPv4 address; the host variable C(mysql_ha_server_id)
             overrides it.
         type: int
       server_settings:
         description:
-          - Further options for the section C([mysqld]). Those that a promise rests on are refused by name.
+          - Additional options for the section C([mysqld]). Options that a guarantee depends on are refused.
         type: dict
       server_tls_ca_cert:
         description:
-          - The certificate of an authority that is given, as text or as a path on the control node.
+          - The certificate of your own CA, as PEM text or as a path on the control node.
         type: str
       server_tls_cert:
         description:
-          - The certificate of this server, given likewise.
+          - Your own certificate for this server, as PEM text or as a path on the control node.
         type: str
       server_tls_key:
         description:
-          - The key of this server, given likewise.
+          - The key of that certificate, as PEM text or as a path on the control node.
         type: str
         no_log: true
   ca_client:
-    short_description: The authority's certificate on a host that connects to the servers
+    short_description: Install the CA certificate on a host that connects to the servers
     description:
-      - Puts the certificate of the authority that signs the servers' certificates at the same path as on the servers.
+      - Installs the certificate of the CA that signs the servers' certificates, at the same path as on the servers.
     options:
       server_tls_ca_host:
         description:
-          - The host that holds the authority and its key.
+          - The host that holds the certificate authority (CA) and its key.
         type: str
       server_tls_ca_cert:
         description:
-          - The certificate of an authority that is given, as text or as a path on the control node.
+          - The certificate of your own CA, as PEM text or as a path on the control node.
         type: str
   certificate:
-    short_description: A certificate for another server on this host
+    short_description: Issue a certificate for an additional server on this host
     description:
-      - Makes, or puts there, a certificate as the servers have theirs, without the names of the virtual addresses. For a
-        restored backup that others copy.
+      - Issues or installs a certificate in the same way as for the database servers, but without the VIPs. Used for a
+        restored backup that serves as clone donor.
     options:
       server_certificate_directory:
         description:
-          - Where C(cert.pem), C(key.pem) and C(ca.pem) go.
+          - The directory for C(cert.pem), C(key.pem) and C(ca.pem).
         type: path
         required: true
       server_certificate_group:
@@ -457,32 +458,32 @@ argument_specs:
         required: true
       server_tls_ca_cert:
         description:
-          - The certificate of an authority that is given, as text or as a path on the control node.
+          - The certificate of your own CA, as PEM text or as a path on the control node.
         type: str
       server_tls_cert:
         description:
-          - The certificate of this host, given likewise.
+          - Your own certificate for this host, as PEM text or as a path on the control node.
         type: str
       server_tls_key:
         description:
-          - The key of this host, given likewise.
+          - The key of that certificate, as PEM text or as a path on the control node.
         type: str
         no_log: true
   update_certificate:
-    short_description: Only the certificate of a running server
+    short_description: Update only the certificate of a running server
     description:
       - Reissues the certificate if its names have changed or it expires soon, and loads it without a restart.
     options: {}
   library:
     short_description: Install the library of the services
     description:
-      - Puts the collection's C(module_utils) where the services on this host import them. For the collection's own
-        roles.
+      - Installs the collection's C(module_utils) where the services on this host import them. For the collection's
+        own roles.
     options: {}
   packages:
     short_description: Install packages
     description:
-      - Installs packages on any system that the collection serves. For the collection's own roles.
+      - Installs packages on any supported operating system. For the collection's own roles.
     options:
       server_install:
         description:
@@ -491,10 +492,10 @@ argument_specs:
         elements: str
         required: true
   programs:
-    short_description: MySQL's programs on a host that runs no server
+    short_description: Install MySQL programs on a host that runs no server
     description:
-      - Installs packages from where the servers have theirs. A service that comes with them stays off. For the collection's
-        own roles.
+      - Installs packages from the same source as the servers. A service that they bring along is disabled. For the
+        collection's own roles.
     options:
       server_packages:
         description:
@@ -503,39 +504,40 @@ argument_specs:
         elements: str
         required: true
   accounts_only:
-    short_description: Only the accounts
+    short_description: Create only the accounts
     description:
-      - Makes the accounts that are missing on a server that runs already, those of new members among them. Configures,
-        installs and restarts nothing.
+      - Creates missing accounts on a running server, including those of new members. Configures, installs and
+        restarts nothing.
     options: {}
   variables:
-    short_description: Only the names and paths of this family of operating systems
+    short_description: Load only the names and paths of the operating system family
     description:
-      - For whoever works on a server that runs already. Changes nothing.
+      - For tasks that work on a running server. Changes nothing.
     options: {}
   upgrade_look:
-    short_description: Which release is installed, and which would come
+    short_description: Report the installed and the available release
     description:
-      - Refuses another series. Sets C(server_upgrade_due) and C(server_upgrade_release). Installs nothing.
+      - Refuses a different release series. Sets C(server_upgrade_due) and C(server_upgrade_release). Installs nothing.
     options: &upgrade
       server_upgrade_tasks:
         description:
-          - >-
-            Full path of a file of tasks that installs the new release on the host, where it does not come from a
-            repository. mysqld may run meanwhile or be stopped by them; it is restarted where the old release still runs.
+          - The absolute path of a task file that installs the new release, for hosts that do not use a package
+            repository. The tasks may stop mysqld or leave it running; it is restarted if the old release is still
+            running afterwards.
         type: path
       server_packages:
         description:
-          - The packages of the server. The default goes by the operating system and C(server_install_from).
+          - The server packages. The default depends on the operating system and C(server_install_from).
         type: list
         elements: str
   upgrade:
-    short_description: The newest release of the series on a server that nobody writes on
+    short_description: Upgrade a server that takes no writes to the latest release of its series
     description:
-      - Installs it, sees that it runs, and waits until replication is back. Refuses a serving primary.
+      - Installs the release, ensures that it is running, and waits until replication has resumed. Refuses a primary
+        that takes writes.
     options: *upgrade
   start:
-    short_description: Only the start
+    short_description: Only start mysqld
     description:
       - Starts mysqld, and returns when it answers on its admin port. Configures and installs nothing.
     options: {}

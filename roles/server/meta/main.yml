@@ -1,7 +1,7 @@
 ---
 galaxy_info:
   author: lossless.mysql_ha maintainers
-  description: MySQL servers that lose nothing they acknowledged, stopped and restarted only in ways that are safe
+  description: MySQL servers configured to lose no acknowledged transaction, with safe stops and rolling restarts
   license: GPL-3.0-or-later
   min_ansible_version: "2.19"
   platforms:

@@ -1,7 +1,6 @@
 ---
-# The passwords are hidden by the module's own no_log, and are not in the loop's items; what is created may be seen.
-# The item holds no secret, and the module keeps its password to itself, so the result can be shown.
-- name: Accounts | one for each duty # noqa: no-log-password
+# The result can be shown: the loop items hold no secret, and the module hides its password with no_log.
+- name: Accounts | Create an account for each duty # noqa: no-log-password
   lossless.mysql_ha.mysql_account:
     user: "{{ __server_account.user }}"
     host: "{{ server_account_host }}"

@@ -1,7 +1,7 @@
 ---
-# An entry point of its own: the accounts, where the rest of the role is not to run. For a cluster that gets a member.
-- name: Accounts | variables
+# Entry point: creates the accounts without running the rest of the role, for example when a member is added.
+- name: Accounts | Load the variables
   ansible.builtin.include_tasks: variables.yml
 
-- name: Accounts | those that are missing
+- name: Accounts | Create the missing accounts
   ansible.builtin.include_tasks: accounts.yml

@@ -1,11 +1,11 @@
 ---
-# The host's root gets in to the server, also to one that was there before and has a password for its own root.
-- name: Adopt | let the host's root in
+# Gives the host's root user access to the server, including an existing server with a MySQL root password.
+- name: Adopt | Grant the host's root user socket access
   ansible.builtin.command:
     argv: >-
       {{ [server_python, '-m', __server_package ~ '.server.local', 'adopt', '--socket', server_socket]
          + (['--check'] if ansible_check_mode else []) }}
-    # Never empty: Ansible would leave standard input open, and the program would wait for its end.
+    # Never empty: Ansible would leave standard input open, and the program would wait for end of file.
     stdin: "{{ server_root_password }}\n"
   environment:
     PYTHONPATH: "{{ __server_library }}"
@@ -14,12 +14,13 @@
   check_mode: false
   no_log: true
 
-- name: Adopt | nobody is kept out
+- name: Adopt | Check that the host's root user can log in
   ansible.builtin.assert:
     that: __server_found.answers or not __server_found.runs
     fail_msg: >-
-      {{ inventory_hostname }} has a MySQL server that does not let this host's root in ({{ __server_found.msg | default('') }}).
-      Give the password of its root as mysql_ha_root_password, or in .my.cnf in the home of the host's root, and run again.
+      The host's root user cannot log in to MySQL on {{ inventory_hostname }} ({{ __server_found.msg | default('') }}).
+      Set mysql_ha_root_password to the MySQL root password, or put it into the root user's ~/.my.cnf, and run the
+      playbook again.
     quiet: true
   vars:
     __server_found: "{{ __server_adopted.stdout | from_json }}"

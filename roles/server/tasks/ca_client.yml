@@ -1,6 +1,6 @@
 ---
-# An entry point of its own: the certificate of the authority on a host that connects to the servers.
-- name: CA client | directory
+# Entry point: installs the CA certificate on a host that connects to the servers.
+- name: CA client | Create the directory
   ansible.builtin.file:
     path: "{{ __server_tls_directory }}"
     state: directory
@@ -8,14 +8,14 @@
     group: root
     mode: "0755"
 
-- name: CA client | read the authority's certificate
+- name: CA client | Read the CA certificate
   ansible.builtin.slurp:
     src: "{{ __server_ca_directory }}/ca.pem"
   delegate_to: "{{ server_tls_ca_host }}"
   register: __server_ca_pem
   when: server_tls_ca_cert == ''
 
-- name: CA client | the authority's certificate
+- name: CA client | Install the CA certificate
   ansible.builtin.copy:
     content: >-
       {{ (__server_ca_pem.content | b64decode) if server_tls_ca_cert == ''

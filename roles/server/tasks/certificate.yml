@@ -1,11 +1,11 @@
 ---
-# An entry point of its own: a certificate for another server on a host than the cluster's, without its virtual addresses.
-- name: Certificate | what it is made of
+# Entry point: issues a certificate, without the VIPs, for a server that is not a cluster member.
+- name: Certificate | Gather the host names
   ansible.builtin.setup:
     gather_subset: [min]
   when: ansible_facts.fqdn is not defined
 
-- name: Certificate | from where the servers have theirs
+- name: Certificate | Issue or install the certificate
   ansible.builtin.include_tasks: tls.yml
   vars:
     __server_tls_directory: "{{ server_certificate_directory }}"

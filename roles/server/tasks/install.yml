@@ -1,6 +1,6 @@
 ---
-- name: Install | packages
+- name: Install | Install the packages
   ansible.builtin.include_tasks: install_packages.yml
 
-- name: Install | which mysqld is there
+- name: Install | Detect the installed mysqld
   ansible.builtin.include_tasks: installed.yml

@@ -1,12 +1,12 @@
 ---
-- name: Install | repositories can be written
+- name: Install | Install python3-debian to manage repositories
   ansible.builtin.apt:
     name: python3-debian
     update_cache: true
     cache_valid_time: 3600
   when: server_install_from in ['mysql_repository', 'percona_repository']
 
-- name: Install | repository of MySQL
+- name: Install | Add the MySQL repository
   ansible.builtin.deb822_repository:
     name: mysql-community
     types: deb
@@ -16,7 +16,7 @@
     signed_by: "{{ server_mysql_key }}"
   when: server_install_from == 'mysql_repository'
 
-- name: Install | repository of Percona
+- name: Install | Add the Percona repository
   ansible.builtin.deb822_repository:
     name: percona-server
     types: deb
@@ -26,7 +26,7 @@
     signed_by: "{{ server_percona_key }}"
   when: server_install_from == 'percona_repository'
 
-- name: Install | repository of what Percona's packages need
+- name: Install | Add the repository of Percona's dependencies
   ansible.builtin.deb822_repository:
     name: percona-telemetry
     types: deb
@@ -36,12 +36,12 @@
     signed_by: "{{ server_percona_key }}"
   when: server_install_from == 'percona_repository'
 
-- name: Install | what is installed
+- name: Install | List the installed packages
   ansible.builtin.package_facts:
     manager: auto
 
-# Nothing is asked of the package server when nothing is missing.
-- name: Install | packages
+# The package server is contacted only if a package is missing.
+- name: Install | Install the packages
   ansible.builtin.apt:
     name: "{{ __server_missing_packages }}"
     state: present
@@ -49,7 +49,7 @@
     update_cache: true
     # The package would start the server with its own configuration.
     policy_rc_d: 101
-    # On somebody else's host nothing makes room for a package that does not get on with it.
+    # On a host that is not a database host, never remove a package to resolve a conflict.
     fail_on_autoremove: "{{ __server_is_guest | default(false) }}"
   environment:
     PERCONA_TELEMETRY_DISABLE: "1"

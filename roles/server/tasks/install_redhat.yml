@@ -1,5 +1,5 @@
 ---
-- name: Install | repository of MySQL
+- name: Install | Add the MySQL repository
   ansible.builtin.yum_repository:
     name: mysql-community
     description: MySQL {{ __server_series }} Community Server
@@ -10,7 +10,7 @@
     module_hotfixes: true
   when: server_install_from == 'mysql_repository'
 
-- name: Install | repository of Percona
+- name: Install | Add the Percona repository
   ansible.builtin.yum_repository:
     name: percona-server
     description: Percona Server for MySQL {{ __server_series }}
@@ -20,7 +20,7 @@
     module_hotfixes: true
   when: server_install_from == 'percona_repository'
 
-- name: Install | repository of what Percona's packages need
+- name: Install | Add the repository of Percona's dependencies
   ansible.builtin.yum_repository:
     name: percona-telemetry
     description: Percona Telemetry
@@ -29,13 +29,13 @@
     gpgcheck: true
   when: server_install_from == 'percona_repository'
 
-- name: Install | keys of the repositories
+- name: Install | Import the repository keys
   ansible.builtin.rpm_key:
     key: "{{ server_mysql_key if server_install_from == 'mysql_repository' else server_percona_key }}"
     state: present
   when: server_install_from in ['mysql_repository', 'percona_repository']
 
-- name: Install | packages
+- name: Install | Install the packages
   ansible.builtin.include_tasks:
     file: packages.yml
     apply:

@@ -1,6 +1,6 @@
 ---
-# Used by roles/server and roles/vip: the collection's module_utils where the services import them.
-- name: Library | directory
+# Entry point: installs the collection's module_utils where the services import them.
+- name: Library | Create the directory
   ansible.builtin.file:
     path: /usr/lib/lossless-mysql-ha
     state: directory
@@ -9,7 +9,7 @@
     mode: "0755"
   register: __server_library_directory
 
-- name: Library | files
+- name: Library | Install the files
   ansible.builtin.unarchive:
     src: "{{ lookup('lossless.mysql_ha.library_archive') }}"
     dest: /usr/lib/lossless-mysql-ha

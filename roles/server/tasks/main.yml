@@ -1,8 +1,8 @@
 ---
-- name: The role server
+- name: Run the role server
   tags: [mysql_ha_server]
   block:
-    - name: Check that this host can be served
+    - name: Check the variables and the host
       ansible.builtin.include_tasks: {file: preflight.yml, apply: {tags: [mysql_ha_accounts]}}
       tags: [mysql_ha_accounts]
 
@@ -14,37 +14,37 @@
       ansible.builtin.include_tasks: {file: library.yml, apply: {tags: [mysql_ha_accounts]}}
       tags: [mysql_ha_accounts]
 
-    - name: What cannot be foretold
+    - name: Report what check mode cannot predict
       ansible.builtin.debug:
         msg: >-
-          {{ inventory_hostname }} is new: MySQL and this collection would be installed, configured and started. What that
-          changes in detail can only be said once they are there.
+          {{ inventory_hostname }} is new: MySQL and this collection would be installed, configured and started. Check
+          mode can show the details only after they are installed.
       when: server_is_new | bool
 
     - name: Configure and start
       when: not server_is_new | bool
       block:
-        - name: A server that was there before
+        - name: Adopt an existing server
           ansible.builtin.include_tasks: adopt.yml
 
-        - name: The configuration, on trial
-          ansible.builtin.include_tasks: draft.yml
+        - name: Validate the new configuration
+          ansible.builtin.include_tasks: validate_config.yml
 
-        - name: Certificates
+        - name: Install the certificates
           ansible.builtin.include_tasks: tls.yml
 
-        - name: Configuration
+        - name: Write the configuration
           ansible.builtin.include_tasks: configure.yml
 
-        - name: How it comes back
+        - name: Configure the pre-start check and the automatic rejoin
           ansible.builtin.include_tasks: rejoin.yml
 
-        - name: Service
+        - name: Start mysqld, or restart it if needed
           ansible.builtin.include_tasks: service.yml
 
-        - name: Accounts
+        - name: Create the accounts
           ansible.builtin.include_tasks: {file: accounts.yml, apply: {tags: [mysql_ha_accounts]}}
           tags: [mysql_ha_accounts]
 
-        - name: Verification
+        - name: Verify the deployment
           ansible.builtin.include_tasks: verify.yml

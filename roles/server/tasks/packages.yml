@@ -1,6 +1,6 @@
 ---
-# An entry point of its own: packages, for all roles. Variable: server_install.
-- name: Packages | look for missing Debian packages
+# Entry point: installs packages, for all roles. Variable: server_install.
+- name: Packages | Look for missing Debian packages
   ansible.builtin.command:
     argv: "{{ ['dpkg-query', '--show', '--showformat', '${db:Status-Status} '] + server_install }}"
     expand_argument_vars: false
@@ -11,14 +11,14 @@
   when: ansible_facts.os_family == 'Debian'
 
 # A new host may have no package index yet. The mirror is contacted only if something is missing.
-- name: Packages | update the package index
+- name: Packages | Update the package index
   ansible.builtin.apt:
     update_cache: true
   changed_when: false
   when: ansible_facts.os_family == 'Debian' and (__server_dpkg.rc != 0 or __server_dpkg.stdout.split() | difference(['installed']) | length > 0)
 
-# On RHEL 8 the library of dnf is in a Python that is too old for Ansible, whose modules for packages do not work there.
-- name: Packages | by their module
+# On RHEL 8 the dnf library exists only for a Python that is too old for Ansible, so the package modules do not work.
+- name: Packages | Install with the package module
   ansible.builtin.package:
     name: "{{ server_install }}"
     state: present
@@ -27,7 +27,7 @@
     __server_without_module: >-
       {{ ansible_facts.os_family == 'RedHat' and ansible_facts.distribution_major_version is version('9', '<') }}
 
-- name: Packages | whether they are there # noqa: command-instead-of-module - see above
+- name: Packages | Look for missing RPM packages # noqa: command-instead-of-module - see above
   ansible.builtin.command:
     argv: "{{ ['rpm', '--query', '--whatprovides'] + server_install }}"
   register: __server_installed
@@ -37,7 +37,7 @@
   when: __server_without_module
   vars: *family
 
-- name: Packages | by dnf itself
+- name: Packages | Install with the dnf command
   ansible.builtin.command:
     argv: "{{ ['dnf', '--assumeyes', 'install'] + server_install }}"
   changed_when: true

@@ -1,8 +1,8 @@
 ---
-- name: Preflight | variables
+- name: Preflight | Load the variables
   ansible.builtin.include_tasks: variables.yml
 
-- name: Preflight | every value can be meant
+- name: Preflight | Validate the variables
   ansible.builtin.assert:
     that: __server_unclear | length == 0
     fail_msg: "{{ __server_unclear | join(' ') }} Nothing was changed."
@@ -10,7 +10,7 @@
   vars:
     __server_unclear: "{{ query('lossless.mysql_ha.unclear', 'server') }}"
 
-- name: Preflight | the distribution is supported
+- name: Preflight | Check that the distribution is supported
   ansible.builtin.assert:
     that:
       - ansible_facts.distribution in __server_supported
@@ -19,19 +19,18 @@
         or (ansible_facts.distribution_major_version | int) >= __server_supported[ansible_facts.distribution]
     fail_msg: >-
       {{ inventory_hostname }} runs {{ ansible_facts.distribution }} {{ ansible_facts.distribution_version }}. This role
-      serves {{ __server_supported | dictsort | map('join', ' ') | join(', ') }} and later.
+      supports {{ __server_supported | dictsort | map('join', ' ') | join(', ') }} and later.
     quiet: true
 
-- name: Preflight | MySQL can come from there
+- name: Preflight | Check that the package source has MySQL
   ansible.builtin.assert:
     that: server_install_from != 'distribution' or __server_distribution_has_mysql | bool
     fail_msg: >-
-      {{ ansible_facts.distribution }} {{ ansible_facts.distribution_release }} has no MySQL among its own packages (it
-      has MariaDB, which replicates in its own way). Set server_install_from to mysql_repository, percona_repository or
-      present.
+      {{ ansible_facts.distribution }} {{ ansible_facts.distribution_release }} has no MySQL packages (it ships MariaDB,
+      whose replication is incompatible). Set server_install_from to mysql_repository, percona_repository or present.
     quiet: true
 
-- name: Preflight | this host is one of the servers
+- name: Preflight | Check that this host is a database host
   ansible.builtin.assert:
     that: inventory_hostname in __server_host_names
     fail_msg: >-
@@ -39,9 +38,9 @@
       the group of the database hosts.
     quiet: true
 
-# mysqld binds its admin port to one address. Behind NAT, or where the host's name means 127.0.1.1 in /etc/hosts, that
-# would keep it from starting, or others from reaching it.
-- name: Preflight | what the address of the admin port means on this host
+# mysqld binds its admin port to one address. Behind NAT, or if /etc/hosts maps the host's name to 127.0.1.1, mysqld
+# would fail to start or be unreachable.
+- name: Preflight | Resolve the admin address on this host
   ansible.builtin.command:
     argv: [getent, ahosts, "{{ server_admin_address }}"]
   register: __server_admin_resolved
@@ -49,48 +48,48 @@
   failed_when: false
   check_mode: false
 
-- name: Preflight | it is an address of this host
+- name: Preflight | Check that the admin address is local
   ansible.builtin.assert:
     that: >-
       __server_admin_means in ansible_facts.all_ipv4_addresses + ansible_facts.all_ipv6_addresses
       or (__server_admin_means is match('127[.]|::1$') and __server_admin_means == server_admin_address)
     fail_msg: >-
-      {{ inventory_hostname }} is to listen on {{ server_admin_address }}, which is
-      {{ 'no address and no name that it knows' if __server_admin_means == ''
-      else 'not one of its addresses' if __server_admin_means == server_admin_address
-      else __server_admin_means ~ ' there, and no address that others reach it at' }}. It has
+      Cannot bind the admin port of {{ inventory_hostname }} to {{ server_admin_address }}, which
+      {{ 'does not resolve on that host' if __server_admin_means == ''
+      else 'is not one of its addresses' if __server_admin_means == server_admin_address
+      else 'resolves there to ' ~ __server_admin_means ~ ', where other hosts cannot reach it' }}. Its addresses are
       {{ (ansible_facts.all_ipv4_addresses + ansible_facts.all_ipv6_addresses) | reject('match', 'fe80:') | join(', ') }}.
       Set mysql_ha_address on the host to the one that the other servers use. Nothing was changed.
     quiet: true
   vars:
     __server_admin_means: "{{ (__server_admin_resolved.stdout.split() | first) if __server_admin_resolved.stdout else '' }}"
 
-- name: Preflight | every server has a number of its own
+- name: Preflight | Check that every server_id is valid and unique
   ansible.builtin.assert:
     that:
       - (server_id | int) >= 1
       - (server_id | int) <= 4294967295
       - __server_ids.values() | unique | length == __server_ids | length
     fail_msg: >-
-      The server numbers are {{ __server_ids }}; each has to be between 1 and 4294967295 and different from all others.
-      They come from the hosts' IPv4 addresses; where a host has none in mysql_ha_address or ansible_host, or two have
-      the same, set mysql_ha_server_id on the host.
+      The server_id values are {{ __server_ids }}; each must be unique and between 1 and 4294967295. They are derived
+      from the hosts' IPv4 addresses. If a host has no IPv4 address in mysql_ha_address or ansible_host, or two hosts
+      share one, set mysql_ha_server_id on the host.
     quiet: true
 
-- name: Preflight | settings of the user's own have names
+- name: Preflight | Check that server_settings is a mapping
   ansible.builtin.assert:
     that: server_settings is mapping
     fail_msg: >-
-      server_settings is no mapping. Write it in a YAML file, or as JSON:
-      -e '{"server_settings": {"long_query_time": 1}}'. Nothing was changed.
+      server_settings must be a mapping. Write it in a YAML file, or as JSON: -e '{"server_settings":
+      {"long_query_time": 1}}'. Nothing was changed.
     quiet: true
 
-- name: Preflight | settings of the user's own touch no promise
+- name: Preflight | Refuse protected options in server_settings
   ansible.builtin.assert:
     that: __server_forbidden_settings | length == 0
     fail_msg: >-
-      server_settings may not hold {{ __server_forbidden_settings | join(', ') }}: a promise of the collection rests on
-      it, or a variable of this role sets it. Remove it from server_settings.
+      server_settings must not contain {{ __server_forbidden_settings | join(', ') }}: a guarantee of the collection
+      depends on it, or a variable of this role sets it. Remove it from server_settings.
     quiet: true
   vars:
     __server_forbidden_settings: >-
@@ -105,10 +104,10 @@
       {%- endfor -%}
       {{ found }}
 
-- name: Preflight | a certificate that is given comes with its key and its authority
+- name: Preflight | Check that a custom certificate comes with its key and CA
   ansible.builtin.assert:
     that: >-
       (server_tls_cert == '' and server_tls_key == '' and server_tls_ca_cert == '')
       or (server_tls_cert != '' and server_tls_key != '' and server_tls_ca_cert != '')
-    fail_msg: Give server_tls_ca_cert, server_tls_cert and server_tls_key together, or none of them.
+    fail_msg: Set server_tls_ca_cert, server_tls_cert and server_tls_key together, or none of them.
     quiet: true

@@ -1,27 +1,27 @@
 ---
-# An entry point of its own: MySQL's programs on a host that runs no server of this collection. Variable: server_packages.
-- name: Programs | variables
+# Entry point: installs MySQL programs on a host that is not a database host. Variable: server_packages.
+- name: Programs | Load the variables
   ansible.builtin.include_tasks: variables.yml
 
-- name: Programs | whether there is a service already
+- name: Programs | Look for an existing MySQL service
   ansible.builtin.stat:
     path: "/usr/lib/systemd/system/{{ __server_unit }}.service"
     get_checksum: false
   register: __server_unit_before
 
-- name: Programs | packages
+- name: Programs | Install the packages
   ansible.builtin.include_tasks: install_packages.yml
   vars:
     __server_is_guest: true
 
-- name: Programs | whether one came with them
+- name: Programs | Look for a MySQL service that came with the packages
   ansible.builtin.stat:
     path: "/usr/lib/systemd/system/{{ __server_unit }}.service"
     get_checksum: false
   register: __server_unit_after
 
-# One that was there before is somebody's.
-- name: Programs | it stays off
+# A service that existed before belongs to the host's owner.
+- name: Programs | Disable the new MySQL service
   ansible.builtin.systemd_service:
     name: "{{ __server_unit }}.service"
     state: stopped

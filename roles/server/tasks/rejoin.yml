@@ -1,6 +1,6 @@
 ---
-# How a server comes back: the gate before its start, and what lets it follow the primary afterwards.
-- name: Rejoin | configuration
+# Configures the pre-start check (gate), and the service that resumes replication after mysqld has started.
+- name: Rejoin | Write the configuration
   ansible.builtin.template:
     src: rejoin.json.j2
     dest: "{{ __server_rejoin_config }}"
@@ -12,7 +12,7 @@
       {{ server_python }} -m {{ __server_package }}.rejoin.gate --check --config %s
   diff: false
 
-- name: Rejoin | unit
+- name: Rejoin | Install the unit
   ansible.builtin.template:
     src: rejoin.service.j2
     dest: "/etc/systemd/system/{{ __server_rejoin_unit }}.service"
@@ -21,7 +21,7 @@
     mode: "0644"
   register: __server_rejoin_unit_file
 
-- name: Rejoin | systemd reads it
+- name: Rejoin | Reload systemd
   ansible.builtin.systemd_service:
     daemon_reload: true
   when: __server_rejoin_unit_file is changed  # noqa: no-handler - has to be before the server's next start

@@ -1,5 +1,5 @@
 ---
-- name: Service | what the certificate files hold
+- name: Service | Read the checksums of the certificate files
   ansible.builtin.find:
     paths: "{{ __server_tls_directory }}"
     patterns:
@@ -10,8 +10,8 @@
     checksum_algorithm: sha256
   register: __server_tls_files
 
-# What the server uses is written down after it took it, so that an interrupted run is made up for.
-- name: Service | whether the server uses them
+# The checksums are recorded only after the server has loaded the files, so the next run completes an interrupted one.
+- name: Service | Compare them with the loaded certificates
   ansible.builtin.copy:
     content: "{{ __server_tls_checksums }}"
     dest: "{{ __server_tls_directory }}/in-use"
@@ -21,6 +21,6 @@
   check_mode: true
   register: __server_tls_in_use
 
-- name: Service | let the server take them # noqa: no-handler - the accounts are tried over TLS
+- name: Service | Reload changed certificates # noqa: no-handler - the accounts are tested over TLS
   ansible.builtin.include_tasks: reload_tls_now.yml
   when: __server_tls_in_use is changed

@@ -1,5 +1,5 @@
 ---
-- name: Service | let the server take the certificate files
+- name: Service | Load the certificate files into mysqld
   ansible.builtin.command:
     argv:
       - "{{ server_python }}"
@@ -12,7 +12,7 @@
     PYTHONPATH: "{{ __server_library }}"
   changed_when: true
 
-- name: Service | write down that it did
+- name: Service | Record the checksums of the loaded certificates
   ansible.builtin.copy:
     content: "{{ __server_tls_checksums }}"
     dest: "{{ __server_tls_directory }}/in-use"

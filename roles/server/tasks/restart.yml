@@ -1,11 +1,11 @@
 ---
-- name: Restart | one server, through the guarded stop
+- name: Restart | Restart mysqld through the guarded stop
   ansible.builtin.systemd_service:
     name: "{{ __server_unit }}"
     state: restarted
   any_errors_fatal: true
 
-- name: Restart | replication is back before the next server's turn
+- name: Restart | Resume replication before restarting the next server
   ansible.builtin.command:
     argv: >-
       {{ [server_python, '-m', __server_package ~ '.server.local', 'resume', '--socket', server_socket,
@@ -17,7 +17,7 @@
   when: __server_status.role == 'replica' and __server_status.replicating
   any_errors_fatal: true
 
-- name: Restart | it is back in its group before the next server's turn
+- name: Restart | Wait until the member is ONLINE before restarting the next server
   ansible.builtin.command:
     argv: >-
       {{ [server_python, '-m', __server_package ~ '.server.local', 'online', '--socket', server_socket,
@@ -28,5 +28,5 @@
   when: __server_status.in_group
   any_errors_fatal: true
 
-- name: Restart | the state after it
+- name: Restart | Read the server status
   ansible.builtin.include_tasks: status.yml

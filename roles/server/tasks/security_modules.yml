@@ -1,12 +1,12 @@
 ---
-# Ubuntu's packages bring a profile, Oracle's for Debian do not.
-- name: Configure | AppArmor's profile of mysqld
+# Ubuntu's packages include an AppArmor profile; Oracle's packages for Debian do not.
+- name: Configure | Look for the AppArmor profile of mysqld
   ansible.builtin.stat:
     path: /etc/apparmor.d/usr.sbin.mysqld
     get_checksum: false
   register: __server_apparmor_profile
 
-- name: Configure | what AppArmor allows mysqld beside
+- name: Configure | Extend the AppArmor profile of mysqld
   ansible.builtin.copy:
     content: |
       # Written by the role lossless.mysql_ha.server.
@@ -25,7 +25,7 @@
   when: __server_apparmor_profile.stat.exists and ansible_facts.apparmor.status | default('disabled') == 'enabled'
 
 # Not a handler: mysqld is started by the tasks that follow.
-- name: Configure | let AppArmor read its profile again # noqa: no-handler
+- name: Configure | Reload the AppArmor profile # noqa: no-handler
   ansible.builtin.command:
     argv:
       - apparmor_parser
@@ -34,7 +34,7 @@
   changed_when: true
   when: __server_apparmor is changed
 
-- name: Configure | directories that SELinux takes for others
+- name: Configure | List the local SELinux file contexts
   ansible.builtin.command:
     argv: [semanage, fcontext, --list, --locallist, --noheading]
   register: __server_selinux_directories
@@ -42,7 +42,7 @@
   check_mode: false
   when: ansible_facts.selinux.status | default('disabled') == 'enabled' and __server_datadir != '/var/lib/mysql'
 
-- name: Configure | let SELinux take the data directory for one
+- name: Configure | Add the SELinux file context of the data directory
   ansible.builtin.command:
     argv: [semanage, fcontext, --add, --equal, /var/lib/mysql, "{{ __server_datadir }}"]
   changed_when: true
@@ -51,13 +51,13 @@
     - __server_datadir not in __server_selinux_directories.stdout.split()
   register: __server_selinux_directory
 
-- name: Configure | what is in it already # noqa: no-handler - before mysqld starts
+- name: Configure | Relabel the data directory # noqa: no-handler - before mysqld starts
   ansible.builtin.command:
     argv: [restorecon, -i, -R, "{{ __server_datadir }}"]
   changed_when: true
   when: __server_selinux_directory is changed
 
-- name: Configure | ports that SELinux allows mysqld
+- name: Configure | List the SELinux ports
   ansible.builtin.command:
     argv:
       - semanage
@@ -69,7 +69,7 @@
   check_mode: false
   when: ansible_facts.selinux.status | default('disabled') == 'enabled'
 
-- name: Configure | let SELinux allow the others
+- name: Configure | Allow the MySQL ports in SELinux
   ansible.builtin.command:
     argv:
       - semanage

@@ -1,49 +1,49 @@
 ---
-- name: Service | data directory
+- name: Service | Create the data directory
   ansible.builtin.file:
     path: "{{ __server_datadir }}"
     state: directory
     owner: mysql
     group: mysql
-    # On the RHEL family the socket lies in it, and clients have to get there.
+    # On the RHEL family the socket is in this directory, and clients must be able to reach it.
     mode: "{{ '0751' if server_socket | dirname == __server_datadir else '0750' }}"
 
-- name: Service | whether there is a data dictionary
+- name: Service | Look for the data dictionary
   ansible.builtin.stat:
     path: "{{ __server_datadir }}/mysql.ibd"
     get_checksum: false
   register: __server_dictionary
 
-- name: Service | make the data directory
+- name: Service | Initialize the data directory
   ansible.builtin.include_tasks: initialize.yml
   when: not __server_dictionary.stat.exists
 
-- name: Service | started, and at boot
+- name: Service | Start mysqld and enable it at boot
   ansible.builtin.systemd_service:
     name: "{{ __server_unit }}"
     state: started
     enabled: true
 
-# One that did not run could not be asked before.
-- name: Service | let the host's root in
+# A server that was stopped could not be adopted earlier.
+- name: Service | Grant the host's root user socket access
   ansible.builtin.include_tasks: adopt.yml
 
-- name: Service | ask the server for its state
+- name: Service | Read the server status
   ansible.builtin.include_tasks: status.yml
 
-- name: Service | use new certificates
+- name: Service | Load new certificates
   ansible.builtin.include_tasks: reload_tls.yml
 
-# A replica that is restarted logs in again. An account that has expired since it last did would keep it out.
-- name: Service | accounts, before a replica is restarted
+# A restarted replica logs in to its source again, which fails if its account has expired since the last login.
+- name: Service | Update the accounts before restarting a replica
   ansible.builtin.include_tasks: accounts.yml
   when: >-
     ansible_play_hosts | map('extract', hostvars) | selectattr('__server_status', 'defined')
     | map(attribute='__server_status') | selectattr('answers') | selectattr('restart') | selectattr('replicating')
     | list | length > 0
 
-# Replicas before a primary, one after the other: the tasks of one host end before those of the next begin.
-- name: Service | restart what needs it
+# Rolling restart, replicas before the primary: one host's tasks finish before the next host's begin.
+- name: Service | Restart the servers that need it
   ansible.builtin.include_tasks: restart.yml
   loop: "{{ __server_restart_order }}"
   loop_control:

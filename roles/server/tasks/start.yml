@@ -1,14 +1,14 @@
 ---
-# Only that: mysqld runs and answers. For playbooks that have stopped it, or have done what had to be done before.
-- name: Start | names and paths
+# Entry point: only starts mysqld and waits until it responds. For playbooks that stopped it or prepared its start.
+- name: Start | Load the variables
   ansible.builtin.include_tasks: variables.yml
 
-- name: Start | mysqld
+- name: Start | Start mysqld
   ansible.builtin.systemd_service:
     name: "{{ __server_unit }}"
     state: started
 
-- name: Start | it answers
+- name: Start | Wait for the admin port
   ansible.builtin.wait_for:
     host: "{{ server_admin_address }}"
     port: "{{ server_admin_port }}"

@@ -1,5 +1,5 @@
 ---
-- name: Status | ask
+- name: Status | Query the server
   ansible.builtin.command:
     argv:
       - "{{ server_python }}"
@@ -18,11 +18,11 @@
   changed_when: false
   check_mode: false
 
-- name: Status | keep the answer
+- name: Status | Record the status
   ansible.builtin.set_fact:
     __server_status: "{{ __server_status_answer.stdout | from_json }}"
 
-- name: Status | the server answers
+- name: Status | Check that the server responds
   ansible.builtin.assert:
     that: __server_status.answers
     fail_msg: >-

@@ -1,5 +1,5 @@
 ---
-- name: TLS | directory
+- name: TLS | Create the directory
   ansible.builtin.file:
     path: "{{ __server_tls_directory }}"
     state: directory
@@ -7,15 +7,15 @@
     group: root
     mode: "0755"
 
-- name: TLS | with an authority of the site's own
-  ansible.builtin.include_tasks: tls_own.yml
+- name: TLS | Issue a certificate from the collection's CA
+  ansible.builtin.include_tasks: tls_issue.yml
   when: server_tls_cert == ''
 
-- name: TLS | with a certificate that is given
-  ansible.builtin.include_tasks: tls_given.yml
+- name: TLS | Install a custom certificate
+  ansible.builtin.include_tasks: tls_custom.yml
   when: server_tls_cert != ''
 
-- name: TLS | who may read the key
+- name: TLS | Set the permissions of the key
   ansible.builtin.file:
     path: "{{ __server_tls_directory }}/key.pem"
     owner: root

@@ -1,7 +1,7 @@
 ---
-# Made by itself it would get the mode of what lies in it, and modules that do not run as root could not read the
-# authority's certificate.
-- name: TLS | the directory above the authority's
+# Created implicitly, it would get the CA directory's mode, and modules that do not run as root could not read the CA
+# certificate.
+- name: TLS | Create the parent of the CA directory
   ansible.builtin.file:
     path: "{{ __server_directory }}"
     state: directory
@@ -11,7 +11,7 @@
   delegate_to: "{{ server_tls_ca_host }}"
   run_once: true # noqa: run-once[task] - one authority for all
 
-- name: TLS | the authority's directory
+- name: TLS | Create the CA directory
   ansible.builtin.file:
     path: "{{ __server_ca_directory }}"
     state: directory
@@ -21,7 +21,7 @@
   delegate_to: "{{ server_tls_ca_host }}"
   run_once: true # noqa: run-once[task] - one authority for all
 
-- name: TLS | how the authority's certificate looks
+- name: TLS | Write the OpenSSL configuration of the CA
   ansible.builtin.template:
     src: ca.cnf.j2
     dest: "{{ __server_ca_directory }}/ca.cnf"
@@ -31,7 +31,7 @@
   delegate_to: "{{ server_tls_ca_host }}"
   run_once: true # noqa: run-once[task] - one authority for all
 
-- name: TLS | the authority's key
+- name: TLS | Generate the CA key
   ansible.builtin.command:
     argv:
       - openssl
@@ -46,7 +46,7 @@
   delegate_to: "{{ server_tls_ca_host }}"
   run_once: true # noqa: run-once[task] - one authority for all
 
-- name: TLS | the authority's certificate
+- name: TLS | Create the CA certificate
   ansible.builtin.command:
     argv:
       - openssl
@@ -69,7 +69,7 @@
   delegate_to: "{{ server_tls_ca_host }}"
   run_once: true # noqa: run-once[task] - one authority for all
 
-- name: TLS | read the authority's certificate
+- name: TLS | Read the CA certificate
   ansible.builtin.slurp:
     src: "{{ __server_ca_directory }}/ca.pem"
   delegate_to: "{{ server_tls_ca_host }}"

@@ -1,5 +1,5 @@
 ---
-- name: TLS | the files that were given
+- name: TLS | Install the custom CA, key and certificate
   ansible.builtin.copy:
     content: >-
       {{ __server_given.content if '-----BEGIN' in __server_given.content

@@ -1,8 +1,8 @@
 ---
-- name: TLS | the authority
+- name: TLS | Create the CA
   ansible.builtin.include_tasks: tls_ca.yml
 
-- name: TLS | the authority's certificate on this host
+- name: TLS | Install the CA certificate on this host
   ansible.builtin.copy:
     content: "{{ __server_ca_pem.content | b64decode }}"
     dest: "{{ __server_tls_directory }}/ca.pem"
@@ -11,8 +11,8 @@
     mode: "0644"
   register: __server_tls_ca_installed
 
-# Made here, and it never leaves.
-- name: TLS | this server's key
+# The key is generated on this host and never leaves it.
+- name: TLS | Generate the server key
   ansible.builtin.command:
     argv:
       - openssl
@@ -26,8 +26,8 @@
     creates: "{{ __server_tls_directory }}/key.pem"
   register: __server_tls_new_key
 
-# Written after the certificate, so that an interrupted run signs again.
-- name: TLS | whether the certificate carries the names it should
+# This file is written after the certificate, so the run after an interrupted one signs again.
+- name: TLS | Check whether the certificate has the required names
   ansible.builtin.template:
     src: cert.ext.j2
     dest: "{{ __server_tls_directory }}/cert.ext"
@@ -37,7 +37,7 @@
   check_mode: true
   register: __server_tls_names
 
-- name: TLS | whether the certificate is this authority's, and will still be valid
+- name: TLS | Check the issuer and the expiry date of the certificate
   ansible.builtin.command:
     argv:
       - openssl
@@ -52,7 +52,7 @@
   failed_when: __server_tls_verified.rc not in [0, 1, 2]
   check_mode: false
 
-- name: TLS | a certificate from the authority
+- name: TLS | Issue a new certificate
   ansible.builtin.include_tasks: tls_sign.yml
   when: >-
     __server_tls_names is changed or __server_tls_new_key is changed or __server_tls_verified.rc != 0

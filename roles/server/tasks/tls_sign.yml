@@ -1,5 +1,5 @@
 ---
-- name: TLS | request
+- name: TLS | Create the certificate signing request (CSR)
   ansible.builtin.command:
     argv:
       - openssl
@@ -9,19 +9,19 @@
       - "{{ __server_tls_directory }}/key.pem"
       - -utf8
       - -subj
-      # Its names are in subjectAltName; this one is for people, and may have 64 characters.
+      # The host names are in subjectAltName. The CN is only informational, and limited to 64 characters.
       - "/CN={{ inventory_hostname | regex_replace('[/+=]', '_') | truncate(64, true, '', 0) }}"
       - -out
       - "{{ __server_tls_directory }}/cert.csr"
   changed_when: true
 
-- name: TLS | read the request
+- name: TLS | Read the CSR
   ansible.builtin.slurp:
     src: "{{ __server_tls_directory }}/cert.csr"
   register: __server_tls_csr
   when: not ansible_check_mode
 
-- name: TLS | the request at the authority
+- name: TLS | Copy the CSR to the CA host
   ansible.builtin.copy:
     content: "{{ (__server_tls_csr.content | default('')) | b64decode }}"
     dest: "{{ __server_ca_directory }}/{{ inventory_hostname }}.csr"
@@ -30,7 +30,7 @@
     mode: "0600"
   delegate_to: "{{ server_tls_ca_host }}"
 
-- name: TLS | the names at the authority
+- name: TLS | Write the certificate extensions on the CA host
   ansible.builtin.template:
     src: cert.ext.j2
     dest: "{{ __server_ca_directory }}/{{ inventory_hostname }}.ext"
@@ -39,7 +39,7 @@
     mode: "0600"
   delegate_to: "{{ server_tls_ca_host }}"
 
-- name: TLS | sign
+- name: TLS | Sign the certificate
   ansible.builtin.command:
     argv:
       - openssl
@@ -52,7 +52,7 @@
       - -CAkey
       - "{{ __server_ca_directory }}/ca-key.pem"
       - -set_serial
-      # No file of numbers, which servers that are signed at the same time would have to share.
+      # Avoids a serial number file, which concurrent signings would have to share.
       - "0x{{ (inventory_hostname ~ now(utc=true).isoformat()) | hash('sha256') | truncate(31, true, '') }}"
       - -sha256
       - -days
@@ -64,14 +64,14 @@
   changed_when: true
   delegate_to: "{{ server_tls_ca_host }}"
 
-- name: TLS | read the certificate
+- name: TLS | Read the certificate
   ansible.builtin.slurp:
     src: "{{ __server_ca_directory }}/{{ inventory_hostname }}.pem"
   delegate_to: "{{ server_tls_ca_host }}"
   register: __server_tls_signed
   when: not ansible_check_mode
 
-- name: TLS | the certificate
+- name: TLS | Install the certificate
   ansible.builtin.copy:
     content: "{{ (__server_tls_signed.content | default('')) | b64decode }}"
     dest: "{{ __server_tls_directory }}/cert.pem"
@@ -79,7 +79,7 @@
     group: root
     mode: "0644"
 
-- name: TLS | what was signed
+- name: TLS | Record the signed extensions
   ansible.builtin.template:
     src: cert.ext.j2
     dest: "{{ __server_tls_directory }}/cert.ext"

@@ -1,22 +1,22 @@
 ---
 # An entry point: reissue the certificate of a running server if its names have changed, and load it without a restart.
-- name: Certificate | load the variables
+- name: Certificate | Load the variables
   ansible.builtin.include_tasks: variables.yml
 
-- name: Certificate | look for the server's configuration
+- name: Certificate | Look for the server's configuration
   ansible.builtin.stat:
     path: "{{ __server_config }}"
     get_checksum: false
   register: __server_deployed
 
-- name: Certificate | require a deployed server
+- name: Certificate | Require a deployed server
   ansible.builtin.assert:
     that: __server_deployed.stat.exists
     fail_msg: "{{ inventory_hostname }} has not been deployed yet. Run the playbook lossless.mysql_ha.site."
     quiet: true
 
-- name: Certificate | issue it if needed
+- name: Certificate | Issue it if needed
   ansible.builtin.include_tasks: tls.yml
 
-- name: Certificate | load it into the server
+- name: Certificate | Load it into the server
   ansible.builtin.include_tasks: reload_tls.yml

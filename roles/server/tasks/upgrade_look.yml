@@ -1,24 +1,24 @@
 ---
-# An entry point of its own: which release this host has, and which it would get. Installs nothing.
-- name: Upgrade | variables
+# Entry point: determines the installed release and the available one. Installs nothing.
+- name: Upgrade | Load the variables
   ansible.builtin.include_tasks: variables.yml
 
-- name: Upgrade | where a new release would come from
+- name: Upgrade | Require a source for the new release
   ansible.builtin.assert:
     that: server_upgrade_tasks | length > 0 or lookup('lossless.mysql_ha.value', 'server_packages') | length > 0
     fail_msg: >-
-      MySQL on {{ inventory_hostname }} comes from no repository (mysql_ha_install_from is present). Name a file of tasks
-      that installs the new release: mysql_ha_upgrade_tasks.
+      Cannot upgrade MySQL on {{ inventory_hostname }}: it does not come from a package repository
+      (mysql_ha_install_from is present). Set mysql_ha_upgrade_tasks to a task file that installs the new release.
     quiet: true
 
-- name: Upgrade | the release that is installed
+- name: Upgrade | Detect the installed release
   ansible.builtin.include_tasks: installed.yml
 
-- name: Upgrade | what the repositories have on Debian and Ubuntu
+- name: Upgrade | Query the repositories on Debian and Ubuntu
   when: ansible_facts.os_family == 'Debian' and not server_upgrade_tasks
   block:
-    # Else it would show when other servers have the new release already.
-    - name: Upgrade | whether packages can be installed
+    # Otherwise a broken package database would be found only after other servers have been upgraded.
+    - name: Upgrade | Check the package database
       ansible.builtin.command:
         argv: [apt-get, --quiet=2, --option=DPkg::Lock::Timeout=60, check]
       environment:
@@ -28,20 +28,20 @@
       failed_when: false
       check_mode: false
 
-    - name: Upgrade | no installation was broken off
+    - name: Upgrade | Refuse a broken package database
       ansible.builtin.assert:
         that: __server_packages_checked.rc == 0
         fail_msg: >-
-          {{ inventory_hostname }} cannot install packages: {{ __server_packages_checked.stderr | trim }} Mend that first;
-          then run this again. No server was changed.
+          {{ inventory_hostname }} cannot install packages: {{ __server_packages_checked.stderr | trim }} Fix that
+          first, then run the playbook again. No server was changed.
         quiet: true
 
-    - name: Upgrade | fresh lists of packages
+    - name: Upgrade | Update the package index
       ansible.builtin.apt:
         update_cache: true
       changed_when: false
 
-    - name: Upgrade | installed and newest
+    - name: Upgrade | Read the installed and the candidate version
       ansible.builtin.command:
         argv: "{{ ['apt-cache', 'policy'] + lookup('lossless.mysql_ha.value', 'server_packages') }}"
       environment:
@@ -50,7 +50,7 @@
       changed_when: false
       check_mode: false
 
-- name: Upgrade | what the repositories have on the RHEL family
+- name: Upgrade | Query the repositories on the RHEL family
   ansible.builtin.command:
     argv: >-
       {{ ['dnf', '--quiet', '--refresh', 'repoquery', '--upgrades', '--queryformat', 'Candidate: %{version}\n']
@@ -60,7 +60,7 @@
   check_mode: false
   when: ansible_facts.os_family == 'RedHat' and not server_upgrade_tasks
 
-- name: Upgrade | whether there is anything to do, and which release comes
+- name: Upgrade | Record whether an upgrade is due, and its release
   ansible.builtin.set_fact:
     server_upgrade_due: >-
       {{ (server_upgrade_tasks | length > 0) or (__server_offered | trim | length > 0 if ansible_facts.os_family == 'RedHat'
@@ -69,11 +69,11 @@
   vars:
     __server_offered: "{{ (__server_upgrades if ansible_facts.os_family == 'RedHat' else __server_policy).stdout | default('') }}"
 
-- name: Upgrade | it stays in its series
+- name: Upgrade | Refuse a different release series
   ansible.builtin.assert:
     that: server_upgrade_release.split('.')[:2] == __server_version.split('.')[:2]
     fail_msg: >-
-      {{ inventory_hostname }} has MySQL {{ __server_version }} and would get {{ server_upgrade_release }}, another
-      series. There is no way back from that, so it is not done in passing: see "Upgrade MySQL" in
-      docs/maintenance.md. Hold the packages back, or name the series' own repository.
+      Cannot upgrade {{ inventory_hostname }} from MySQL {{ __server_version }} to {{ server_upgrade_release }}: that is
+      a different series, and such an upgrade cannot be rolled back. See "Upgrade MySQL" in docs/maintenance.md. Hold
+      the packages, or use the repository of the installed series.
     quiet: true

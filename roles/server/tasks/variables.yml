@@ -1,5 +1,5 @@
 ---
-- name: Gather the facts that are needed
+- name: Gather the required facts
   ansible.builtin.setup:
     gather_subset:
       - min
@@ -11,13 +11,13 @@
   when: >-
     ['memtotal_mb', 'all_ipv4_addresses', 'selinux', 'apparmor', 'distribution_release', 'hostname'] | difference(ansible_facts.keys()) | length > 0
 
-- name: Refuse operating systems that are not known
+- name: Refuse unsupported operating systems
   ansible.builtin.assert:
     that: ansible_facts.os_family in ['Debian', 'RedHat']
     fail_msg: >-
       {{ inventory_hostname }} runs {{ ansible_facts.distribution }}, of the family {{ ansible_facts.os_family }}. This
-      role serves Debian, Ubuntu and the RHEL family.
+      role supports Debian, Ubuntu and the RHEL family.
     quiet: true
 
-- name: Names and paths of this family of operating systems
+- name: Load the variables of the operating system family
   ansible.builtin.include_vars: "{{ ansible_facts.os_family }}.yml"

@@ -1,17 +1,17 @@
 ---
-- name: Verify | ask the server again
+- name: Verify | Read the server status
   ansible.builtin.include_tasks: status.yml
 
-- name: Verify | the server carries what every server carries
+- name: Verify | Check the required settings and plugins
   ansible.builtin.assert:
     that:
       - __server_drift | length == 0
       - __server_status.missing_plugins | length == 0
     fail_msg: >-
-      {{ inventory_hostname }} differs from what every server must carry:
-      {{ (__server_drift + __server_status.missing_plugins) | join('; ') }}. If it was set at run time, set it back
-      (SET GLOBAL, RESET PERSIST); if it is in another option file, remove it there.
-      {{ __server_restart_refused if __server_status.restart and __server_status.serving else '' }}
+      {{ inventory_hostname }} differs from the required configuration: {{ (__server_drift +
+      __server_status.missing_plugins) | join('; ') }}. If a value was set at run time, reset it (SET GLOBAL, RESET
+      PERSIST); if it is in another option file, remove it there. {{ __server_restart_refused if __server_status.restart
+      and __server_status.serving else '' }}
     quiet: true
   vars:
     __server_drift: >-
@@ -22,7 +22,7 @@
       {{ found }}
   when: not ansible_check_mode or not __server_status.restart
 
-- name: Verify | nothing waits for a restart
+- name: Verify | Check that no restart is pending
   ansible.builtin.assert:
     that: not __server_status.restart
     fail_msg: "{{ __server_restart_refused }}"

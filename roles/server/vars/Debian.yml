@@ -21,6 +21,6 @@ __server_packages:
   percona_repository:
     - percona-server-server
   present: []
-# Debian's testing and unstable have no number. MySQL is in unstable only; the releases carry MariaDB.
+# Debian testing and unstable have no version number. Only unstable has MySQL; the releases ship MariaDB.
 __server_unreleased: "{{ not ansible_facts.distribution_major_version is match('^[0-9]+$') }}"
 __server_distribution_has_mysql: "{{ ansible_facts.distribution == 'Ubuntu' or __server_unreleased | bool }}"

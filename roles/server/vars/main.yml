@@ -4,11 +4,11 @@ __server_tls_directory: /etc/lossless-mysql-ha/tls
 __server_tls_group: mysql
 __server_ca_directory: /etc/lossless-mysql-ha/ca
 __server_draft: "{{ __server_config }}.draft"
-# Without that program, or with another file that says so, the format of the binary log is set here.
+# Set binlog_format explicitly if my_print_defaults is missing or another option file sets it.
 __server_format_elsewhere: "{{ __server_print_defaults.rc != 0 or __server_print_defaults.stdout is search('(?m)^--binlog[-_]format') }}"
-# This collection's file is read: the role sees to it, or an option that only it has shows.
+# Whether mysqld reads the collection's option file: the role includes it, or an option unique to that file is visible.
 __server_is_included: "{{ __server_include_file != '' or '--create_admin_listener_thread=' in __server_print_defaults.stdout }}"
-# Where a MySQL that was unpacked from an archive finds its own plugins and messages: its owner's files say it.
+# A MySQL installed from a tarball locates its plugins and messages through these options in the existing option files.
 __server_installation_options: '--(basedir|plugin[-_]dir|lc[-_]messages[-_]dir|character[-_]sets[-_]dir)='
 __server_library: /usr/lib/lossless-mysql-ha
 __server_package: ansible_collections.lossless.mysql_ha.plugins.module_utils
@@ -16,12 +16,12 @@ __server_rejoin_config: /etc/lossless-mysql-ha/rejoin.json
 __server_rejoin_unit: lossless-mysql-ha-rejoin
 # mysqld drops an extension: with mysql-bin.log the index is mysql-bin.index.
 __server_binlog_index: "{{ [__server_datadir, server_binlog_basename] | path_join | splitext | first }}.index"
-# As they are meant: with -e, and in an INI inventory, lists are text; and a path may end with a slash.
+# Parsed values: with -e and in an INI inventory, lists are strings, and a path may end with a slash.
 __server_datadir: "{{ lookup('lossless.mysql_ha.value', 'server_datadir') }}"
 __server_host_names: "{{ lookup('lossless.mysql_ha.value', 'server_hosts') }}"
 __server_wanted_packages: "{{ query('lossless.mysql_ha.value', 'server_python_packages', 'server_packages') | flatten }}"
 
-# The members as the lookup members has them; here only what a server needs to ask its peers.
+# The result of the members lookup, reduced to what a server needs to connect to the others.
 __server_members: >-
   {%- set found = [] -%}
   {%- for member in query('lossless.mysql_ha.members', hosts=__server_host_names) -%}
@@ -47,12 +47,12 @@ __server_release: "{{ ansible_facts.distribution_major_version }}"
 __server_memory: "{{ ansible_facts.memtotal_mb | int }}"
 __server_control_hosts: >-
   {{ query('ansible.builtin.inventory_hostnames', lookup('lossless.mysql_ha.value', 'mysql_ha_control_hosts')) }}
-# Each long-term series has a repository of its own; the releases between them share one.
+# Each LTS series has its own repository; the innovation releases share one.
 __server_series: "{{ lookup('lossless.mysql_ha.value', 'server_mysql_series') }}"
 __server_mysql_line: "{{ __server_series if __server_series in ['8.0', '8.4', '9.7'] else 'innovation' }}"
 __server_long_term: "{{ '-lts' if __server_mysql_line in ['8.4', '9.7'] else '' }}"
 
-# host: number. From the IPv4 address, so that it stays when the inventory changes.
+# Maps host to server_id. Derived from the IPv4 address, so that it is stable when the inventory changes.
 __server_ids: >-
   {%- set found = {} -%}
   {%- for host in __server_host_names -%}
@@ -97,7 +97,7 @@ __server_tls_san: >-
   {%- endfor -%}
   {{ found | join(',') }}
 
-# No secret in it: a loop shows its items.
+# Contains no secrets, because a loop prints its items.
 __server_accounts: >-
   {%- set found = [
     {'user': server_admin_user, 'duty': 'admin'},
@@ -133,8 +133,8 @@ __server_passwords:
   group: "{{ server_group_password }}"
   router: "{{ server_router_password }}"
 
-# What server_settings may not say, because a promise rests on it or a variable of the role sets it. A unit test
-# compares the list with plugins/module_utils/server/settings.py and with the template.
+# Options that server_settings must not contain, because a guarantee depends on them or a role variable sets them. A
+# unit test compares the list with plugins/module_utils/server/settings.py and with the template.
 __server_protected_settings:
   - admin_address
   - admin_port
@@ -243,8 +243,7 @@ __server_protected_settings:
 # Prefixes that mysqld strips or inverts: skip_log_bin is log_bin too.
 __server_setting_prefixes: "^((loose|skip|enable|disable|maximum)_)+"
 __server_restart_refused: >-
-  {{ inventory_hostname }} has to be restarted for
-  {{ ((__server_status.pending.keys() | list) + __server_status.missing_plugins) | join(', ') }}, and is not, because
-  applications write on it ({{ __server_status.replicas }} replicas follow it). Make another server primary first
-  (playbook lossless.mysql_ha.switchover), then run again; or accept that writers are stopped and the server comes back
-  read-only, with server_restart_primary=true.
+  {{ inventory_hostname }} needs a restart for {{ ((__server_status.pending.keys() | list) +
+  __server_status.missing_plugins) | join(', ') }}, but was not restarted because it takes application writes ({{
+  __server_status.replicas }} replicas are connected). Run the playbook lossless.mysql_ha.switchover, then run this
+  playbook again. Or set server_restart_primary=true, which interrupts writes and restarts the server read-only.

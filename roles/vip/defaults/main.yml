@@ -1,6 +1,6 @@
 ---
-# Every variable is described in meta/argument_specs.yml. The values of mysql_ha_* are shared by all roles of the
-# collection; setting them in group_vars is the usual way to configure this role.
+# Every variable is described in meta/argument_specs.yml. The mysql_ha_* variables are shared by all roles of the
+# collection; set them in group_vars to configure this role.
 vip_addresses: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_vip_addresses') }}"
 vip_interface: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_vip_interface') }}"
 vip_mode: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_vip_mode') }}"
@@ -21,7 +21,7 @@ vip_keeper_user: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_keeper_user') }
 vip_keeper_password: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_keeper_password') }}"
 vip_ca_cert: /etc/lossless-mysql-ha/tls/ca.pem
 
-# --- self-fencing (README, "Self-fencing") ---
+# --- self-fencing (see the README) ---
 vip_self_fence: true
 vip_restart_deposed: true
 vip_spared_users:
@@ -32,7 +32,7 @@ vip_spared_users:
   - "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_clone_user') }}"
 vip_replication_user_prefix: "{{ lookup('lossless.mysql_ha.value', 'mysql_ha_replication_user_prefix') }}"
 
-# --- durations in seconds; they are checked against each other (README, "The lease") ---
+# --- durations in seconds; they are validated against each other (see the README) ---
 vip_tick: 0.02
 vip_heartbeat_interval: 0.5
 vip_lease: 1.5
@@ -41,7 +41,7 @@ vip_failover_notice: 2.0
 vip_watchdog: 5
 
 # --- the host ---
-# What begins with __vip_ comes from vars/<family of operating systems>.yml, read after the arguments were checked.
+# The __vip_ variables come from vars/<OS family>.yml, which is loaded after argument validation.
 vip_packages: >-
   {{ __vip_packages | default([])
      + (__vip_write_port_packages | default([]) if __vip_write_port else [])

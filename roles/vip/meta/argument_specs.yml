@@ -1,15 +1,15 @@
 ---
-# The defaults are in defaults/main.yml, next to where they come from.
+# The defaults are in defaults/main.yml.
 argument_specs:
   main:
-    short_description: The keeper, which routes clients to the primary by a VIP, a write port or a hook
+    short_description: The keeper (fencing agent), which routes clients to the primary by a VIP, a write port or a hook
     description:
       - Installs the keeper on a database host. On the primary it writes the heartbeat that a failover's proof needs.
         While that heartbeat is acknowledged, it holds the VIPs and keeps the write port open. It fences a primary
         that was replaced.
       - Installs the HTTP health checks for load balancers.
       - Checks first that the ports are free, that the VIPs belong to the interface's subnet and are not in use, and
-        that the durations fit together.
+        that the durations are consistent.
       - Run it on all database hosts of a cluster in one play. Keepers that have to be restarted are restarted one
         after the other, the primary's last.
     options:
@@ -55,7 +55,7 @@ argument_specs:
         type: int
       vip_interface:
         description:
-          - The interface for them. Empty for the one whose subnet contains each address; for routed VIPs, C(mysqlha0).
+          - The interface for the VIPs. If empty, the one whose subnet contains each VIP; for routed VIPs, C(mysqlha0).
         type: str
       vip_mysql_host:
         description:
@@ -77,30 +77,30 @@ argument_specs:
         no_log: true
       vip_ca_cert:
         description:
-          - The CA file, on the host, by which the server is verified.
+          - The CA file on this host that verifies the server's certificate.
         type: path
       vip_self_fence:
         description:
-          - Whether the keeper ends the sessions of applications while the primary has no lease, and takes a deposed
-            primary offline. Without it only the address is let go.
+          - Whether the keeper kills application sessions while the primary has no lease, and takes a demoted primary
+            offline. Otherwise it only releases the VIPs.
         type: bool
       vip_restart_deposed:
         description:
-          - Whether the keeper restarts a deposed primary's mysqld, ten seconds after it took it offline, so that it follows
-            the new one again. Only where the restart gate of the role C(server) is in the unit.
+          - Whether the keeper restarts mysqld on a demoted (deposed) primary, ten seconds after taking it offline, so
+            that it rejoins as a replica. Applies only if the unit has the pre-start check of the role C(server).
         type: bool
       vip_spared_users:
         description:
-          - Accounts whose sessions are never ended, besides the keeper's own and those of the replicas.
+          - Accounts whose sessions are never killed, in addition to those of the keeper and the replicas.
         type: list
         elements: str
       vip_replication_user_prefix:
         description:
-          - What the names of the replicas' accounts begin with. Their sessions are never ended.
+          - The prefix of the replication account names. Their sessions are never killed.
         type: str
       vip_tick:
         description:
-          - Seconds between two looks at the local server and two decisions.
+          - Seconds between the keeper's polls of the local server. It makes one decision per poll.
         type: float
       vip_heartbeat_interval:
         description:
@@ -108,33 +108,35 @@ argument_specs:
         type: float
       vip_lease:
         description:
-          - Seconds for which an acknowledged heartbeat allows to hold the addresses, counted from before it was sent.
+          - Seconds for which an acknowledged heartbeat entitles the host to hold the VIPs, counted from before it was
+            sent.
         type: float
       vip_probe_wait:
         description:
-          - Seconds to wait for an answer before an address is taken.
+          - Seconds to wait for a reply to the address probe before a VIP is taken.
         type: float
       vip_failover_notice:
         description:
-          - The shortest silence of a primary, in seconds, after which anything here may start to replace it.
-            C(vip_lease + vip_tick) must be shorter.
+          - The minimum time, in seconds, that a primary must be unreachable before any failover may start. Must
+            exceed C(vip_lease + vip_tick).
         type: float
       vip_watchdog:
         description:
-          - Seconds without a sign of life after which systemd restarts the keeper.
+          - The systemd watchdog timeout of the keeper, in seconds.
         type: int
       vip_packages:
         description:
-          - Packages that the keeper needs. The default goes by the operating system.
+          - The packages that the keeper needs. The default depends on the operating system.
         type: list
         elements: str
       vip_python:
         description:
-          - The Python (3.9 or later, with PyMySQL) that runs it. The default goes by the operating system.
+          - The Python interpreter (3.9 or later, with PyMySQL) of the service. The default depends on the operating
+            system.
         type: path
       vip_verify_timeout:
         description:
-          - Seconds until the keeper must have written its status after it was started.
+          - The timeout for the keeper to write its status after a start, in seconds.
         type: int
   check:
     short_description: Check the ports, the VIPs and the hook

@@ -1,7 +1,7 @@
 ---
 galaxy_info:
   author: lossless.mysql_ha maintainers
-  description: A virtual address that stays with the MySQL primary, on a lease that acknowledged commits renew
+  description: A virtual IP address (VIP) that follows the MySQL primary, under a lease that acknowledged commits renew
   license: GPL-3.0-or-later
   min_ansible_version: "2.19"
   platforms:

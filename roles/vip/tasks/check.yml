@@ -1,5 +1,5 @@
 ---
-# An entry point of its own, so that a playbook can refuse before any role has changed the host.
+# A separate entry point, so that a playbook can fail before any role has changed the host.
 - name: Preflight | Gather the operating system family
   ansible.builtin.setup:
     gather_subset: [min]

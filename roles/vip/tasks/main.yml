@@ -1,8 +1,8 @@
 ---
-- name: The role vip
+- name: Run the role vip
   tags: [mysql_ha_vip]
   block:
-    - name: Check the addresses and this host
+    - name: Check the VIPs and this host
       ansible.builtin.include_tasks: preflight.yml
 
     - name: Install the library of the services
@@ -10,8 +10,8 @@
         name: lossless.mysql_ha.server
         tasks_from: library
 
-    - name: Configuration and service
+    - name: Configure and start the service
       ansible.builtin.include_tasks: service.yml
 
-    - name: Verification
+    - name: Verify the deployment
       ansible.builtin.include_tasks: verify.yml

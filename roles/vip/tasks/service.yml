@@ -1,5 +1,5 @@
 ---
-- name: Service | directory of the configuration
+- name: Service | Create the configuration directory
   ansible.builtin.file:
     path: "{{ __vip_config | dirname }}"
     state: directory
@@ -7,9 +7,9 @@
     group: root
     mode: "0755"
 
-# A file of its own, which the keeper reads whenever it connects: a new password restarts nothing, for a keeper that stops
-# lets the address go, and cuts everybody off who came through it.
-- name: Service | password
+# The keeper reads this separate file whenever it connects, so a new password needs no restart. A keeper that stops
+# releases the VIP, which disconnects every client that uses it.
+- name: Service | Write the password file
   ansible.builtin.copy:
     content: "{{ vip_keeper_password }}"
     dest: "{{ __vip_password }}"
@@ -19,8 +19,8 @@
   diff: false
   no_log: true
 
-# The keeper itself checks it, the durations against each other too, before it replaces the one that is there.
-- name: Service | configuration
+# The keeper validates the file, including the relations between the durations, before the old one is replaced.
+- name: Service | Write the configuration
   ansible.builtin.template:
     src: keeper.json.j2
     dest: "{{ __vip_config }}"
@@ -31,7 +31,7 @@
   diff: false
   register: __vip_configured
 
-- name: Service | unit
+- name: Service | Install the unit
   ansible.builtin.template:
     src: keeper.service.j2
     dest: /etc/systemd/system/{{ __vip_unit }}.service
@@ -40,7 +40,7 @@
     mode: "0644"
   register: __vip_unit_written
 
-- name: Service | unit that clears the address at boot
+- name: Service | Install the unit that removes stale VIPs at boot
   ansible.builtin.template:
     src: address.service.j2
     dest: /etc/systemd/system/{{ __vip_boot_unit }}.service
@@ -67,20 +67,20 @@
     mode: "0755"
   when: __vip_uses_dns_hook
 
-- name: Service | systemd reads it
+- name: Service | Reload systemd
   ansible.builtin.systemd_service:
     daemon_reload: true
   # Not a handler: it has to come before the start.
   when: "[__vip_unit_written, __vip_boot_unit_written, __vip_health_unit_written] | select('changed') | list | length > 0"
 
-# Not started here: at boot there is no keeper yet that it could take the address from.
-- name: Service | the address is cleared at boot
+# Enabled but not started: it is meant for boot, when there is no keeper yet whose VIP it could remove.
+- name: Service | Enable the removal of stale VIPs at boot
   ansible.builtin.systemd_service:
     name: "{{ __vip_boot_unit }}"
     enabled: true
   when: not (ansible_check_mode and __vip_boot_unit_written is changed)  # systemd may not know it yet
 
-- name: Service | the files that the keeper runs from
+- name: Service | List the keeper's program and configuration files
   ansible.builtin.find:
     paths:
       - "{{ __vip_library }}"
@@ -94,12 +94,12 @@
     recurse: true
   register: __vip_files
 
-- name: Service | what the keeper says
+- name: Service | Read the keeper's status
   ansible.builtin.include_tasks: status.yml
 
-# Holding or not is asked first on all hosts, so that the hosts without the address come first and its holder last. A
-# keeper that stops lets the address go, and takes it again about half a second later.
-- name: Service | started, or restarted when its files are newer than it
+# The status is read on all hosts first, so that the VIP holder is restarted last. A restarted keeper releases the VIP
+# and takes it again about half a second later.
+- name: Service | Start the keeper, or restart it if its files changed
   ansible.builtin.systemd_service:
     name: "{{ __vip_unit }}"
     state: "{{ 'restarted' if __vip_outdated else 'started' }}"
@@ -107,7 +107,7 @@
   throttle: 1
   when: not __vip_holding and not (ansible_check_mode and __vip_unit_written is changed)
 
-- name: Service | the same where the address is, last
+- name: Service | Start or restart the keeper on the VIP holder last
   ansible.builtin.systemd_service:
     name: "{{ __vip_unit }}"
     state: "{{ 'restarted' if __vip_outdated else 'started' }}"

@@ -1,5 +1,5 @@
 ---
-- name: Verify | the keeper writes its status
+- name: Verify | Wait for the keeper to write its status
   ansible.builtin.slurp:
     src: "{{ __vip_status }}"
   register: __vip_verified
@@ -17,12 +17,12 @@
   delay: 1
   when: not ansible_check_mode
 
-- name: Verify | it reaches the local server
+- name: Verify | Check that the keeper can connect to the local server
   ansible.builtin.assert:
     that: __vip_now.writable is not none
     fail_msg: >-
-      The keeper of {{ inventory_hostname }} does not reach its server, so this host cannot serve as the primary:
-      {{ __vip_now.trouble | join('; ') }}. See: journalctl -u {{ __vip_unit }}
+      The keeper on {{ inventory_hostname }} cannot connect to its MySQL server, so this host cannot serve as the
+      primary: {{ __vip_now.trouble | join('; ') }}. See: journalctl -u {{ __vip_unit }}
     success_msg: "{{ inventory_hostname }}: {{ __vip_now.standing }}, {{ __vip_now.reason }}"
   vars:
     __vip_now: "{{ __vip_verified.content | b64decode | from_json }}"

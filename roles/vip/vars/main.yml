@@ -37,7 +37,7 @@ __vip_conflicts: >-
      + (['vip_hook is a list: the absolute path of a program, then its arguments.']
         if __vip_hook and __vip_hook[0] is not match('/') else []) }}
 
-# Who answered for an address, and is no interface of a host of this play.
+# MAC addresses that answered for a VIP and belong to no host of this play.
 __vip_known_macs: >-
   {{ ansible_play_hosts_all | map('extract', hostvars) | selectattr('__vip_probed', 'defined')
      | map(attribute='__vip_probed') | map(attribute='results') | flatten | map(attribute='mac') | unique }}

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""An inventory, and what the roles and playbooks make of it: arguments, conditions and templates, rendered by Ansible.
+"""A test inventory, and helpers that render the arguments, conditions and templates of roles and playbooks.
 
-Nothing runs. What a task would have registered is in ``FOUND``; an expression that needs more is left out.
+No task runs. ``REGISTERED`` holds the results that tasks would register; expressions that need more are skipped.
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ FACTS: dict[str, Any] = {
     "apparmor": {"status": "enabled"},
     "packages": {},
 }
-FOUND: dict[str, Any] = {
+REGISTERED: dict[str, Any] = {
     "server_is_new": False,
     "__server_version": "9.7.4",
     "__server_print_defaults": {"rc": 0, "stdout": ""},
@@ -87,15 +87,18 @@ SECRETS = {
     )
 }
 _LOADER = DataLoader()
-_WORD = re.compile(r"[A-Za-z_]\w*")
+_IDENTIFIER = re.compile(r"[A-Za-z_]\w*")
 _NO_MODULE = ("name", "vars", "block", "rescue", "always", "tasks", "pre_tasks", "roles", "module_defaults")
-# Conditions on the task's own result, and what is only told.
-_LATER = ("changed_when", "failed_when", "until", "register", "fail_msg", "success_msg", "msg")
+# Conditions on the task's own result, and messages.
+_NOT_RENDERED = ("changed_when", "failed_when", "until", "register", "fail_msg", "success_msg", "msg")
 
 
 @dataclasses.dataclass(frozen=True)
 class Sink:
-    """Where a value arrives. ``own``: variables of the task; ``module``: which one takes the argument ``option``."""
+    """An expression that consumes variables.
+
+    ``own`` holds the task's variables. ``module`` is the module that takes the expression as its argument ``option``.
+    """
 
     where: str
     expression: Any
@@ -110,7 +113,7 @@ def load(path: Path) -> Any:
 
 @cache
 def definitions(place: str, family: str = "Debian") -> dict[str, Any]:
-    """The variables that a role brings for a family of operating systems, or that the playbooks do."""
+    """Return the variables that a role defines for an OS family, or those of the playbooks."""
     if place == PLAYBOOKS:
         return dict(load(CHECKOUT / "playbooks/vars/connection.yml"))
     found: dict[str, Any] = {}
@@ -122,7 +125,7 @@ def definitions(place: str, family: str = "Debian") -> dict[str, Any]:
 
 @cache
 def sinks(place: str) -> tuple[Sink, ...]:
-    """All of a role, or of the playbooks."""
+    """Return all sinks of a role, or of the playbooks."""
     root = CHECKOUT / (PLAYBOOKS if place == PLAYBOOKS else f"roles/{place}")
     files = [*root.glob("*.yml"), *root.glob("tasks/*.yml")]
     found = [sink for path in sorted(files) for sink in _of_tasks(path.name, load(path), {})]
@@ -133,7 +136,7 @@ def sinks(place: str) -> tuple[Sink, ...]:
 
 
 def _of_tasks(file: str, tasks: Any, outer: Mapping[str, Any]) -> Iterator[Sink]:
-    """:param outer: variables of the play, or of the block."""
+    """Yield the sinks of a task list. ``outer`` holds the variables of the enclosing play or block."""
     for task in tasks if isinstance(tasks, list) else []:
         where, own = f"{file}: {task.get('name', task.get('role', ''))}", {**outer, **task.get("vars", {})}
         for key, value in task.items():
@@ -147,9 +150,9 @@ def _of_tasks(file: str, tasks: Any, outer: Mapping[str, Any]) -> Iterator[Sink]
                 for option, given in value.items():
                     if option == "that":
                         yield from _conditions(f"{where}: {option}", given, own)
-                    elif option not in _LATER:
+                    elif option not in _NOT_RENDERED:
                         yield Sink(f"{where}: {option}", given, own, key, option)
-            elif key not in (*_NO_MODULE, *_LATER):
+            elif key not in (*_NO_MODULE, *_NOT_RENDERED):
                 yield Sink(f"{where}: {key}", value, own)
 
 
@@ -159,25 +162,25 @@ def _conditions(where: str, given: Any, own: Mapping[str, Any]) -> Iterator[Sink
             yield Sink(where, trust_as_template(f"{{{{ {one} }}}}"), own)
 
 
-def words(value: Any) -> set[str]:
-    """The names in an expression, however deep."""
-    return set(_WORD.findall(json.dumps(value, default=str)))
+def identifiers(value: Any) -> set[str]:
+    """Return the identifiers in an expression, at any depth."""
+    return set(_IDENTIFIER.findall(json.dumps(value, default=str)))
 
 
-def reached(place: str, sink: Sink) -> set[str]:
-    """The names that an expression rests on, through the variables that it uses."""
+def dependencies(place: str, sink: Sink) -> set[str]:
+    """Return the identifiers that an expression depends on, directly or through variables."""
     seen: set[str] = set()
-    ahead = words(sink.expression)
-    while ahead:
-        name = ahead.pop()
+    pending = identifiers(sink.expression)
+    while pending:
+        name = pending.pop()
         if name not in seen:
             seen.add(name)
-            ahead |= words(sink.own.get(name)) | words(definitions(place).get(name))
+            pending |= identifiers(sink.own.get(name)) | identifiers(definitions(place).get(name))
     return seen
 
 
 def variables(place: str, given: Mapping[str, Any], own: Mapping[str, Any] | None = None) -> dict[str, Any]:
-    """What a task on db1 knows, with what somebody gave for all hosts; or for each its own (``hostvars``)."""
+    """Return the variables of a task on db1. ``given`` applies to all hosts, unless it contains ``hostvars``."""
     everywhere = {**SECRETS, **given}
     hostvars = {
         host: {"ansible_host": address, "inventory_hostname": host, "ansible_facts": FACTS, **everywhere}
@@ -185,7 +188,7 @@ def variables(place: str, given: Mapping[str, Any], own: Mapping[str, Any] | Non
     }
     return {
         **definitions(place, given.get("ansible_facts", FACTS)["os_family"]),
-        **FOUND,
+        **REGISTERED,
         **(own or {}),
         **hostvars["db1"],
         "hostvars": given.get("hostvars", hostvars),
@@ -198,24 +201,24 @@ def variables(place: str, given: Mapping[str, Any], own: Mapping[str, Any] | Non
 
 
 def tasks(role: str, file: str) -> dict[str, Any]:
-    """The tasks of a file, by name."""
+    """Return the tasks of a file by name."""
     return {task["name"]: task for task in load(CHECKOUT / "roles" / role / "tasks" / f"{file}.yml")}
 
 
 def evaluated(place: str, expression: Any, given: Mapping[str, Any], own: Mapping[str, Any] | None = None) -> Any:
-    """An expression as Ansible renders it."""
+    """Render an expression with Ansible."""
     return Templar(loader=_LOADER, variables=variables(place, given, own)).template(expression)
 
 
 def variable(place: str, name: str, **given: Any) -> Any:
-    """One of a role's variables."""
+    """Render one of a role's variables."""
     return evaluated(place, trust_as_template(f"{{{{ {name} }}}}"), given)
 
 
-def arrived(place: str, sink: Sink, given: Mapping[str, Any]) -> Any:
-    """What arrives there: of a module of the collection, what it makes of its argument.
+def render_sink(place: str, sink: Sink, given: Mapping[str, Any]) -> Any:
+    """Render a sink. For a module of the collection, return the argument after the module's type conversion.
 
-    :raises AnsibleError: it needs what only a run knows, or refuses what was given.
+    :raises AnsibleError: the expression needs run-time results, or rejects the given value.
     """
     found = evaluated(place, sink.expression, given, sink.own)
     if sink.module.startswith(f"{NAME}.mysql_"):
@@ -225,11 +228,11 @@ def arrived(place: str, sink: Sink, given: Mapping[str, Any]) -> Any:
         if result.error_messages:
             raise AnsibleError("; ".join(result.error_messages))
         return result.validated_parameters[sink.option]
-    return _typed(found) if sink.module else found
+    return _stringify_numbers(found) if sink.module else found
 
 
-def _typed(value: Any) -> Any:
-    """To other modules, and on a command line, 5 and "5" are the same."""
+def _stringify_numbers(value: Any) -> Any:
+    """Convert numbers to strings: other modules and command lines treat 5 and "5" alike."""
     if isinstance(value, (list, tuple)):
-        return [_typed(entry) for entry in value]
+        return [_stringify_numbers(entry) for entry in value]
     return str(value) if isinstance(value, (int, float)) and not isinstance(value, bool) else value

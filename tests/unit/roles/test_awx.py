@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What AWX is given fits the playbooks; and options of other collections are answered with what to use."""
+"""Tests that the AWX configuration matches the playbooks, and that other collections' options get a hint."""
 
 from __future__ import annotations
 
@@ -22,8 +22,8 @@ SPECS = yaml.safe_load((PLAYBOOKS / "vars" / "argument_specs.yml").read_text())[
 
 
 @functools.cache
-def words_of(path):
-    """Of a playbook, its tasks, and the defaults and tasks of its roles; not of their comments."""
+def identifiers_of(path):
+    """Return the identifiers in a playbook, its tasks, and its roles' defaults and tasks, ignoring comments."""
     text = re.sub(r"(?m)^ *#.*", "", path.read_text())
     more = [path.parent / name for name in re.findall(r"(?:include_tasks|import_playbook): ([\w/]+\.yml)", text)]
     more += [
@@ -31,10 +31,12 @@ def words_of(path):
         for role in re.findall(r"role: lossless\.mysql_ha\.(\w+)", text)
         for each in ROOT.glob(f"roles/{role}/*s/main.yml")
     ]
-    return set(re.findall(r"\w+", text)).union(*(words_of(each) for each in more if each.exists() and each != path))
+    return set(re.findall(r"\w+", text)).union(
+        *(identifiers_of(each) for each in more if each.exists() and each != path)
+    )
 
 
-def test_each_playbook_has_a_specification_and_a_file_in_the_project():
+def test_each_playbook_has_argument_spec_and_project_file():
     assert set(SPECS) == {path.stem for path in PLAYBOOKS.glob("*.yml")}
     imported = {
         p.stem: yaml.safe_load(p.read_text())[0]["ansible.builtin.import_playbook"] for p in AWX.glob("project/*")
@@ -43,15 +45,15 @@ def test_each_playbook_has_a_specification_and_a_file_in_the_project():
 
 
 @pytest.mark.parametrize("name", SPECS)
-def test_a_survey_asks_what_its_playbook_reads_and_offers_what_it_takes(name):
+def test_survey_matches_playbook_variables_and_choices(name):
     scenarios = yaml.safe_load((PLAYBOOKS / "vars" / "drill_scenarios.yml").read_text())["drill_scenarios"]
     questions = awx_survey(SPECS[name]["options"])["spec"]
     assert [each["variable"] for each in questions] == list(SPECS[name]["options"])
     for each in questions:
         variable = each["variable"]
-        assert variable in words_of(PLAYBOOKS / f"{name}.yml")
+        assert variable in identifiers_of(PLAYBOOKS / f"{name}.yml")
         if not each["required"]:
-            # AWX passes on what was left empty, in either form.
+            # AWX passes an empty answer on, in either form.
             left_out = value_of(variable, {}.get)
             assert [value_of(variable, {variable: empty}.get) for empty in ("", None)] == [left_out, left_out]
         for choice in each.get("choices", ()):
@@ -61,25 +63,25 @@ def test_a_survey_asks_what_its_playbook_reads_and_offers_what_it_takes(name):
                 assert value_of(variable, {variable: choice}.get) == {"yes": True, "no": False}.get(choice, choice)
 
 
-def test_a_variable_of_another_playbook_would_be_noticed():
-    assert "mysql_ha_returning" not in words_of(PLAYBOOKS / "site.yml")
+def test_survey_check_detects_variable_of_another_playbook():
+    assert "mysql_ha_returning" not in identifiers_of(PLAYBOOKS / "site.yml")
 
 
-def test_the_credential_has_every_password_and_token():
-    """A job without a token would stop the catalogue's service, and make the manager read-only."""
+def test_credential_has_every_password_and_token():
+    """A job without a token would stop the catalogue service and make the manager read-only."""
     kind = yaml.safe_load((AWX / "credential_type.yml").read_text())
     fields = {each["label"]: f"{{{{ {each['id']} }}}}" for each in kind["inputs"]["fields"] if each["secret"]}
     assert fields == kind["injectors"]["extra_vars"]
     assert set(fields) == {name for name in VARIABLES if name.endswith(("_password", "_token"))}
 
 
-def test_the_execution_environment_can_log_in_on_hosts():
+def test_execution_environment_has_ssh_client():
     """Its base image has no ssh, and ansible-builder adds none."""
     described = yaml.safe_load((ROOT / "execution-environment.yml").read_text())
     assert {"openssh-clients", "sshpass"} <= set(described["dependencies"].get("system", ()))
 
 
-def test_the_rulebook_answers_the_surveys_of_the_jobs_that_it_starts():
+def test_rulebook_answers_the_surveys_of_its_jobs():
     (rulebook,) = yaml.safe_load((ROOT / "extensions" / "eda" / "rulebooks" / "mysql_ha.yml").read_text())
     jobs = [each["run_job_template"] for rule in rulebook["rules"] for each in rule.get("actions") or [rule["action"]]]
     assert len(jobs) == 3
@@ -89,9 +91,9 @@ def test_the_rulebook_answers_the_surveys_of_the_jobs_that_it_starts():
 
 
 @pytest.mark.parametrize(
-    ("module", "said"), [("mysql_topology_info", "give members"), ("mysql_account", "delegate_to")]
+    ("module", "message"), [("mysql_topology_info", "give members"), ("mysql_account", "delegate_to")]
 )
-def test_who_guesses_an_option_of_community_mysql_is_told_what_to_use(module, said):
+def test_community_mysql_option_gets_a_hint(module, message):
     done = subprocess.run(
         [sys.executable, ROOT / "plugins" / "modules" / f"{module}.py"],
         input=json.dumps({"ANSIBLE_MODULE_ARGS": {"login_host": "db1.example", "check_hostname": True}}),
@@ -100,4 +102,4 @@ def test_who_guesses_an_option_of_community_mysql_is_told_what_to_use(module, sa
         text=True,
         check=False,
     )
-    assert re.match(f"No login_host here: .*{said}.* No check_hostname here", json.loads(done.stdout)["msg"])
+    assert re.match(f"No login_host here: .*{message}.* No check_hostname here", json.loads(done.stdout)["msg"])

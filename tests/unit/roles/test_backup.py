@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Who is told what on the backup host: each program reads a file of its own."""
+"""Tests for the backup role's configuration files, one for each service, and its packages."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ SECRETS = {
 }
 
 
-def told() -> dict[str, dict[str, Any]]:
+def configurations() -> dict[str, dict[str, Any]]:
     found: dict[str, dict[str, Any]] = variable("backup", "__backup_files", **SECRETS)
     return found
 
 
-def test_who_removes_has_no_credential_and_no_key_and_who_reads_has_the_token_alone() -> None:
-    files = told()
+def test_retention_gets_no_secret_and_catalogue_only_the_token() -> None:
+    files = configurations()
     owners = variable("backup", "__backup_owners", **SECRETS)
     assert set(files) == {"stream", "catalogue", "removal", "full-clone", "full-tables", "verification"}
     assert len({owners["catalogue"], owners["removal"], variable("backup", "__backup_user")}) == 3
@@ -37,8 +37,8 @@ def test_who_removes_has_no_credential_and_no_key_and_who_reads_has_the_token_al
     assert json.dumps(files["catalogue"]).count("canary") == 1 and "key" not in json.dumps(files["catalogue"])
 
 
-def test_a_schedule_has_its_own_word_and_the_roles_for_the_rest() -> None:
-    files = told()
+def test_schedule_keys_override_role_defaults() -> None:
+    files = configurations()
     assert (files["full-clone"]["compress"], files["full-tables"]["compress"]) == (True, False)
     assert (files["full-tables"]["method"], files["full-tables"]["source"]) == ("mydumper", "db3")
     assert files["full-tables"]["schedule"] == "tables" and "on_calendar" not in files["full-tables"]
@@ -48,7 +48,7 @@ def test_a_schedule_has_its_own_word_and_the_roles_for_the_rest() -> None:
 @pytest.mark.parametrize(
     ("system", "source", "expected"),
     [
-        # The core of a server has no service. The client loads what myloader does not.
+        # The server core package has no service. The mysql client loads what myloader does not.
         (("Debian", "Debian", "n/a"), "distribution", ["mysql-server-core", "mydumper", "mysql-client"]),
         (("Debian", "Ubuntu", "24.04"), "distribution", ["mysql-server-core-8.0", "mydumper", "mysql-client"]),
         (
@@ -61,9 +61,7 @@ def test_a_schedule_has_its_own_word_and_the_roles_for_the_rest() -> None:
         (("RedHat", "Rocky", "10.0"), "present", []),
     ],
 )
-def test_the_programs_of_the_methods_are_installed(
-    system: tuple[str, str, str], source: str, expected: list[str]
-) -> None:
+def test_backup_method_packages_are_installed(system: tuple[str, str, str], source: str, expected: list[str]) -> None:
     family, distribution, version = system
     facts = {"os_family": family, "distribution": distribution, "distribution_version": version}
     facts["distribution_major_version"] = version.partition(".")[0]
@@ -75,7 +73,7 @@ PREFLIGHT = tasks("backup", "preflight")
 
 
 @pytest.mark.parametrize(
-    ("fulls", "sound"),
+    ("fulls", "valid"),
     [
         ([], True),
         (SECRETS["backup_fulls"], True),
@@ -87,13 +85,13 @@ PREFLIGHT = tasks("backup", "preflight")
         ([{"name": "a", "on_calendar": "daily", "compres": True}], False),
     ],
 )
-def test_a_schedule_that_cannot_be_meant_is_refused_before_anything_is_done(fulls: list[Any], sound: bool) -> None:
-    (task,) = (task for name, task in PREFLIGHT.items() if "every full backup has a name" in name)
+def test_preflight_refuses_invalid_schedule(fulls: list[Any], valid: bool) -> None:
+    (task,) = (task for name, task in PREFLIGHT.items() if "Validate the full backup schedules" in name)
     conditions = task["ansible.builtin.assert"]["that"]
     found = [variable("backup", str(condition), backup_fulls=fulls) for condition in conditions]
-    assert all(found) is sound
+    assert all(found) is valid
     installing = ("package", "command", "file", "template", "copy", "include_role", "systemd")
     changing = [
         name for name, task in PREFLIGHT.items() if any(f"ansible.builtin.{word}" in task for word in installing)
     ]
-    assert changing == ["Preflight | systemd understands the times"]
+    assert changing == ["Preflight | Validate the calendar expressions"]

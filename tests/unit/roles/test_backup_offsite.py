@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""roles/backup, rendered by Ansible: what the program that copies off-site is told."""
+"""Tests for the off-site copy configuration that roles/backup renders."""
 
 from __future__ import annotations
 
@@ -25,10 +25,10 @@ def rendered(template: str, **given: Any) -> str:
     return found if isinstance(found, str) else json.dumps(found)
 
 
-def test_the_program_reads_what_the_role_writes(tmp_path: Path) -> None:
+def test_offsite_program_parses_rendered_config(tmp_path: Path) -> None:
     rclone, path = tmp_path / "rclone.conf", tmp_path / "offsite.json"
     rclone.write_text("")
-    # An INI inventory has texts alone.
+    # An INI inventory has only strings.
     given = {"backup_offsite_bandwidth": "20", "backup_directory": "/srv/backup", "backup_offsite_config": str(rclone)}
     path.write_text(rendered("offsite.json.j2", backup_offsite_remote="offsite:bucket/ledger", **given))
     for file in (rclone, path):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The lookups ``hosts``, ``members`` and ``connection``, run by ansible-playbook on inventories as they are."""
+"""Tests for the lookups ``hosts``, ``members`` and ``connection``, run by ansible-playbook on real inventories."""
 
 from __future__ import annotations
 
@@ -30,12 +30,12 @@ mysql_ha_control_hosts=ops
 mysql_ha_admin_password=canary
 """
 PLAY = """
-- name: Who takes part
+- name: Load the inventory variables
   hosts: all
   gather_facts: false
-- name: On hosts for backups, if there are any
+- name: Run on the backup hosts, if any
   hosts: "{{ query('lossless.mysql_ha.hosts', 'backup', optional=true) }}"
-- name: On the control hosts
+- name: Run on the control hosts
   hosts: "{{ query('lossless.mysql_ha.hosts', 'control') }}"
   gather_facts: false
   tasks:
@@ -70,10 +70,10 @@ def play(place: Path, inventory: str, *arguments: str) -> tuple[int, str, Any]:
     )
 
 
-def test_groups_that_the_inventory_names(tmp_path: Path) -> None:
+def test_hosts_lookup_uses_group_names_from_inventory(tmp_path: Path) -> None:
     status, printed, found = play(tmp_path, NAMED)
     assert status == 0, printed
-    assert "Could not match" not in printed, "a warning about a group that nobody has named"
+    assert "Could not match" not in printed, "Ansible warned about a default group that does not exist"
     host, connection = found
     assert host == "ops1" and connection["login_user"] == "lossless_admin" and connection["login_password"] == "canary"
     assert connection["cluster"] == "mysql" and connection["ca_cert"] == "/etc/lossless-mysql-ha/tls/ca.pem"
@@ -88,10 +88,10 @@ def test_groups_that_the_inventory_names(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("inventory", "arguments", "said"),
+    ("inventory", "arguments", "message"),
     [
         (NAMED.replace("=ops\n", "=operators\n"), (), "No host matches 'operators' (mysql_ha_control_hosts)"),
-        (NAMED, ("--limit", "db1"), "--limit db1 leaves out ops1"),
+        (NAMED, ("--limit", "db1"), "--limit db1 excludes ops1"),
         (
             NAMED.replace("db2 ", "db2 mysql_ha_control_hosts=db2 "),
             (),
@@ -101,13 +101,15 @@ def test_groups_that_the_inventory_names(tmp_path: Path) -> None:
         (NAMED.replace("mysql_ha_admin_password=canary", ""), (), "mysql_ha_admin_password is not set"),
     ],
 )
-def test_nothing_done_is_no_success(tmp_path: Path, inventory: str, arguments: tuple[str, ...], said: str) -> None:
+def test_invalid_inventory_fails_the_playbook(
+    tmp_path: Path, inventory: str, arguments: tuple[str, ...], message: str
+) -> None:
     status, printed, found = play(tmp_path, inventory, *arguments)
-    assert status != 0 and said in printed and found is None, printed
+    assert status != 0 and message in printed and found is None, printed
     assert "canary" not in printed
 
 
-def test_a_member_has_the_form_that_the_modules_take() -> None:
+def test_member_has_the_modules_format() -> None:
     given = {"ansible_host": "10.0.0.1", "zone": "a", "city": "one", "mysql_ha_priority": "50"}
     found = member("db1", {**given, "mysql_ha_replication_delay": "60", "mysql_ha_never_promote": "yes"})
     assert set(found) == set(MEMBERS_SPEC["members"]["options"])
@@ -126,12 +128,12 @@ def test_a_member_has_the_form_that_the_modules_take() -> None:
         ("mysql_ha_acknowledges", "perhaps"),
     ],
 )
-def test_what_can_not_be_meant_is_refused_by_its_name(variable: str, value: Any) -> None:
+def test_invalid_member_value_error_names_the_variable(variable: str, value: Any) -> None:
     with pytest.raises(AnsibleLookupError, match=f"{variable} of db1"):
         member("db1", {variable: value})
 
 
-def test_thousands_of_hosts_in_the_same_groups_are_read_once() -> None:
+def test_large_inventory_is_sampled_by_group_combination() -> None:
     groups = {"web": [f"web{number}" for number in range(5000)], "ops": ["ops1", "web7"]}
     assert sorted(hosts._one_of_each(groups, [*groups["web"], "ops1"])) == ["ops1", "web0", "web7"]
     assert hosts._one_of_each(groups, ["web1", "web2"]) == ["web1", "web2"]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""roles/consistency, rendered by Ansible: the files that the program reads, its unit and its timers."""
+"""Tests for the configuration files, unit and timers that roles/consistency renders."""
 
 from __future__ import annotations
 
@@ -64,7 +64,7 @@ def parsed(item: str = "whole", **changes: Any) -> config.Config:
     return config.parse(rendered("consistency.json.j2", item, **changes), "/x")
 
 
-def test_one_cluster_is_compared_every_night() -> None:
+def test_default_is_one_nightly_check() -> None:
     found = parsed()
     assert (found.cluster, found.place.run, found.modes) == ("ledger", "whole", ("whole",))
     assert [member.name for member in found.members] == ["db1", "db2"]
@@ -74,7 +74,7 @@ def test_one_cluster_is_compared_every_night() -> None:
     assert "OnCalendar=*-*-* 02:30:00\n" in rendered("consistency.timer.j2")
 
 
-def test_each_run_says_what_is_its_own() -> None:
+def test_run_keys_override_role_defaults() -> None:
     given = {
         "mysql_ha_consistency_runs": RUNS,
         "mysql_ha_consistency_assertions": ASSERTIONS,
@@ -89,7 +89,7 @@ def test_each_run_says_what_is_its_own() -> None:
     assert "OnCalendar=*:0/10\n" in rendered("consistency.timer.j2", "recent", **given)
 
 
-def test_the_admins_password_is_only_where_it_is_needed() -> None:
+def test_admin_password_is_written_only_where_needed() -> None:
     runs = [*RUNS, {"name": "exact", "modes": ["snapshot"], "on_calendar": "monthly"}]
     given = {"mysql_ha_consistency_runs": runs, "mysql_ha_consistency_assertions": ASSERTIONS}
     given["mysql_ha_admin_password"] = "canary-admin"
@@ -98,16 +98,16 @@ def test_the_admins_password_is_only_where_it_is_needed() -> None:
     assert "canary-admin" not in rendered("consistency.json.j2", "whole", **given)
 
 
-def test_every_key_of_the_file_is_written_or_left_to_its_default_on_purpose() -> None:
-    """A key that the program learns is looked at here before it is forgotten in the role."""
+def test_every_config_key_is_written_or_deliberately_defaulted() -> None:
+    """A new configuration key must be considered here, so that the role does not miss it."""
     left = {"password_file", "primary", "replicas", "assertions"}
     left |= {"admin_user", "admin_password", "admin_password_file"}
-    # A run says these itself, if it looks at recent rows.
+    # Runs that check recent rows set these themselves.
     left |= {"time_zone", "look_back", "first_window", "binlog_index"}
     assert set(json.loads(rendered("consistency.json.j2"))) == {*config._REQUIRED, *config._OPTIONAL} - left
 
 
-def test_the_places_of_the_file_are_those_that_the_unit_makes() -> None:
+def test_config_directories_match_the_unit() -> None:
     unit = rendered("consistency@.service.j2")
     assert "StateDirectory=lossless-mysql-ha-consistency\n" in unit and "ReadWritePaths" not in unit
     found = parsed()
@@ -119,7 +119,7 @@ def test_the_places_of_the_file_are_those_that_the_unit_makes() -> None:
         assert path.startswith("/var/lib/lossless-mysql-ha-consistency/")
 
 
-def test_other_places_are_writable_too() -> None:
+def test_custom_directories_are_writable() -> None:
     elsewhere = {"mysql_ha_consistency_metrics_directory": "/srv/prom", "consistency_report_directory": "/srv/reports"}
     unit = rendered("consistency@.service.j2", **elsewhere)
     assert "ReadWritePaths=/srv/reports\n" in unit and "ReadWritePaths=/srv/prom\n" in unit
@@ -127,7 +127,7 @@ def test_other_places_are_writable_too() -> None:
 
 
 @pytest.mark.parametrize("family", ["debian", "redhat"])
-def test_the_unit_runs_the_program_without_rights(family: str) -> None:
+def test_unit_runs_unprivileged(family: str) -> None:
     facts = {"distribution_major_version": {"debian": "13", "redhat": "9"}[family]}
     unit = rendered("consistency@.service.j2", family=family, ansible_facts=facts).splitlines()
     for line in (
@@ -141,10 +141,10 @@ def test_the_unit_runs_the_program_without_rights(family: str) -> None:
     start = next(line for line in unit if line.startswith("ExecStart="))
     assert start.startswith(f"ExecStart=/usr/bin/python3{'.11' if family == 'redhat' else ''} -m ")
     assert start.endswith(f".consistency.program --config {config.DIRECTORY}/%i.json")
-    assert not [line for line in unit if line.startswith("Restart")], "a run that was no pass is not repeated at once"
+    assert not [line for line in unit if line.startswith("Restart")], "a failed check must not restart immediately"
 
 
-def test_it_is_as_hardened_as_the_manager() -> None:
+def test_unit_is_as_hardened_as_the_manager() -> None:
     ours = set(rendered("consistency@.service.j2").splitlines())
     manager = (ROLE.parent / "manager/templates/manager.service.j2").read_text().splitlines()
     kinds = ("Cap", "Ambient", "NoNew", "Protect", "Private", "Restrict", "Lock", "SystemCall")
@@ -152,7 +152,7 @@ def test_it_is_as_hardened_as_the_manager() -> None:
     assert len(wanted) > 10 and wanted <= ours
 
 
-def test_no_secret_is_outside_of_the_private_file() -> None:
+def test_secrets_are_only_in_the_config_file() -> None:
     for name in ("consistency@.service.j2", "consistency.timer.j2"):
         assert CANARY not in rendered(name)
     tasks = yaml.safe_load((ROLE / "tasks/service.yml").read_text())
@@ -160,8 +160,10 @@ def test_no_secret_is_outside_of_the_private_file() -> None:
     assert written["ansible.builtin.template"]["mode"] == "0600" and written["diff"] is False
     (read,) = (t for t in tasks_of("check").values() if "ansible.builtin.slurp" in t)
     assert read["no_log"] is True
-    assert CANARY not in str(variable("__consistency_installed", __consistency_read=there(whole=("ledger", ""))))
-    # What a loop goes over is in its output.
+    assert CANARY not in str(
+        variable("__consistency_installed", __consistency_read=installed_runs(whole=("ledger", "")))
+    )
+    # A loop prints its items.
     for name in ("check", "service", "preflight", "remove", "metrics"):
         for task in yaml.safe_load((ROLE / f"tasks/{name}.yml").read_text()):
             assert not re.search(r"consistency_runs|consistency_files(?!\.keys)|password", str(task.get("loop", "")))
@@ -172,7 +174,7 @@ def tasks_of(name: str) -> dict[str, Any]:
 
 
 def evaluated(task: Any, key: str, **changes: Any) -> Any:
-    """A value of a task, with its own variables."""
+    """Render a value of a task with the task's own variables."""
     _loader, found = templar(**changes)
     own = {name: trust_as_template(value) for name, value in task.get("vars", {}).items()}
     found.available_variables = {**found.available_variables, **own}
@@ -180,12 +182,12 @@ def evaluated(task: Any, key: str, **changes: Any) -> Any:
     return found.template(trust_as_template(value))
 
 
-def there(**metrics: tuple[str, str]) -> dict[str, Any]:
-    """What check.yml registers: runs that are installed, with the cluster's name and the directory of the metrics."""
+def installed_runs(**metrics: tuple[str, str]) -> dict[str, Any]:
+    """Return what check.yml registers for installed runs, each given as (cluster, metrics directory)."""
     results = []
     for name, (cluster, directory) in metrics.items():
-        said = {"cluster": cluster, "run": name, "password": CANARY, "metrics_directory": directory}
-        content = base64.b64encode(json.dumps(said).encode()).decode()
+        message = {"cluster": cluster, "run": name, "password": CANARY, "metrics_directory": directory}
+        content = base64.b64encode(json.dumps(message).encode()).decode()
         results.append({"source": f"{config.DIRECTORY}/{name}.json", "content": content})
     return {"results": results}
 
@@ -195,11 +197,14 @@ def variable(name: str, **changes: Any) -> Any:
     return found.template(trust_as_template(f"{{{{ {name} }}}}"))
 
 
-def test_what_is_no_longer_in_the_list_is_stopped_and_its_configuration_removed() -> None:
+def test_removed_run_is_stopped_and_its_config_deleted() -> None:
     tasks = tasks_of("remove")
-    stop, files = tasks["Remove | timers of runs that are no longer in the list"], tasks["Remove | their files"]
-    installed = there(whole=("ledger", ""), old=("ledger", ""), half=("ledger", ""), theirs=("crm", ""))
-    # half: a role that was interrupted here has removed its timer already.
+    stop, files = (
+        tasks["Remove | Disable the timers of removed runs"],
+        tasks["Remove | Delete the files of removed runs"],
+    )
+    installed = installed_runs(whole=("ledger", ""), old=("ledger", ""), half=("ledger", ""), theirs=("crm", ""))
+    # half: an interrupted run of the role has already removed its timer.
     units = [f"/etc/systemd/system/lossless-mysql-ha-consistency@{name}.timer" for name in ("whole", "old", "theirs")]
     found = {"files": [{"path": path} for path in units]}
     gone = evaluated(stop, "loop", __consistency_found=found, __consistency_read=installed)
@@ -212,22 +217,28 @@ def test_what_is_no_longer_in_the_list_is_stopped_and_its_configuration_removed(
     }
     nothing: dict[str, Any] = {"mysql_ha_consistency_runs": [], "__consistency_read": installed}
     assert len(evaluated(stop, "loop", __consistency_found=found, **nothing)) == 2
-    # What is there is read before it is replaced, and metrics go before the file that knows them.
+    # Configurations are read before they are replaced, and metrics are deleted before the file with their path.
     (tagged,) = tasks_of("main").values()
     assert [task["name"] for task in tagged["block"]] == [
-        "Check what is there",
-        "What is wanted",
-        "What is no longer wanted",
+        "Check the installed configurations",
+        "Install the scheduled runs",
+        "Remove obsolete runs",
     ]
-    assert list(tasks).index("Remove | their metrics") < list(tasks).index("Remove | their files")
+    assert list(tasks).index("Remove | Delete the metrics of removed runs") < list(tasks).index(
+        "Remove | Delete the files of removed runs"
+    )
     names = list(tasks_of("service"))
-    assert names.index("Service | metrics that go somewhere else now") < names.index("Service | configurations")
+    assert names.index("Service | Delete metrics files whose path has changed") < names.index(
+        "Service | Write the configuration files"
+    )
 
 
-def test_metrics_that_nobody_writes_any_more_are_removed() -> None:
-    installed = there(whole=("ledger", "/srv/a"), old=("ledger", "/srv/a/"), plain=("ledger", ""), x=("crm", "/srv/a"))
-    moved = tasks_of("service")["Service | metrics that go somewhere else now"]
-    gone = tasks_of("remove")["Remove | their metrics"]
+def test_stale_metrics_are_removed() -> None:
+    installed = installed_runs(
+        whole=("ledger", "/srv/a"), old=("ledger", "/srv/a/"), plain=("ledger", ""), x=("crm", "/srv/a")
+    )
+    moved = tasks_of("service")["Service | Delete metrics files whose path has changed"]
+    gone = tasks_of("remove")["Remove | Delete the metrics of removed runs"]
     whole = {"key": "whole", "value": "/srv/a/mysql_ha_consistency-ledger-whole.prom"}
     old = {"key": "old", "value": "/srv/a/mysql_ha_consistency-ledger-old.prom"}
     for directory, first in (("/srv/a", []), ("/srv/a/", []), ("/srv/b", [whole]), ("", [whole])):
@@ -241,26 +252,26 @@ def test_metrics_that_nobody_writes_any_more_are_removed() -> None:
 @pytest.mark.parametrize(
     "cluster", ["ledger", "Ledger-2_a.b", "a/b", "~", ".hidden", "../x", "a b", "50%", "Bücher", "a~+&"]
 )
-def test_the_file_of_the_metrics_is_the_one_that_the_program_writes(cluster: str) -> None:
-    installed = there(old=(cluster, "/srv/prom"))
+def test_metrics_path_matches_the_program(cluster: str) -> None:
+    installed = installed_runs(old=(cluster, "/srv/prom"))
     found = variable("__consistency_left", __consistency_read=installed, mysql_ha_cluster=cluster)
     assert found == {"old": report_file._metrics_path(report_file.Place("/x", cluster, "old", "/srv/prom"))}
 
 
-def test_runs_of_another_cluster_are_known_by_what_their_files_say() -> None:
-    installed = there(whole=("crm", ""), recent=("ledger", ""), other=("shop", ""))
+def test_other_clusters_runs_are_detected_from_their_config() -> None:
+    installed = installed_runs(whole=("crm", ""), recent=("ledger", ""), other=("shop", ""))
     assert variable("__consistency_others", __consistency_read=installed) == {"whole": "crm", "other": "shop"}
-    # A run may say its cluster itself, as any key of its file.
+    # A run may set its own cluster, like any other key of its file.
     runs = [*RUNS, {"name": "other", "modes": ["whole"], "on_calendar": "daily", "cluster": "shop"}]
     given: dict[str, Any] = {"__consistency_read": installed, "mysql_ha_consistency_runs": runs}
     assert variable("__consistency_others", **given) == {"whole": "crm"}
     assert variable("__consistency_others", **given, mysql_ha_cluster="crm") == {"recent": "ledger"}
-    # A file that says no cluster is nobody's.
-    said = {"source": "/x/whole.json", "content": base64.b64encode(b"{}").decode()}
-    assert variable("__consistency_others", __consistency_read={"results": [said]}) == {"whole": ""}
+    # A file without a cluster belongs to no cluster.
+    message = {"source": "/x/whole.json", "content": base64.b64encode(b"{}").decode()}
+    assert variable("__consistency_others", __consistency_read={"results": [message]}) == {"whole": ""}
 
 
-def test_the_playbook_gives_the_module_what_it_takes_and_every_limit() -> None:
+def test_playbook_passes_valid_module_options_and_every_limit() -> None:
     play = yaml.safe_load((ROLE.parents[1] / "playbooks/consistency.yml").read_text())[-1]
     (task,) = (t for t in play["tasks"][0]["block"] if "lossless.mysql_ha.mysql_consistency" in t)
     given = task["lossless.mysql_ha.mysql_consistency"]
@@ -269,11 +280,11 @@ def test_the_playbook_gives_the_module_what_it_takes_and_every_limit() -> None:
     assert limits == set(config.LIMITS) <= set(mysql_consistency.SPEC)
     for name in limits:
         assert given[name] == f"{{{{ comparison_limits.{name} | default(omit) }}}}"
-    # The play tells and brings the report before it fails.
+    # The play shows the verdict and fetches the report before it fails.
     assert given["fail_on_difference"] is False
     assert "ansible.builtin.assert" in play["tasks"][0]["block"][-1]
 
 
-def test_limits_have_the_same_defaults_in_the_module_and_in_the_file() -> None:
+def test_limit_defaults_match_between_module_and_config() -> None:
     for name, field in config.LIMITS.items():
         assert mysql_consistency.SPEC[name]["default"] == getattr(Limits(), field), name

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Which host compares, and what it does with runs that it finds: the playbook consistency_service, run by Ansible.
+"""Tests of the playbook consistency_service: which host runs the checks, and how existing runs are handled.
 
-The hosts are directories. What needs root (packages, units that are started) is left out; looking, refusing and
-removing are the role's own tasks.
+The hosts are directories. Tasks that need root (packages, starting units) are stubbed; detection, refusal and removal
+are the role's real tasks.
 """
 
 from __future__ import annotations
@@ -19,13 +19,15 @@ from typing import Any
 import pytest
 
 CHECKOUT = Path(__file__).resolve().parents[3]
-LEFT_OUT = "- name: Stands in\n  ansible.builtin.file:\n    path: '{{ root }}/%s'\n    state: touch\n    mode: '0644'\n"
+STUB = (
+    "- name: Record the stub\n  ansible.builtin.file:\n    path: '{{ root }}/%s'\n    state: touch\n    mode: '0644'\n"
+)
 HOSTS = ("manager1", "manager2")
 UNIT = "lossless-mysql-ha-consistency"
 
 
 class Hosts:
-    """Two hosts of the group mysql_manager; ``compares``: what lies on one of them."""
+    """Two hosts of the group mysql_manager. ``install_run`` puts the files of a run on one of them."""
 
     def __init__(self, place: Path) -> None:
         self.place = place
@@ -53,7 +55,7 @@ class Hosts:
         playbook.write_text(playbook.read_text().replace("gather_facts: true", "gather_facts: false"))
         tasks = ours / "roles/consistency/tasks"
         for name in ("preflight", "service"):
-            (tasks / f"{name}.yml").write_text(LEFT_OUT % name)
+            (tasks / f"{name}.yml").write_text(STUB % name)
         for name in ("remove", "metrics"):
             text = (tasks / f"{name}.yml").read_text()
             text = text.replace("paths: /etc/systemd/system", "paths: '{{ root }}/systemd'")
@@ -69,12 +71,17 @@ class Hosts:
         server = ours / "roles/server/tasks"
         server.mkdir(parents=True)
         for name in ("ca_client", "library"):
-            (server / f"{name}.yml").write_text(LEFT_OUT % name)
+            (server / f"{name}.yml").write_text(STUB % name)
 
-    def compares(self, host: str, run: str, cluster: str) -> None:
+    def install_run(self, host: str, run: str, cluster: str) -> None:
         root = self.place / host
-        said = {"cluster": cluster, "run": run, "password": "canary-reconcile", "metrics_directory": f"{root}/metrics"}
-        (root / f"configurations/{run}.json").write_text(json.dumps(said))
+        message = {
+            "cluster": cluster,
+            "run": run,
+            "password": "canary-reconcile",
+            "metrics_directory": f"{root}/metrics",
+        }
+        (root / f"configurations/{run}.json").write_text(json.dumps(message))
         (root / f"systemd/{UNIT}@{run}.timer").write_text("")
         (root / f"metrics/mysql_ha_consistency-{cluster}-{run}.prom").write_text("")
 
@@ -109,7 +116,7 @@ def hosts(tmp_path: Path) -> Hosts:
     return Hosts(tmp_path)
 
 
-def of(run: str, cluster: str) -> set[str]:
+def files_of_run(run: str, cluster: str) -> set[str]:
     return {
         f"configurations/{run}.json",
         f"systemd/{UNIT}@{run}.timer",
@@ -120,39 +127,39 @@ def of(run: str, cluster: str) -> set[str]:
 INSTALLED = {"ca_client", "preflight", "library", "service"}
 
 
-def test_the_first_host_compares_and_the_others_no_longer(hosts: Hosts) -> None:
-    hosts.compares("manager1", "whole", "ledger")
-    hosts.compares("manager1", "old", "ledger")
-    hosts.compares("manager2", "whole", "ledger")
-    hosts.compares("manager2", "theirs", "crm")
+def test_first_host_runs_checks_and_others_are_cleaned(hosts: Hosts) -> None:
+    hosts.install_run("manager1", "whole", "ledger")
+    hosts.install_run("manager1", "old", "ledger")
+    hosts.install_run("manager2", "whole", "ledger")
+    hosts.install_run("manager2", "theirs", "crm")
     hosts.play()
-    # The old run's metrics go, too: they would say for ever that it passed.
-    assert hosts.files("manager1") == of("whole", "ledger") | INSTALLED
-    assert hosts.files("manager2") == of("theirs", "crm")
+    # The old run's metrics are removed too: they would report a pass forever.
+    assert hosts.files("manager1") == files_of_run("whole", "ledger") | INSTALLED
+    assert hosts.files("manager2") == files_of_run("theirs", "crm")
 
 
-def test_a_limit_makes_no_other_host_the_first(hosts: Hosts) -> None:
-    hosts.compares("manager2", "whole", "ledger")
+def test_limit_does_not_change_the_checking_host(hosts: Hosts) -> None:
+    hosts.install_run("manager2", "whole", "ledger")
     hosts.play("--limit", "manager2", "--check")
-    assert hosts.files("manager2") == of("whole", "ledger")
+    assert hosts.files("manager2") == files_of_run("whole", "ledger")
     hosts.play("--limit", "manager2")
     assert hosts.files("manager1") == set() == hosts.files("manager2")
 
 
-def test_a_host_that_compares_another_cluster_is_left_as_it_is(hosts: Hosts) -> None:
-    hosts.compares("manager1", "whole", "crm")
+def test_host_checking_another_cluster_is_unchanged(hosts: Hosts) -> None:
+    hosts.install_run("manager1", "whole", "crm")
     printed = hosts.play(fails=True)
-    assert hosts.files("manager1") == of("whole", "crm")
-    for word in ("compares another cluster than ledger", "whole.json of crm", "Nothing was changed", "=crm"):
+    assert hosts.files("manager1") == files_of_run("whole", "crm")
+    for word in ("checks a cluster other than ledger", "whole.json of crm", "Nothing was changed", "=crm"):
         assert word in printed, word
-    # What the message says to do.
+    # Follow the hint in the error.
     hosts.play(mysql_ha_cluster="crm", mysql_ha_consistency_runs=[])
     assert hosts.files("manager1") == {"ca_client"}
     hosts.play()
     assert hosts.files("manager1") == INSTALLED
 
 
-def test_the_inventory_may_name_the_hosts(hosts: Hosts) -> None:
+def test_inventory_can_name_the_hosts(hosts: Hosts) -> None:
     inventory = hosts.place / "inventory.json"
     inventory.write_text(inventory.read_text().replace('"vars": {', '"vars": {"mysql_ha_manager_hosts": "manager2", '))
     hosts.play()

@@ -44,7 +44,7 @@ def test_the_endpoint_follows_the_inventory(given: dict[str, Any], kind: str, en
         ({"drill_addresses": ["balancer.example"]}, []),
     ],
 )
-def test_only_layer_2_vips_are_asked_for_by_arp(given: dict[str, Any], addresses: list[str]) -> None:
+def test_only_layer_2_vips_are_probed_by_arp(given: dict[str, Any], addresses: list[str]) -> None:
     assert variable("drill", "__drill_addresses", **given) == addresses
 
 
@@ -64,5 +64,5 @@ def test_a_delayed_replica_is_not_observed() -> None:
         ({"drill_addresses": ["balancer.example"], "drill_verify_identity": "always"}, True),
     ],
 )
-def test_the_name_is_verified_where_the_certificate_has_it(given: dict[str, Any], verified: bool) -> None:
+def test_identity_is_verified_if_certificate_names_the_endpoint(given: dict[str, Any], verified: bool) -> None:
     assert variable("drill", "__drill_verify_identity", drill_primary="db1", **given) is verified

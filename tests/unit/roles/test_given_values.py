@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A value means the same however a person gives it, or is refused by its own name.
+"""Tests that every notation of a value means the same, and that an invalid value's error names the variable.
 
-In an INI inventory, and with ``-e name=value``, everything is text. What each variable means is held against the forms
-that it can have. All that the roles and playbooks make of an inventory is rendered from it in YAML and in other forms.
+In an INI inventory and with ``-e name=value``, every value is a string. Each variable is parsed from all its notations.
+Every expression of the roles and playbooks is rendered from a YAML inventory and from the other notations.
 """
 
 from __future__ import annotations
@@ -26,14 +26,14 @@ from ansible_collections.lossless.mysql_ha.plugins.modules import mysql_consiste
 from ansible_collections.lossless.mysql_ha.plugins.plugin_utils import variables as known
 from jinja2 import nodes
 
-from .household import CHECKOUT, NAME, PLAYBOOKS, ROLES, arrived, definitions, load, reached, sinks, variable
+from .household import CHECKOUT, NAME, PLAYBOOKS, ROLES, definitions, dependencies, load, render_sink, sinks, variable
 
 MEMBERS = [{"name": "db1", "host": "10.0.0.11", "port": 33063, "priority": 5, "acknowledges": False}]
 RUNS = [{"name": "often", "modes": ["recent_time"], "on_calendar": "*:0/10", "limits": {"within": 480.0}}]
 ASSERTIONS = [{"name": "no debts", "sql": "SELECT id FROM bank.account", "expect": "zero_rows"}]
 
-# Of each variable a value that is not its default. A new one in docs/variables.md gets its line here.
-MEANT: dict[str, Any] = {
+# A non-default value for each variable. Add a line for every new variable in docs/variables.md.
+SAMPLES: dict[str, Any] = {
     "mysql_ha_cluster": "ledger",
     "mysql_ha_hosts": "mysql:!db3",
     "mysql_ha_control_hosts": "app1",
@@ -160,13 +160,13 @@ MEANT: dict[str, Any] = {
 
 @cache
 def documented() -> dict[str, tuple[str, str]]:
-    """Type and default of each variable, as docs/variables.md has them."""
+    """Return the type and default of each variable in docs/variables.md."""
     rows = re.findall(r"^\| `(mysql_ha_\w+)` \| (.+?) \| (.*?) \|", (CHECKOUT / "docs/variables.md").read_text(), re.M)
     return {name: (kind, default) for name, kind, default in rows}
 
 
 def written(value: Any) -> str:
-    """As one types it after ``-e name=``."""
+    """Format a value as it is typed after ``-e name=``."""
     if isinstance(value, bool):
         return "yes" if value else "no"
     if isinstance(value, list) and all(isinstance(entry, str) for entry in value):
@@ -175,8 +175,8 @@ def written(value: Any) -> str:
 
 
 def forms(name: str) -> Iterator[Any]:
-    """Other ways to say the same."""
-    value, kind = MEANT[name], documented()[name][0]
+    """Yield the alternative notations of a variable's sample value."""
+    value, kind = SAMPLES[name], documented()[name][0]
     yield value
     yield written(value)
     if "secret" in kind:
@@ -199,53 +199,57 @@ def forms(name: str) -> Iterator[Any]:
             yield value[0]
 
 
-def meaning(name: str, given: Any) -> Any:
+def parse(name: str, given: Any) -> Any:
     return known.value_of(name, {name: given}.get, "db1")
 
 
 def default_of(variable: known.Variable) -> Any:
-    """A default that depends on other variables is taken with none of them set."""
+    """Return a variable's default; one that depends on other variables is computed with none of them set."""
     return variable.default({}.get) if callable(variable.default) else variable.default
 
 
-def test_every_documented_variable_is_known_and_has_its_forms() -> None:
-    places = {"docs/variables.md": documented(), "plugins/plugin_utils/variables.py": known.VARIABLES, "MEANT": MEANT}
+def test_every_documented_variable_is_defined_and_has_a_sample() -> None:
+    places = {
+        "docs/variables.md": documented(),
+        "plugins/plugin_utils/variables.py": known.VARIABLES,
+        "SAMPLES": SAMPLES,
+    }
     everything = {name for place in places.values() for name in place}
     missing = {place: sorted(everything - set(there)) for place, there in places.items() if everything - set(there)}
     assert not missing, f"each variable has a line in each of these places; missing: {missing}"
 
 
-@pytest.mark.parametrize("name", MEANT)
-def test_each_form_of_a_value_means_the_same(name: str) -> None:
+@pytest.mark.parametrize("name", SAMPLES)
+def test_every_notation_parses_to_the_same_value(name: str) -> None:
     for given in forms(name):
-        found = meaning(name, given)
-        assert found == MEANT[name] and type(found) is type(MEANT[name]), repr(given)
+        found = parse(name, given)
+        assert found == SAMPLES[name] and type(found) is type(SAMPLES[name]), repr(given)
 
 
-@pytest.mark.parametrize("name", MEANT)
-def test_what_is_empty_is_not_set(name: str) -> None:
+@pytest.mark.parametrize("name", SAMPLES)
+def test_empty_value_counts_as_unset(name: str) -> None:
     variable = known.VARIABLES[name]
     for given in (None, "", "  "):
         if documented()[name][1].startswith("required") and variable.secret:
             with pytest.raises(AnsibleError, match=f"{name} is not set"):
-                meaning(name, given)
+                parse(name, given)
         else:
-            assert meaning(name, given) == default_of(variable)
+            assert parse(name, given) == default_of(variable)
 
 
-def test_the_defaults_are_the_documented_ones() -> None:
+def test_defaults_match_the_documentation() -> None:
     for name, (_kind, default) in documented().items():
         variable = known.VARIABLES[name]
-        said = re.match(r"`\[?(.+?)\]?`|([0-9]+)$|(yes|no)$", default)
-        if said is None or said[1] in variable.instead or "current directory" in default:
+        message = re.match(r"`\[?(.+?)\]?`|([0-9]+)$|(yes|no)$", default)
+        if message is None or message[1] in variable.instead or "current directory" in default:
             continue
         value = default_of(variable)
         if name == "mysql_ha_consistency_runs":
             (value,) = (run["name"] for run in value)
-        assert written(int(value) if isinstance(value, float) else value) == "".join(said.groups("")), name
+        assert written(int(value) if isinstance(value, float) else value) == "".join(message.groups("")), name
 
 
-# By the documented type: what nobody could mean by it.
+# Invalid values, by documented type.
 NOT_MEANT: Mapping[str, tuple[Any, ...]] = {
     "yes/no": ("perhaps", 2, ["yes"], {}),
     "number": ("33O7", "3307.5", 3307.5, True, [3307], "3 307"),
@@ -260,8 +264,8 @@ NOT_MEANT: Mapping[str, tuple[Any, ...]] = {
 ANYWHERE = {"mysql_ha_report_directory", "mysql_ha_drill_report_directory"}
 
 
-@pytest.mark.parametrize("name", MEANT)
-def test_what_can_not_be_meant_is_refused_by_name_and_without_a_secret(name: str) -> None:
+@pytest.mark.parametrize("name", SAMPLES)
+def test_invalid_value_error_names_variable_and_hides_secrets(name: str) -> None:
     kind = documented()[name][0]
     wrong = next((wrong for word, wrong in NOT_MEANT.items() if kind.startswith(word)), (["a", {"b": 1}], {"a": 1}))
     if kind.startswith("`"):
@@ -270,16 +274,16 @@ def test_what_can_not_be_meant_is_refused_by_name_and_without_a_secret(name: str
         if (isinstance(given, str) and name in ANYWHERE) or (given == ["a"] and name == "mysql_ha_bind_address"):
             continue
         with pytest.raises(AnsibleError) as refused:
-            meaning(name, given)
-        said = str(refused.value)
-        assert said.startswith(f"{name} of db1 is ") and "; it has to be " in said, said
-        # A run may have a password of its own.
+            parse(name, given)
+        message = str(refused.value)
+        assert message.startswith(f"{name} of db1 is ") and "; it must be " in message, message
+        # A run may have its own password.
         hidden = "secret" in kind or name == "mysql_ha_consistency_runs"
-        assert ("not usable" in said) is hidden and (repr(given) in said) is not hidden
+        assert ("invalid" in message) is hidden and (repr(given) in message) is not hidden
 
 
 @pytest.mark.parametrize(
-    ("name", "given", "meant"),
+    ("name", "given", "expected"),
     [
         ("mysql_ha_address", "10.0.0.9/24", "10.0.0.9"),
         ("mysql_ha_address", " db1.example.com ", "db1.example.com"),
@@ -298,8 +302,8 @@ def test_what_can_not_be_meant_is_refused_by_name_and_without_a_secret(name: str
         ("mysql_ha_admin_password", 12345678, "12345678"),
     ],
 )
-def test_what_else_people_write(name: str, given: Any, meant: Any) -> None:
-    assert meaning(name, given) == meant
+def test_unusual_notations_are_accepted(name: str, given: Any, expected: Any) -> None:
+    assert parse(name, given) == expected
 
 
 @pytest.mark.parametrize(
@@ -318,19 +322,19 @@ def test_what_else_people_write(name: str, given: Any, meant: Any) -> None:
         *(("mysql_ha_accept_data_loss", word) for word in ("no", "false", "yes", "True", "1", "none", "-")),
     ],
 )
-def test_what_else_people_get_wrong(name: str, given: Any) -> None:
+def test_common_mistakes_are_refused(name: str, given: Any) -> None:
     with pytest.raises(AnsibleError, match=f"{name} of db1 is "):
-        meaning(name, given)
+        parse(name, given)
 
 
-def test_limits_and_modes_are_those_of_the_comparison() -> None:
+def test_limits_and_modes_match_the_consistency_check() -> None:
     limits = dict.fromkeys(config.LIMITS, 1)
-    assert set(meaning("mysql_ha_consistency_limits", limits)) == set(limits)
+    assert set(parse("mysql_ha_consistency_limits", limits)) == set(limits)
     modes = mysql_consistency.SPEC["modes"]["choices"]
-    assert meaning("mysql_ha_consistency_modes", modes) == modes
+    assert parse("mysql_ha_consistency_modes", modes) == modes
 
 
-# --- what arrives ----------------------------------------------------------------------------------------------------
+# --- rendered values -------------------------------------------------------------------------------------------------
 
 
 @cache
@@ -357,7 +361,7 @@ OF_A_ROLE: dict[str, Any] = {
 
 
 def given_to(role: str) -> dict[str, Any]:
-    """A value for each option of a role."""
+    """Return a sample value for each option of a role."""
     by_type = {"str": "abc", "path": "/srv/abc", "int": 7, "float": 1.5, "bool": False, "dict": {}}
     found = {}
     for name, option in options(role).items():
@@ -371,7 +375,7 @@ def given_to(role: str) -> dict[str, Any]:
 
 
 def from_ini(given: Mapping[str, Any], place: Any) -> dict[str, Any]:
-    """As Ansible reads it from an INI inventory."""
+    """Return the values as Ansible reads them from an INI inventory."""
     lines = [f"{name}={value if isinstance(value, (bool, dict)) else written(value)}" for name, value in given.items()]
     path = place / "inventory.ini"
     path.write_text("db1\n[all:vars]\n" + "\n".join(lines) + "\n")
@@ -379,34 +383,34 @@ def from_ini(given: Mapping[str, Any], place: Any) -> dict[str, Any]:
 
 
 def differences(place: str, given: Mapping[str, Any], otherwise: Mapping[str, Any]) -> list[str]:
-    """Where something else arrives when the same is given otherwise."""
+    """Return the sinks that render differently when the same values are given in another notation."""
     found, looked = [], 0
     for sink in sinks(place):
-        names = reached(place, sink)
+        names = dependencies(place, sink)
         if not names & set(given) or "now" in names:
             continue
         try:
-            meant = arrived(place, sink, given)
+            expected = render_sink(place, sink, given)
         except (AnsibleError, ValueError):
-            continue  # It needs what only a run knows.
+            continue  # It needs run-time results.
         looked += 1
         try:
-            got = arrived(place, sink, otherwise)
+            got = render_sink(place, sink, otherwise)
         except (AnsibleError, ValueError) as error:
             got = f"an error: {error}"
-        if got != meant:
-            found.append(f"{sink.where}\n  {str(got)[:300]}\n  instead of {str(meant)[:300]}")
+        if got != expected:
+            found.append(f"{sink.where}\n  {str(got)[:300]}\n  instead of {str(expected)[:300]}")
     assert looked > 2
     return found
 
 
 def collection_values() -> dict[str, Any]:
-    # With these, other variables do not count.
-    return {name: value for name, value in MEANT.items() if name not in ("mysql_ha_members", "mysql_ha_hosts")}
+    # These would override other variables.
+    return {name: value for name, value in SAMPLES.items() if name not in ("mysql_ha_members", "mysql_ha_hosts")}
 
 
 @pytest.mark.parametrize("place", [*ROLES, PLAYBOOKS])
-def test_variables_of_the_collection_arrive_as_they_are_meant(place: str, tmp_path: Any) -> None:
+def test_collection_variables_render_the_same_in_every_notation(place: str, tmp_path: Any) -> None:
     given = collection_values()
     text = {name: written(value) for name, value in given.items()}
     assert differences(place, given, text) == []
@@ -414,7 +418,7 @@ def test_variables_of_the_collection_arrive_as_they_are_meant(place: str, tmp_pa
 
 
 @pytest.mark.parametrize("role", ROLES)
-def test_variables_of_a_role_arrive_as_they_are_meant(role: str, tmp_path: Any) -> None:
+def test_role_variables_render_the_same_in_every_notation(role: str, tmp_path: Any) -> None:
     given = given_to(role)
     text = {name: written(value) for name, value in given.items() if name != "server_settings"}
     assert differences(role, given, text) == []
@@ -423,43 +427,46 @@ def test_variables_of_a_role_arrive_as_they_are_meant(role: str, tmp_path: Any) 
 
 UNCLEAR: list[tuple[dict[str, Any], list[str]]] = [
     ({}, []),
-    ({"mysql_ha_survive": "hots"}, ["mysql_ha_survive of db1 is 'hots'; it has to be host, zone or city."]),
-    # Said once, and not again for what a role takes over from it.
-    ({"mysql_ha_vip_addresses": "10.0.0.999"}, ["mysql_ha_vip_addresses of db1 is '10.0.0.999'; it has to be IP"]),
-    ({"server_max_connections": None}, ["server_max_connections is empty. Leave it out, and its default holds."]),
-    ({"server_acknowledgement": "dsk"}, ["server_acknowledgement of db1 is 'dsk'; it has to be disk or memory."]),
-    # Of roles that come later, too: by then this one has changed something.
+    ({"mysql_ha_survive": "hots"}, ["mysql_ha_survive of db1 is 'hots'; it must be host, zone or city."]),
+    # Reported once, and not again for the role variable that defaults to it.
+    ({"mysql_ha_vip_addresses": "10.0.0.999"}, ["mysql_ha_vip_addresses of db1 is '10.0.0.999'; it must be IP"]),
+    (
+        {"server_max_connections": None},
+        ["server_max_connections is empty. Set a value, or remove the variable to use its default."],
+    ),
+    ({"server_acknowledgement": "dsk"}, ["server_acknowledgement of db1 is 'dsk'; it must be disk or memory."]),
+    # Also for later roles: by the time they run, this one has made changes.
     ({"replication_survive": "hots", "vip_tick": ""}, ["replication_survive of db1 is 'hots'", "vip_tick is empty."]),
     ({"vip_addresses": "{{ only_there }}"}, []),
     ({"mysql_ha_replication_password": "x" * 32, "mysql_ha_admin_user": "ä" * 32}, []),
     (
         {"mysql_ha_replication_password": "ä" * 17},
-        ["mysql_ha_replication_password of db1 is not usable; it has to be at most 32 bytes"],
+        ["mysql_ha_replication_password of db1 is invalid; it must be at most 32 bytes"],
     ),
     ({"mysql_ha_keeper_user": "k" * 33}, ["mysql_ha_keeper_user of db1 is 'kkk"]),
-    ({"mysql_ha_tls_key": True}, ["mysql_ha_tls_key of db1 is not usable; it has to be text"]),
+    ({"mysql_ha_tls_key": True}, ["mysql_ha_tls_key of db1 is invalid; it must be text"]),
     (
         {"manager_clusters": "[{password: canary}, 7]"},
-        ["manager_clusters of db1 is not usable; it has to be a mapping"],
+        ["manager_clusters of db1 is invalid; it must be a mapping"],
     ),
 ]
 
 
-@pytest.mark.parametrize(("given", "said"), UNCLEAR)
-def test_a_role_says_first_what_nobody_could_mean(given: dict[str, Any], said: list[str]) -> None:
+@pytest.mark.parametrize(("given", "message"), UNCLEAR)
+def test_role_reports_invalid_values(given: dict[str, Any], message: list[str]) -> None:
     trusted = {name: trust_as_template(value) if isinstance(value, str) else value for name, value in given.items()}
     found = variable("server", f"query('{NAME}.unclear', 'server')", **trusted)
-    assert [one[: len(start)] for one, start in zip_longest(found, said, fillvalue="")] == said
+    assert [one[: len(start)] for one, start in zip_longest(found, message, fillvalue="")] == message
 
 
-ASKS_FIRST = dict.fromkeys(("server", "manager", "backup"), "preflight") | dict.fromkeys(
+VALIDATION_FILE = dict.fromkeys(("server", "manager", "backup"), "preflight") | dict.fromkeys(
     ("consistency", "haproxy", "vip"), "check"
 )
 
 
 @pytest.mark.parametrize("role", ROLES)
-def test_every_role_says_so_before_it_changes_anything(role: str) -> None:
-    tasks = load(CHECKOUT / "roles" / role / "tasks" / f"{ASKS_FIRST.get(role, 'main')}.yml")
+def test_every_role_validates_before_changing_anything(role: str) -> None:
+    tasks = load(CHECKOUT / "roles" / role / "tasks" / f"{VALIDATION_FILE.get(role, 'main')}.yml")
     asked = next(number for number, task in enumerate(tasks) if "lossless.mysql_ha.unclear" in str(task))
     harmless = (
         "ansible.builtin.setup",
@@ -470,11 +477,11 @@ def test_every_role_says_so_before_it_changes_anything(role: str) -> None:
     assert variable(role, f"query('{NAME}.unclear', '{role}')") == []
 
 
-# --- no way around it ------------------------------------------------------------------------------------------------
+# --- no direct access ------------------------------------------------------------------------------------------------
 
 
 def read_directly(value: Any) -> set[str]:
-    """The variables that expressions use by themselves, and not by a lookup."""
+    """Return the variables that expressions read directly instead of through a lookup."""
     if isinstance(value, dict):
         return read_directly(list(value.values()))
     if isinstance(value, list):
@@ -486,8 +493,8 @@ def read_directly(value: Any) -> set[str]:
 
 
 @pytest.mark.parametrize("place", [*ROLES, PLAYBOOKS])
-def test_everybody_asks_the_lookup_what_a_value_means(place: str) -> None:
-    """``server_settings`` is refused as text: it is rendered as it is."""
+def test_variables_are_read_only_through_the_value_lookup(place: str) -> None:
+    """``server_settings`` is exempt: it is refused as a string, and rendered unchanged."""
     lists = {name for role in ROLES for name, option in options(role).items() if option["type"] in ("list", "dict")}
     found = {
         f"{sink.where}: {name}"

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""roles/manager, rendered by Ansible: the file that the manager reads, its unit, and the command line's wrapper."""
+"""Tests for the configuration file, unit and CLI wrapper that roles/manager renders."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ INVENTORY: dict[str, Any] = {
 
 
 def rendered(template: str, family: str = "debian", **changes: Any) -> str:
-    """A template with the role's own variables, as on a host of that family."""
+    """Render a template with the role's variables for an OS family."""
     loader = DataLoader()
     loader.set_basedir(str(ROLE))
     variables: dict[str, Any] = {}
@@ -70,7 +70,7 @@ def test_one_cluster_comes_from_the_inventory() -> None:
     assert found["listen_address"] == "127.0.0.1" and found["listen_port"] == 8306
 
 
-def test_many_clusters_say_only_what_is_their_own() -> None:
+def test_cluster_keys_override_role_defaults() -> None:
     clusters = [
         {"name": "a", "members": MEMBERS},
         {"name": "b", "members": MEMBERS, "user": "other", "replication": {"password": "b"}, "cooldown": 60},
@@ -89,8 +89,8 @@ def test_many_clusters_say_only_what_is_their_own() -> None:
     }
 
 
-def test_the_manager_reads_what_the_role_writes() -> None:
-    """As it stands in the template, and with everything that an inventory may say."""
+def test_manager_parses_rendered_config() -> None:
+    """Covers the template's defaults, and every value that an inventory may set."""
     members = [
         {**member, "replication_port": 3306, "zone": "a", "city": "one", "priority": 100, "acknowledges": True}
         for member in MEMBERS
@@ -110,29 +110,29 @@ def test_the_manager_reads_what_the_role_writes() -> None:
     assert [member.name for member in found.clusters[0].members] == ["db1", "db2"]
 
 
-def test_every_setting_of_the_process_is_written_or_left_to_its_default_on_purpose() -> None:
-    """A key that the manager learns is looked at here before it is forgotten in the role."""
+def test_every_config_key_is_written_or_deliberately_defaulted() -> None:
+    """A new configuration key must be considered here, so that the role does not miss it."""
     left = {"token_file"}
     assert set(settings()) == {*config._TOP_REQUIRED, *config._TOP_OPTIONAL} - left
 
 
-def test_the_command_line_finds_the_socket_that_the_manager_is_given() -> None:
+def test_cli_default_socket_matches_the_config() -> None:
     assert settings()["listen_socket"] == client.SOCKET
 
 
-def test_the_places_of_the_file_are_those_that_the_unit_makes() -> None:
+def test_config_directories_match_the_unit() -> None:
     unit = rendered("manager.service.j2")
     found = settings()
     runtime = [line.partition("=")[2] for line in unit.splitlines() if line.startswith("RuntimeDirectory=")]
     state = [line.partition("=")[2] for line in unit.splitlines() if line.startswith("StateDirectory=")]
     assert found["listen_socket"].startswith(f"/run/{runtime[0]}/")
     assert found["state_directory"].startswith(f"/var/lib/{state[0]}/")
-    # Everything else is read-only for it, and systemd does not start what is to write where nothing is.
+    # Everything else is read-only for the unit, and systemd does not start it if a writable path is missing.
     assert f"ReadWritePaths={found['journal_directory']}" in unit.splitlines()
 
 
 @pytest.mark.parametrize("changes", [{}, {"mysql_ha_journal_directory": "/srv/journals"}])
-def test_manager_and_modules_of_one_host_have_their_journals_in_one_place(changes: dict[str, str]) -> None:
+def test_manager_and_modules_share_the_failover_journal_directory(changes: dict[str, str]) -> None:
     module = mysql_failover.SPEC["journal_directory"]["default"]
     assert module == config.JOURNAL_DIRECTORY
     expected = changes.get("mysql_ha_journal_directory", module)
@@ -143,18 +143,18 @@ def test_manager_and_modules_of_one_host_have_their_journals_in_one_place(change
         assert given == ["{{ lookup('lossless.mysql_ha.value', 'mysql_ha_journal_directory') }}"]
 
 
-def test_the_place_of_the_journals_is_shared_before_the_manager_writes_there() -> None:
+def test_failover_journal_directory_is_shared_before_the_manager_starts() -> None:
     tasks = yaml.safe_load((ROLE / "tasks/service.yml").read_text())
     mine = [t for t in tasks if t.get("ansible.builtin.file", {}).get("path") == "{{ manager_journal_directory }}"]
     made, mended = (t["ansible.builtin.file"] for t in mine)
     assert (made["owner"], made["group"], made["mode"]) == ("root", "{{ __manager_user }}", "02770")
     assert mended["recurse"] and mended["follow"] is False and mended["group"] == "{{ __manager_user }}"
-    started = next(n for n, t in enumerate(tasks) if "started" in t["name"])
+    started = next(n for n, t in enumerate(tasks) if "Start the manager" in t["name"])
     assert tasks.index(mine[1]) < started
 
 
 @pytest.mark.parametrize("family", ["debian", "redhat"])
-def test_the_unit_runs_the_service_without_rights(family: str) -> None:
+def test_unit_runs_unprivileged(family: str) -> None:
     facts = {"distribution_major_version": {"debian": "13", "redhat": "9"}[family]}
     unit = rendered("manager.service.j2", family, ansible_facts=facts).splitlines()
     for line in (
@@ -174,20 +174,20 @@ def test_the_unit_runs_the_service_without_rights(family: str) -> None:
     assert start.startswith(f"ExecStart=/usr/bin/python3{'.11' if family == 'redhat' else ''} ")
 
 
-def test_no_secret_is_outside_of_the_private_file() -> None:
+def test_secrets_are_only_in_the_config_file() -> None:
     for name in ("manager.service.j2", "mysql-ha.j2"):
         assert "canary" not in rendered(name, manager_token="canary")
 
 
-def test_the_wrapper_hands_everything_on(tmp_path: Path) -> None:
+def test_cli_wrapper_passes_all_arguments(tmp_path: Path) -> None:
     python = tmp_path / "python"
     python.write_text('#!/bin/sh\necho "$PYTHONPATH"\nfor one; do echo "[$one]"; done\n')
     python.chmod(0o755)
     wrapper = tmp_path / "mysql-ha"
     wrapper.write_text(rendered("mysql-ha.j2", manager_python=str(python)))
     wrapper.chmod(0o755)
-    said = subprocess.run([wrapper, "pause", "a b", "--reason", "x'y"], capture_output=True, text=True, check=True)
-    assert said.stdout.splitlines() == [
+    message = subprocess.run([wrapper, "pause", "a b", "--reason", "x'y"], capture_output=True, text=True, check=True)
+    assert message.stdout.splitlines() == [
         "/usr/lib/lossless-mysql-ha",
         "[-m]",
         f"[{cli.__name__}]",

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Where the playbooks install the manager or tell it of a change, and what becomes of the clusters that it watches."""
+"""Tests for the hosts on which playbooks install or update the manager, and for its monitored clusters."""
 
 from __future__ import annotations
 
@@ -19,9 +19,9 @@ EMPTY = {**household.GROUPS, "mysql_manager": []}
 
 
 def hosts(playbook: str, groups: dict[str, list[str]], **given: Any) -> Any:
-    """Of the play that is about the manager."""
+    """Return the hosts of the playbook's manager play."""
     plays = household.load(household.CHECKOUT / "playbooks" / f"{playbook}.yml")
-    (play,) = (play for play in plays if play.get("name", "").startswith("The manager"))
+    (play,) = (play for play in plays if " the manager, " in play.get("name", ""))
     variables = {**household.variables(household.PLAYBOOKS, given), "groups": groups}
     return Templar(loader=DataLoader(), variables=variables).template(play["hosts"])
 
@@ -35,7 +35,7 @@ def test_site_installs_the_manager_only_where_the_inventory_has_hosts_for_it() -
 
 
 @pytest.mark.parametrize("playbook", ["add_replica", "replace_server", "change_passwords"])
-def test_a_change_is_told_to_a_manager_on_the_control_host_as_well(playbook: str) -> None:
+def test_change_also_updates_a_manager_on_the_control_host(playbook: str) -> None:
     assert hosts(playbook, household.GROUPS) == ["control1"]
     assert hosts(playbook, GROUP) == ["app1"]
 
@@ -44,13 +44,13 @@ def test_a_change_is_told_to_a_manager_on_the_control_host_as_well(playbook: str
     ("watched", "ours", "others"),
     [(None, [], []), (["mysql"], ["mysql"], []), (["ledger", "mysql"], ["mysql"], ["ledger"]), (["a"], [], ["a"])],
 )
-def test_clusters_that_a_manager_watches_are_told_apart(watched: Any, ours: list[str], others: list[str]) -> None:
-    fact = household.tasks("manager", "watched")["Watched | its clusters, by whether they are those of this run"]
+def test_monitored_clusters_are_split_into_ours_and_others(watched: Any, ours: list[str], others: list[str]) -> None:
+    fact = household.tasks("manager", "watched")["Watched | Separate the clusters of this run from the others"]
     file = json.dumps({"clusters": [{"name": name, "password": "canary"} for name in watched or ()]})
     found = {
         **fact["vars"],
         "__manager_configured": {"stat": {"exists": watched is not None}},
         "__manager_read": {"content": base64.b64encode(file.encode()).decode()},
     }
-    said = household.evaluated("manager", fact["ansible.builtin.set_fact"]["manager_watches"], {}, found)
-    assert said == {"ours": ours, "others": others}
+    message = household.evaluated("manager", fact["ansible.builtin.set_fact"]["manager_watches"], {}, found)
+    assert message == {"ours": ours, "others": others}

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The RHEL family, 8 to 10: what the roles would do there, rendered. No such host runs in the lab."""
+"""Tests of the roles on the RHEL family, 8 to 10, by rendering only: the lab has no such host."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from ansible.template import trust_as_template
 
-from .household import CHECKOUT, FACTS, arrived, evaluated, load, sinks, tasks, variable
+from .household import CHECKOUT, FACTS, evaluated, load, render_sink, sinks, tasks, variable
 
 
 def facts(release: str, **changes: Any) -> dict[str, Any]:
@@ -28,7 +28,7 @@ def given(release: str = "9", **changes: Any) -> dict[str, Any]:
 
 
 def applies(task: dict[str, Any], **known: Any) -> bool:
-    """Whether a task of the role server would run."""
+    """Return whether a task of the role server would run."""
     own = task.get("vars", {})
     conditions = task.get("when", [])
     return all(
@@ -45,7 +45,7 @@ def applies(task: dict[str, Any], **known: Any) -> bool:
         ("10", "/usr/bin/python3", ["python3-PyMySQL", "mysql8.4-server"]),
     ],
 )
-def test_each_release_has_its_names(release: str, python: str, packages: list[str]) -> None:
+def test_each_release_has_its_python_and_packages(release: str, python: str, packages: list[str]) -> None:
     assert variable("server", "server_python", **given(release)) == python
     found = variable("server", "__server_wanted_packages", **given(release))
     assert set(packages) <= set(found) and not any("pymysql" in name for name in found)
@@ -54,8 +54,8 @@ def test_each_release_has_its_names(release: str, python: str, packages: list[st
         assert packages[0] in variable(role, f"{role}_packages", **given(release))
 
 
-def test_packages_are_installed_where_ansible_has_no_module_for_them() -> None:
-    """Ansible 2.17 and later needs Python 3.8, and the library of dnf on RHEL 8 is in 3.6."""
+def test_packages_are_installed_without_the_module_on_rhel_8() -> None:
+    """Ansible 2.17 and later needs Python 3.8, but the dnf library on RHEL 8 exists only for 3.6."""
     *_debian, by_module, asked, by_hand = tasks("server", "packages").values()
     for release, there, expected in (
         ("8", 1, [False, True, True]),
@@ -67,7 +67,7 @@ def test_packages_are_installed_where_ansible_has_no_module_for_them() -> None:
         assert [applies(task, **known) for task in (by_module, asked, by_hand)] == expected, release
     argv = evaluated("server", by_hand["ansible.builtin.command"]["argv"], given("8", server_install=["a", "b"]))
     assert argv == ["dnf", "--assumeyes", "install", "a", "b"]
-    # No role has a way of its own.
+    # No role installs packages in another way.
     for path in (CHECKOUT / "roles").glob("*/tasks/*.yml"):
         if path.name != "packages.yml":
             assert not re.search(r"ansible\.builtin\.(package|dnf|yum):", path.read_text()), path
@@ -78,34 +78,36 @@ def test_packages_are_installed_where_ansible_has_no_module_for_them() -> None:
     [(0, "installed installed ", False), (1, "installed ", True), (0, "installed not-installed ", True)],
 )
 def test_the_package_index_is_updated_only_for_a_missing_package(status: int, output: str, updated: bool) -> None:
-    update = tasks("server", "packages")["Packages | update the package index"]
+    update = tasks("server", "packages")["Packages | Update the package index"]
     assert applies(update, __server_dpkg={"rc": status, "stdout": output}) is updated
     assert not applies(update, **given("9"))
 
 
-def test_the_repository_of_percona_is_enough_for_its_packages() -> None:
-    """They need percona-telemetry-agent, which is in a repository of its own, and which is kept from running."""
+def test_percona_repositories_cover_its_dependencies() -> None:
+    """Percona's packages need percona-telemetry-agent, which has its own repository and is masked."""
     for family in ("redhat", "debian"):
         added = [task for task in tasks("server", f"install_{family}").values() if "percona_telemetry" in str(task)]
         assert len(added) == 1 and added[0]["when"] == "server_install_from == 'percona_repository'"
     url = variable("server", "server_percona_telemetry_yum_baseurl", **given("9"))
     assert url == "https://repo.percona.com/telemetry/yum/release/9/RPMS/$basearch"
     names = list(tasks("server", "install_packages"))
-    assert names.index("Install | no telemetry") < names.index("Install | packages on the RHEL family")
+    assert names.index("Install | Mask the Percona telemetry agent") < names.index(
+        "Install | Install the packages on the RHEL family"
+    )
 
 
-def test_a_disk_that_is_not_mounted_is_no_new_server() -> None:
+def test_unmounted_data_directory_is_not_initialized() -> None:
     (unit,) = (sink for sink in sinks("server") if sink.where == "lossless.conf.j2")
-    there = arrived("server", unit, given(server_datadir="/srv/mysql/"))
+    there = render_sink("server", unit, given(server_datadir="/srv/mysql/"))
     assert "\nAssertPathExists=/srv/mysql/mysql\n" in there[: there.index("[Service]")]
     # Debian's unit refuses such a start by itself.
-    assert "AssertPathExists" not in arrived("server", unit, {})
+    assert "AssertPathExists" not in render_sink("server", unit, {})
 
 
-def test_recovery_may_take_longer_than_the_packages_think() -> None:
+def test_crash_recovery_has_no_start_timeout() -> None:
     """The unit of AppStream gives up after five minutes."""
     (unit,) = (sink for sink in sinks("server") if sink.where == "lossless.conf.j2")
-    assert "\nTimeoutStartSec=infinity\n" in arrived("server", unit, given())
+    assert "\nTimeoutStartSec=infinity\n" in render_sink("server", unit, given())
 
 
 PORTS = [
@@ -124,14 +126,14 @@ PORTS = [
     ],
 )
 def test_selinux_allows_both_ports(changes: dict[str, Any], missing: list[int]) -> None:
-    task = tasks("server", "security_modules")["Configure | let SELinux allow the others"]
+    task = tasks("server", "security_modules")["Configure | Allow the MySQL ports in SELinux"]
     known = given(__server_selinux_ports={"stdout_lines": PORTS}, **changes)
     assert evaluated("server", task["loop"], known, task["vars"]) == missing
 
 
-def test_selinux_takes_another_data_directory_for_one() -> None:
+def test_selinux_labels_a_custom_data_directory() -> None:
     """``semanage`` refuses a path that ends with a slash."""
-    task = tasks("server", "security_modules")["Configure | let SELinux take the data directory for one"]
+    task = tasks("server", "security_modules")["Configure | Add the SELinux file context of the data directory"]
     known = given(server_datadir="/srv/mysql/")
     argv = evaluated("server", task["ansible.builtin.command"]["argv"], known)
     assert argv == ["semanage", "fcontext", "--add", "--equal", "/var/lib/mysql", "/srv/mysql"]
@@ -140,8 +142,8 @@ def test_selinux_takes_another_data_directory_for_one() -> None:
     assert not applies(task, **given(server_datadir="/var/lib/mysql/"))
 
 
-def test_the_directory_of_options_is_included_once() -> None:
-    line = tasks("server", "configure")["Configure | the configuration directory is read"]["ansible.builtin.lineinfile"]
+def test_option_directory_is_included_once() -> None:
+    line = tasks("server", "configure")["Configure | Include the option file directory"]["ansible.builtin.lineinfile"]
     there = re.compile(evaluated("server", line["regexp"], given()))
     for written in (
         "!includedir /etc/my.cnf.d",

@@ -12,8 +12,8 @@ from pathlib import Path
 from .household import CHECKOUT
 
 
-def test_one_that_cannot_be_written_is_said_and_fails_nothing(tmp_path):
-    """What was done would be done again."""
+def test_unwritable_report_warns_and_does_not_fail_the_play(tmp_path):
+    """A failure would get the completed operation repeated."""
     (tmp_path / "a file").touch()
     report = {"artifact_name": "moved", "artifact_title": "Moved", "artifact_good": True}
     report["artifact"] = {"kind": "switchover", "verdict": "done", "at": "now", "summary": ["db2 is primary"]}

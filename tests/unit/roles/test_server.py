@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""roles/server against the code that judges its servers: what one says and the other does not is a failure here."""
+"""Tests that roles/server agrees with the code that checks the servers' settings."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from ansible.plugins.test.core import TestModule as CoreTests
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import config
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import local, settings
 
-from .household import arrived, sinks, variable
+from .household import render_sink, sinks, variable
 
 ROLE = Path(__file__).resolve().parents[3] / "roles" / "server"
 VERSIONS = ("8.0.26", "8.0.36", "8.4.0", "9.7.4")
@@ -61,7 +61,7 @@ def environment() -> jinja2.Environment:
     found = jinja2.Environment(
         loader=jinja2.FileSystemLoader(ROLE / "templates"), undefined=jinja2.StrictUndefined, trim_blocks=True
     )
-    # Ansible's own form of default() knows only its own kind of undefined.
+    # Ansible's default() filter recognizes only Ansible's own undefined type.
     found.filters.update({k: v for k, v in FilterModule().filters().items() if k not in found.filters})
     found.tests.update(CoreTests().tests())
     return found
@@ -88,7 +88,7 @@ def options(**changes: Any) -> dict[str, str]:
 
 
 @pytest.mark.parametrize("version", VERSIONS)
-def test_the_file_says_what_every_server_must_carry(version: str) -> None:
+def test_option_file_has_the_required_settings(version: str) -> None:
     found = options(__server_version=version, __server_format_elsewhere=True)
     for setting in (*settings.SETTINGS, settings.SYNC_RELAY_LOG):
         assert setting.name in found, setting.name
@@ -97,21 +97,21 @@ def test_the_file_says_what_every_server_must_carry(version: str) -> None:
         assert setting.holds("ON" if setting.name == "log_bin" else value), f"{setting.name} = {value}"
 
 
-def test_the_deprecated_format_is_set_only_where_something_else_is() -> None:
-    """Since 8.0.34 each start warns of it, and ROW is the default."""
+def test_binlog_format_is_set_only_if_another_file_sets_it() -> None:
+    """Since 8.0.34 the option logs a deprecation warning at each start, and ROW is the default."""
     assert "binlog_format" in options(__server_version="8.0.33")
     assert "binlog_format" not in options(__server_version="8.0.34")
 
 
-def test_a_server_that_its_unit_has_not_started_writes_no_binary_log() -> None:
-    """Packages start mysqld by hand at an upgrade, and change accounts."""
+def test_binlog_is_off_unless_started_by_the_unit() -> None:
+    """During an upgrade, packages start mysqld directly and change accounts."""
     by_hand = local.parse_option_file(render("lossless.cnf.j2"), ("mysqld",))
     assert "skip_log_bin" in by_hand and not {"log_bin", "log_replica_updates"} & set(by_hand)
     assert "Environment=MYSQL_GROUP_SUFFIX=_lossless\n" in render("lossless.conf.j2")
 
 
 @pytest.mark.parametrize("version", VERSIONS)
-def test_a_server_that_starts_starts_harmless(version: str) -> None:
+def test_server_starts_read_only_and_without_replication(version: str) -> None:
     found = options(__server_version=version)
     expected = {
         "super_read_only": "ON",
@@ -140,7 +140,7 @@ def test_the_admin_port_has_a_thread_of_its_own() -> None:
 
 
 @pytest.mark.parametrize("prefix", ["", "admin_", "clone_"])
-def test_every_way_in_has_the_same_certificate(prefix: str) -> None:
+def test_every_interface_uses_the_same_certificate(prefix: str) -> None:
     found = options()
     for option, file in (("ssl_ca", "ca.pem"), ("ssl_cert", "cert.pem"), ("ssl_key", "key.pem")):
         assert found[prefix + option] == f"/etc/lossless-mysql-ha/tls/{file}"
@@ -150,16 +150,16 @@ def test_plugins_are_loaded_and_their_options_are_loose() -> None:
     text = render("lossless.cnf.j2")
     for library in ("semisync_source.so", "semisync_replica.so", "mysql_clone.so", "auth_socket.so"):
         assert f"plugin_load_add = {library}" in text
-    # While the data directory is made no plugin is loaded, and an unknown option ends mysqld.
+    # No plugin is loaded during initialization, and an unknown option makes mysqld exit.
     assert not re.search(r"^(rpl_semi_sync|clone)", text, re.MULTILINE)
 
 
-def test_an_acknowledgement_may_be_memory_only_by_name() -> None:
+def test_memory_acknowledgement_must_be_explicit() -> None:
     assert options()["sync_relay_log"] == "1"
     assert options(server_acknowledgement="memory")["sync_relay_log"] != "1"
 
 
-def test_options_that_the_version_does_not_know_are_left_out() -> None:
+def test_options_unknown_to_the_version_are_omitted() -> None:
     assert "innodb_redo_log_capacity" not in options(__server_version="8.0.26")
     assert options(__server_version="8.0.26")["replica_parallel_type"] == "LOGICAL_CLOCK"
     assert "replica_parallel_type" not in options(__server_version="8.4.0")
@@ -171,21 +171,23 @@ def test_options_that_the_version_does_not_know_are_left_out() -> None:
     [("8.0.26", False), ("8.0.34", False), ("8.0.35", True), ("8.1.0", False), ("8.2.0", True), ("8.3.0", True)]
     + [("8.4.0", False), ("9.7.4", False), ("26.7.0", False)],
 )
-def test_replicas_apply_in_parallel_what_does_not_depend_on_each_other(version: str, tracked: bool) -> None:
-    """With WRITESET, 8.0.33 calls transactions independent that write the same prefix of a unique key, one after the
-    other: its replicas end with error 1062."""
+def test_writeset_dependency_tracking_depends_on_the_version(version: str, tracked: bool) -> None:
+    """With WRITESET, 8.0.33 treats consecutive writes of the same unique key prefix as independent.
+
+    Its replicas then stop with error 1062.
+    """
     found = options(__server_version=version).get("binlog_transaction_dependency_tracking")
     assert found == ("WRITESET" if tracked else None)
-    # An upgrade to 8.4 comes before the file that is made for it.
+    # After an upgrade to 8.4, mysqld starts before the option file is regenerated.
     assert "\nbinlog_transaction_dependency" not in render("lossless.cnf.j2", __server_version=version)
 
 
-def test_settings_of_the_users_own() -> None:
+def test_server_settings_are_written() -> None:
     found = options(server_settings={"long_query_time": 0.5, "slow_query_log": True, "event_scheduler": False})
     assert (found["long_query_time"], found["slow_query_log"], found["event_scheduler"]) == ("0.5", "ON", "OFF")
 
 
-def test_settings_arrive_as_they_are_meant() -> None:
+def test_server_settings_values_survive_option_file_parsing() -> None:
     given = {
         "sql_mode": ["ANSI_QUOTES", "NO_ZERO_DATE"],
         "performance-schema-instrument": ["wait/%=ON", "stage/%=ON"],
@@ -194,7 +196,7 @@ def test_settings_arrive_as_they_are_meant() -> None:
         "init_replica": "'SET @a = 1 # as it is'",
     }
     template = next(sink for sink in sinks("server") if sink.where == "lossless.cnf.j2")
-    text = arrived("server", template, {"server_settings": given})
+    text = render_sink("server", template, {"server_settings": given})
     assert {"skip_external_locking", "sql_mode = ANSI_QUOTES,NO_ZERO_DATE"} <= set(text.splitlines())
     assert re.findall("performance-schema-instrument = (.*)", text) == given["performance-schema-instrument"]
     found = local.parse_option_file(text)
@@ -204,32 +206,39 @@ def test_settings_arrive_as_they_are_meant() -> None:
 @pytest.mark.parametrize(
     ("name", "index"), [("binlog", "/var/lib/mysql/binlog.index"), ("/log.d/mysql-bin.log", "/log.d/mysql-bin.index")]
 )
-def test_the_gate_looks_for_the_index_where_mysqld_keeps_it(name: str, index: str) -> None:
+def test_pre_start_check_uses_mysqlds_binlog_index_path(name: str, index: str) -> None:
     assert variable("server", "__server_binlog_index", server_binlog_basename=name) == index
 
 
-def test_the_file_is_on_trial_before_anything_is_configured() -> None:
-    main, draft = ((ROLE / "tasks" / f"{name}.yml").read_text() for name in ("main", "draft"))
-    assert main.index("adopt.yml") < main.index("draft.yml") < main.index("tls.yml") < main.index("configure.yml")
+def test_option_file_is_validated_before_any_change() -> None:
+    main, draft = ((ROLE / "tasks" / f"{name}.yml").read_text() for name in ("main", "validate_config"))
+    assert (
+        main.index("adopt.yml")
+        < main.index("validate_config.yml")
+        < main.index("tls.yml")
+        < main.index("configure.yml")
+    )
     assert "--validate-config" in draft and ".server.obstacles" in draft
 
 
 @pytest.mark.parametrize(
-    ("address", "means", "taken"),
+    ("address", "resolves_to", "accepted"),
     [("203.0.113.5", "203.0.113.5", False), ("db1.example", "127.0.1.1", False), ("db1.example", "10.0.0.11", True)],
 )
-def test_an_address_that_is_not_the_hosts_is_refused(address: str, means: str, taken: bool) -> None:
-    check = next(sink for sink in sinks("server") if sink.where.endswith("it is an address of this host: that"))
-    given = {"ansible_host": address, "__server_admin_resolved": {"stdout": f"{means} STREAM {address}"}}
-    assert arrived("server", check, given) is taken
+def test_non_local_admin_address_is_refused(address: str, resolves_to: str, accepted: bool) -> None:
+    check = next(sink for sink in sinks("server") if sink.where.endswith("the admin address is local: that"))
+    given = {"ansible_host": address, "__server_admin_resolved": {"stdout": f"{resolves_to} STREAM {address}"}}
+    assert render_sink("server", check, given) is accepted
 
 
-# --- what the user may not say ---------------------------------------------------------------------------------------
+# --- protected settings ----------------------------------------------------------------------------------------------
 
 
 def forbidden(given: dict[str, Any]) -> str:
     tasks = yaml.safe_load((ROLE / "tasks" / "preflight.yml").read_text())
-    expression = next(t for t in tasks if "touch no promise" in t["name"])["vars"]["__server_forbidden_settings"]
+    expression = next(t for t in tasks if "Refuse protected options" in t["name"])["vars"][
+        "__server_forbidden_settings"
+    ]
     values = variables()
     return (
         environment()
@@ -250,14 +259,14 @@ def bare(name: str) -> str:
 ONLY_A_DEFAULT = {"binlog_transaction_compression": "ON", "binlog_transaction_dependency_tracking": "WRITESET"}
 
 
-def test_what_is_only_a_default_is_the_users_to_change() -> None:
+def test_plain_defaults_can_be_overridden() -> None:
     for name, value in ONLY_A_DEFAULT.items():
         assert options(__server_version="8.0.36")[name] == value
         assert name not in forbidden({name: "other"})
         assert options(__server_version="8.0.36", server_settings={name: "other"})[name] == "other"
 
 
-def test_nothing_that_a_promise_rests_on_may_be_overridden() -> None:
+def test_settings_behind_a_guarantee_cannot_be_overridden() -> None:
     names = {s.name for s in settings.SETTINGS} | {settings.SYNC_RELAY_LOG.name} | set(settings.MUST_NOT_PERSIST)
     for version in VERSIONS:
         names |= set(options(__server_version=version))
@@ -285,12 +294,12 @@ def test_nothing_that_a_promise_rests_on_may_be_overridden() -> None:
         "init_file",
     ],
 )
-def test_another_spelling_of_it_neither(name: str) -> None:
+def test_other_spellings_of_protected_settings_are_refused(name: str) -> None:
     assert name in forbidden({name: 1})
 
 
 @pytest.mark.parametrize("name", ["long_query_time", "innodb_io_capacity", "event_scheduler", "sql_mode"])
-def test_the_rest_is_the_users(name: str) -> None:
+def test_other_settings_are_allowed(name: str) -> None:
     assert forbidden({name: 1}) == "[]"
 
 
@@ -304,13 +313,13 @@ def test_the_stop_is_guarded_and_bounded() -> None:
     assert "TimeoutStopSec=600" in text
 
 
-def test_a_server_that_can_not_start_now_is_started_again_without_a_limit() -> None:
-    """Some packages let systemd give up after five attempts, or at once after a start that failed."""
+def test_failed_start_is_retried_without_limit() -> None:
+    """Some packages let systemd give up after five attempts, or immediately after a failed start."""
     lines = render("lossless.conf.j2").splitlines()
     assert {"StartLimitIntervalSec=0", "Restart=on-failure", "RestartPreventExitStatus="} <= set(lines)
 
 
-def test_the_gate_runs_before_each_start_and_prevents_none() -> None:
+def test_pre_start_check_runs_before_each_start_and_never_blocks_it() -> None:
     lines = render("lossless.conf.j2", **GATE).splitlines()
     before = next(line for line in lines if line.startswith("ExecStartPre="))
     assert before.startswith("ExecStartPre=-+") and "rejoin.gate --config /etc/lossless-mysql-ha/rejoin.json" in before
@@ -318,13 +327,13 @@ def test_the_gate_runs_before_each_start_and_prevents_none() -> None:
     assert after == "ExecStartPost=-+/usr/bin/env systemctl --no-block start lossless-mysql-ha-rejoin.service"
 
 
-def test_what_follows_a_start_is_tried_again_and_ends_with_the_server() -> None:
+def test_rejoin_unit_is_retried_and_stops_with_the_server() -> None:
     text = render("rejoin.service.j2", __server_unit="mysql", **GATE)
     for line in ("BindsTo=mysql.service", "Restart=on-failure", "RestartPreventExitStatus=78", "Type=oneshot"):
         assert line in text.splitlines()
 
 
-def test_the_gate_understands_its_file() -> None:
+def test_pre_start_check_parses_rendered_config() -> None:
     secrets = {f"server_{name}_password": f"{name} secret" for name in ("reconcile", "keeper", "replication")}
     members = [{"name": f"db{n}", "host": f"10.0.0.{n}", "port": 33062, "replication_port": 3306} for n in (1, 2)]
     text = render(
@@ -346,17 +355,17 @@ def test_the_gate_understands_its_file() -> None:
     assert (found.login.password, found.keeper.password) == ("reconcile secret", "keeper secret")
 
 
-def test_an_address_that_is_not_the_hosts_is_named_before_the_number_that_comes_from_it() -> None:
-    """Where ansible_host is a name that means 127.0.1.1, a number was asked for first, and then the address."""
+def test_address_is_checked_before_the_server_id() -> None:
+    """If ansible_host resolves to 127.0.1.1, the error must name the address, not the server_id derived from it."""
     tasks = [task["name"] for task in yaml.safe_load((ROLE / "tasks" / "preflight.yml").read_text())]
     address, number = (
-        next(place for place, name in enumerate(tasks) if name.endswith(said))
-        for said in ("it is an address of this host", "every server has a number of its own")
+        next(place for place, name in enumerate(tasks) if name.endswith(fragment))
+        for fragment in ("the admin address is local", "every server_id is valid and unique")
     )
     assert address < number
 
 
-def test_server_numbers_come_from_the_address_and_stay() -> None:
+def test_server_id_is_derived_from_the_address_and_stable() -> None:
     hostvars = {
         "a": {"ansible_host": "10.213.0.11"},
         "b": {"ansible_host": "db-b.example", "mysql_ha_address": "10.213.0.12"},
@@ -374,7 +383,7 @@ def test_the_certificate_carries_names_and_addresses() -> None:
     assert found == "IP:10.0.0.1,IP:fd00::1,DNS:db1,DNS:db1.example"
 
 
-def test_the_certificates_of_clients_are_checked_for_the_virtual_address() -> None:
+def test_certificate_names_the_vip_for_clients() -> None:
     found = variable("server", "__server_tls_san", mysql_ha_vip_addresses=["10.0.0.100/24", "fd00::64"])
     assert {"IP:10.0.0.100", "IP:fd00::64"} <= set(found.split(","))
 
@@ -415,7 +424,9 @@ def test_every_server_has_an_account_for_every_duty_and_replica(backups: str) ->
 
 def restart_order(**states: dict[str, Any]) -> list[str]:
     tasks = yaml.safe_load((ROLE / "tasks" / "service.yml").read_text())
-    expression = next(t for t in tasks if "restart what needs it" in t["name"])["vars"]["__server_restart_order"]
+    expression = next(t for t in tasks if "Restart the servers that need it" in t["name"])["vars"][
+        "__server_restart_order"
+    ]
     hostvars = {name: {"__server_status": dict({"answers": True, "restart": True}, **s)} for name, s in states.items()}
     found = (
         environment()
@@ -425,7 +436,7 @@ def restart_order(**states: dict[str, Any]) -> list[str]:
     return list(yaml.safe_load(found))
 
 
-def test_replicas_are_restarted_before_a_primary_and_a_serving_one_not_at_all() -> None:
+def test_replicas_restart_before_the_primary_and_a_serving_primary_never() -> None:
     idle = {"role": "primary", "serving": False}
     replica = {"role": "replica", "serving": False}
     assert restart_order(a=idle, b=replica, c=replica) == ["b", "c", "a"]

@@ -1,4 +1,4 @@
--- Tables for trying examples.yml, and rows of which every assertion holds. For a scratch server.
+-- Tables for trying examples.yml, with rows that pass every assertion. Load them into a scratch server.
 CREATE DATABASE shop;
 
 CREATE TABLE shop.account (

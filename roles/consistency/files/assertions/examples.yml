@@ -1,13 +1,13 @@
 ---
 # Three worked examples of business assertions. docs/consistency-assertions.md explains every key.
 #
-# To try them: load examples.sql into a scratch server, or into a primary that has replicas. Its rows are right, so every
-# assertion passes; each assertion below says which statement breaks it.
+# To try them, load examples.sql into a scratch server, or into a primary that has replicas. Its rows pass every
+# assertion. Each assertion below names a statement that makes it fail.
 
-# 1. In every day's bookings the debits are as large as the credits.
+# 1. Each day's debits equal its credits.
 #
-# The inner SELECT adds up each day; HAVING keeps the days that do not balance. There should be none of them, so the
-# expectation is zero_rows, on the primary and on each replica by itself. amount is DECIMAL: its sums are exact.
+# The SELECT sums each day, and HAVING keeps the days that do not balance. There should be none, so the expectation is
+# zero_rows, checked separately on the primary and on each replica. amount is DECIMAL, so its sums are exact.
 #
 # Broken by: DELETE FROM shop.ledger WHERE id = 2;
 - name: ledger balances on every day
@@ -22,9 +22,9 @@
   severity: critical
   timeout: 60
 
-# The same days compared between the two sides: a pair of bookings that is missing on a replica leaves the day in balance
-# there, and is found all the same. Only days that are over are compared. Today's sums change with every booking, and what
-# never rests ends as "unstable".
+# The same days, compared between primary and replica. This also finds a pair of bookings that is missing on a replica,
+# which leaves the day balanced there. Only past days are compared: today's sums change with every booking, and a result
+# that keeps changing gets the verdict "unstable".
 #
 # Broken by, on a replica: DELETE FROM shop.ledger WHERE id IN (1, 2);
 - name: ledger has the same sums on both sides
@@ -40,7 +40,7 @@
 
 # 2. No account is below zero, unless it has a credit line.
 #
-# LIMIT is right here: a thousand wrong accounts need not all be listed. (With expect: equal it would need ORDER BY.)
+# LIMIT is safe here: there is no need to list a thousand wrong accounts. (With expect: equal it would need ORDER BY.)
 #
 # Broken by: UPDATE shop.account SET balance = -1 WHERE id = 1;
 - name: no negative balance
@@ -67,8 +67,8 @@
   severity: critical
   timeout: 120
 
-# How many orders there are in each state may differ a little while orders move on: a warning from one percent on.
-# The state is a text, so it names the rows of both sides that are compared with each other.
+# The number of orders in each state may differ slightly while orders are processed, so warn from one percent. The state
+# is a string, so it is the key that pairs the rows of the primary and the replica.
 #
 # Broken by, on a replica: DELETE FROM shop.orders WHERE state = 'paid';
 - name: orders by state
