@@ -29,6 +29,7 @@ _GROUPS = {
     "integration/binlog": _COPIES,
     "integration/consistency": _COMPARISONS,
     "integration/group": _COPIES,
+    "integration/released": _COPIES,
     "integration/modules": _COMPARISONS,
     "integration/vip": _ADDRESSES,
     "integration": _REPLICAS,

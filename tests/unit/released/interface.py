@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What users of the collection hold on to, read from a checkout, and what of it a later one no longer has.
+"""Extract the public interface of a checkout, and list what a later checkout has removed from it.
 
-Modules with their options and results, roles, playbooks, make targets, and the manager's commands, routes and metrics.
-Of an option count type, default, choices, and whether it is required. After a release, in the root of the checkout:
+The interface is: modules with their options and results, roles, playbooks, make targets, and the manager's commands,
+routes and metrics. An option is compared by type, default, choices and whether it is required. After a release, run in
+the root of the checkout:
 
     build/venv/bin/python -m tests.unit.released.interface | gzip -9n >tests/unit/released/RELEASE.json.gz
 """
@@ -23,17 +24,17 @@ _OPTION = frozenset({"type", "required", "default", "choices", "options"})
 
 
 def offered(root: Path) -> dict[str, Any]:
-    """The whole interface of a checkout, as JSON holds it."""
+    """Return the interface of a checkout as JSON values."""
     shared = _fragments(root)
     modules, returns = {}, {}
     for path in sorted((root / "plugins/modules").glob("*.py")):
-        said = _constants(path)
-        documentation = yaml.safe_load(said["DOCUMENTATION"])
+        constants = _constants(path)
+        documentation = yaml.safe_load(constants["DOCUMENTATION"])
         options: dict[str, Any] = {}
         for fragment in documentation.get("extends_documentation_fragment") or ():
             options |= shared.get(fragment.split(".")[2], {})
         modules[path.stem] = _shape(options | (documentation.get("options") or {}))
-        returns[path.stem] = sorted(yaml.safe_load(said["RETURN"]))
+        returns[path.stem] = sorted(yaml.safe_load(constants["RETURN"]))
     roles = {}
     for path in sorted(root.glob("roles/*/meta/argument_specs.yml")):
         for entry, spec in yaml.safe_load(path.read_text())["argument_specs"].items():
@@ -59,7 +60,7 @@ def _texts(folder: Path, pattern: str) -> str:
 
 
 def _constants(path: Path) -> dict[str, str]:
-    """The texts that a file gives names to, in classes as well."""
+    """Return the string constants of a file, including those of its classes."""
     return {
         node.targets[0].id: node.value.value
         for node in ast.walk(ast.parse(path.read_text()))
@@ -91,7 +92,7 @@ def _shape(options: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def gone(before: Any, after: Any, place: str = "") -> Iterator[str]:
-    """Each thing that was offered and is no more, as a line. What has come since is none of them."""
+    """Yield a line for each removal. Additions are ignored."""
     if isinstance(before, list):
         yield from (f"{place}: {entry} is gone" for entry in before if entry not in after)
     elif set(before) == _OPTION:
@@ -106,7 +107,7 @@ def gone(before: Any, after: Any, place: str = "") -> Iterator[str]:
 
 
 def _narrowed(before: Mapping[str, Any], after: Mapping[str, Any], place: str) -> Iterator[str]:
-    """What an option took, or meant, and does not now."""
+    """Yield a line for each way in which an option accepts less, or has another default."""
     for field in ("type", "default"):
         if before[field] != after[field]:
             yield f"{place}: its {field} was {before[field]!r} and is {after[field]!r}"

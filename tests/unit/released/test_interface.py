@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What a release has offered goes on working: nothing of it is gone, and no option takes less."""
+"""Every released interface still exists, and no option accepts less than it did."""
 
 from __future__ import annotations
 
@@ -17,20 +17,20 @@ HERE = Path(__file__).parent
 
 
 @pytest.fixture(scope="module")
-def today() -> dict[str, Any]:
+def current() -> dict[str, Any]:
     return offered(HERE.parents[2])
 
 
 @pytest.mark.parametrize("release", sorted(HERE.glob("*.json.gz")), ids=lambda path: path.name.partition(".")[0])
-def test_everything_that_was_offered_is_there(release: Path, today: dict[str, Any]) -> None:
+def test_released_interface_is_still_offered(release: Path, current: dict[str, Any]) -> None:
     before = json.loads(gzip.decompress(release.read_bytes()))
-    assert all(before.values()) and set(before) == set(today)
-    lines = list(gone(before, today))
+    assert all(before.values()) and set(before) == set(current)
+    lines = list(gone(before, current))
     assert not lines, "\n".join(lines)
 
 
-def test_what_is_taken_away_is_said_and_what_is_new_is_not(today: dict[str, Any]) -> None:
-    later = copy.deepcopy(today)
+def test_removals_are_reported_and_additions_are_not(current: dict[str, Any]) -> None:
+    later = copy.deepcopy(current)
     modules = later["modules"]
     del modules["mysql_vip"], modules["mysql_clone"]["donor"]
     modules["mysql_failover"]["mode"]["choices"].remove("emergency")
@@ -41,7 +41,7 @@ def test_what_is_taken_away_is_said_and_what_is_new_is_not(today: dict[str, Any]
     later["playbooks"].remove("site")
     later["metrics"].append("mysql_ha_new")
     modules["mysql_new"] = {}
-    assert set(gone(today, later)) == {
+    assert set(gone(current, later)) == {
         "modules.mysql_vip is gone",
         "modules.mysql_clone.donor is gone",
         "modules.mysql_failover.mode, choices: emergency is gone",

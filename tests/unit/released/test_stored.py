@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What a release has left on the hosts is read whole by this one.
+"""Files that a release stored on the hosts open, whole, in this one.
 
-``RELEASE.tgz`` holds the files of a cluster that was deployed with it, failed over, and got its old primary back; their
-secrets were replaced. The rows in the servers are read in ``tests/integration/replication/test_released_schema.py``.
+``RELEASE.tgz`` holds the files of a cluster that was deployed with that release, failed over and rejoined its old
+primary; secrets were replaced. The schema is tested in ``tests/integration/replication/test_released_schema.py``, the
+backup repository in ``tests/integration/released``.
 """
 
 from __future__ import annotations
@@ -26,11 +27,15 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import re
 RELEASES = sorted(Path(__file__).parent.glob("*.tgz"))
 CONFIGURED = "etc/lossless-mysql-ha"
 STATE = "var/lib/lossless-mysql-ha"
+# Only this archive also holds configuration files, a rejoin archive and a consistency report.
+with_database_host = pytest.mark.parametrize(
+    "hosts", [Path(__file__).with_name("8e4a526.tgz")], indirect=True, ids=["8e4a526"]
+)
 
 
 @pytest.fixture(params=RELEASES, ids=lambda path: path.stem)
 def hosts(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
-    """A directory for each host."""
+    """Unpack the archive of one release: a directory for each host."""
     with tarfile.open(request.param) as opened:
         if hasattr(tarfile, "data_filter"):  # not in the first releases of Python 3.11
             opened.extraction_filter = tarfile.data_filter
@@ -42,15 +47,16 @@ def lines(path: Path) -> list[dict[str, Any]]:
     return [json.loads(line) for line in path.read_text().splitlines()]
 
 
-def test_configurations(hosts: Path) -> None:
+@with_database_host
+def test_configuration_files_load(hosts: Path) -> None:
     (cluster,) = manager.load(str(hosts / "control1" / CONFIGURED / "manager.json")).clusters
     gate = rejoin.load(str(hosts / "db1" / CONFIGURED / "rejoin.json"))
     assert [member.name for member in cluster.members] == [member.name for member in gate.members]
     assert keeper.load(str(hosts / "db1" / CONFIGURED / "keeper.json")).addresses
 
 
-def test_the_history_of_the_manager(hosts: Path) -> None:
-    """It is written anew at each start: nothing may be lost by that."""
+def test_manager_history_survives_restarts(hosts: Path) -> None:
+    """The history file is rewritten at each start, which must lose nothing."""
     directory = hosts / "control1/var/lib/lossless-mysql-ha-manager/state"
     stored = [each["values"] for each in lines(directory / "history.jsonl") if each["what"] in ("recovery", "change")]
     for _start in range(2):
@@ -65,7 +71,7 @@ def test_the_history_of_the_manager(hosts: Path) -> None:
         history.close()
 
 
-def test_journals_of_failovers(hosts: Path) -> None:
+def test_failover_journals_are_readable_finished_and_interrupted(hosts: Path) -> None:
     place = journal.place_of(str(hosts / "control1" / STATE / "journal"), "lab")
     names = journal.names_of_runs(place)
     assert names
@@ -79,7 +85,8 @@ def test_journals_of_failovers(hosts: Path) -> None:
         assert run.request and run.term and run.run_id == path.stem
 
 
-def test_an_archive_with_its_rows_and_the_record_of_the_rewind(hosts: Path) -> None:
+@with_database_host
+def test_rejoin_archive_and_rewind_record_are_readable(hosts: Path) -> None:
     state = hosts / "db1" / STATE
     done = record.read(str(state / "rejoin"))
     assert done is not None and not done.pending
@@ -91,7 +98,8 @@ def test_an_archive_with_its_rows_and_the_record_of_the_rewind(hosts: Path) -> N
     assert len(rows) == manifest["rows"]["rows"] and {row["gtid"] for row in rows} == {done.gtids}
 
 
-def test_the_report_of_a_comparison(hosts: Path) -> None:
+@with_database_host
+def test_consistency_report_renders(hosts: Path) -> None:
     place = files.Place(str(hosts / "control1" / STATE / "consistency/reports"), "lab")
     report = json.loads(Path(place.directory, f"{place.name}.json").read_text())
     assert files.last_passed(place) == report["started_at"]
