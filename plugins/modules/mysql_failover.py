@@ -8,65 +8,68 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: mysql_failover
-short_description: Make another server primary, and prove that nothing acknowledged was lost
+short_description: Fail over or switch over to a new primary, with proof that no acknowledged transaction was lost
 version_added: 0.1.0
 description:
   - >-
-    V(planned): blocks writes on the healthy primary within a budget, waits until the target has everything, promotes
-    it, and lets the old primary follow, all in one run. When it cannot finish within its budget, writes go on where
-    they were.
+    V(planned) is a switchover. In one run it blocks writes on the healthy primary within a time limit, waits until the
+    target has executed everything, promotes the target, and makes the old primary its replica. If it exceeds the time
+    limit, it rolls back and the old primary accepts writes again.
   - >-
-    V(emergency): for a primary that is dead or cut off. Freezes enough of the registered acknowledgers that the old
-    primary can acknowledge nothing more and that nothing acknowledged can be missing, elects the server that received
-    most, waits until it has applied it, proves that, and promotes it.
-  - When the proof is incomplete nothing is promoted, and all reasons are given. A person may override that by name.
-  - Runs once, on a control host, and speaks the MySQL protocol to the members; it needs no SSH to them.
+    V(emergency) is a failover from a primary that is down or isolated by a network partition. It stops the receivers
+    of enough registered semi-sync replicas that the old primary cannot acknowledge more commits and no acknowledged
+    transaction can be missing. It then elects the replica that received the most, waits until it has applied its relay
+    log, proves zero loss (RPO 0), and promotes it.
+  - If the proof is incomplete, nothing is promoted and all reasons are listed. An operator can override this with
+    O(accept_data_loss).
+  - Runs once, on a control host, and connects to the members over the MySQL protocol. It needs no SSH access to them.
   - >-
-    Every step is journalled before it is done. A run that was killed is taken up by the next one. Two runs at once
-    never both act.
+    Every step is written to the failover journal before it is executed. The next run resumes a run that was killed. Of
+    two concurrent runs, only one acts.
 options:
   primary:
     description:
-      - The server to be primary, by its name among O(members); V(auto) elects one.
+      - The name of the new primary, one of O(members). V(auto) elects one.
     type: str
     default: auto
   mode:
     description:
-      - V(planned) for a healthy primary, V(emergency) for a dead or isolated one. Each refuses the other's case.
+      - V(planned) for a healthy primary, V(emergency) for one that is down or isolated. Each mode refuses to run in the
+        other's situation.
     type: str
     required: true
     choices: [planned, emergency]
   accept_data_loss:
     description:
-      - The name of the person who takes an unproven promotion upon themselves. It is written into the result, the
-        journal and the term row, which then say V(unproven).
+      - The name of the operator who accepts a promotion without a zero-loss proof. The name is recorded, and the
+        result, the failover journal and the membership record show V(unproven).
     type: str
     default: ''
   lower_k:
     description:
-      - What to do when the new primary has fewer acknowledgers left than it has to wait for. V(never) refuses;
-        V(to_remaining) waits for those that are left, and says so.
+      - What to do if fewer semi-sync replicas remain than the new primary must wait for. V(never) refuses.
+        V(to_remaining) lowers k to the number of remaining replicas, and reports it.
     type: str
     choices: [never, to_remaining]
     default: never
   block_budget:
     description:
-      - Seconds for which a planned switchover may block writes before it gives up.
+      - Time limit in seconds for which a switchover may block writes before it rolls back.
     type: float
     default: 2.0
   stall_timeout:
     description:
-      - Seconds without any progress after which the applier of the elected server counts as stuck. There is no limit
-        on the time it takes while it makes progress.
-      - One long statement or one large transaction is progress as long as it is worked at. Waiting for a lock, or for
-        room on the disk, is none.
-      - In mode V(emergency) the session of a client that holds such a lock is ended after two seconds. The result names
-        it.
+      - Seconds without progress after which the applier of the elected server counts as stalled. There is no time limit
+        while it makes progress.
+      - Work on one long statement or one large transaction counts as progress. Waiting for a lock or for disk space
+        does not.
+      - In mode V(emergency), a client session that holds such a lock is killed after two seconds. The result names the
+        session.
     type: float
     default: 10.0
   deadline:
     description:
-      - Seconds for one step on one server.
+      - Timeout in seconds for one step on one server.
     type: float
     default: 1.5
   lock_wait:
@@ -76,15 +79,16 @@ options:
     default: 0.0
   acknowledgement:
     description:
-      - What the cluster is meant to promise while no term row says it.
+      - The durability of an acknowledgement that is assumed while there is no membership record.
     type: str
     choices: [disk, memory]
     default: disk
   journal_directory:
     description:
-      - Where this host keeps its journals, one directory a cluster. It must survive a restart of the host.
-      - On a host with a manager it is the manager's as well, so that each takes up what the other left. The role
-        C(manager) shares it with the group C(lossless-mysql-ha); run the module as root or as a member of that group.
+      - The directory for this host's failover journals, with one subdirectory per cluster. It must survive a reboot.
+      - On a host that runs the manager, the manager uses the same directory, so that each can resume the other's
+        interrupted runs. The role C(manager) shares it with the group C(lossless-mysql-ha). Run the module as root or
+        as a member of that group.
     type: path
     default: /var/lib/lossless-mysql-ha/journal
 extends_documentation_fragment:
@@ -93,8 +97,9 @@ extends_documentation_fragment:
   - lossless.mysql_ha.members
   - lossless.mysql_ha.replication
 notes:
-  - "Grants: those of the account C(lossless_admin); see M(lossless.mysql_ha.mysql_account)."
-  - In check mode it observes, decides as far as that is possible without freezing anything, and returns the plan.
+  - "Requires the privileges of the account C(lossless_admin); see M(lossless.mysql_ha.mysql_account)."
+  - In check mode (dry run) the module reads the servers, plans as far as it can without stopping any receiver, and
+    returns the plan.
 seealso:
   - module: lossless.mysql_ha.mysql_topology_info
   - module: lossless.mysql_ha.mysql_replication
@@ -115,7 +120,7 @@ EXAMPLES = r"""
     primary: db2
   run_once: true
 
-- name: The primary is dead
+- name: Fail over from a primary that is down
   lossless.mysql_ha.mysql_failover:
     cluster: ledger
     members: "{{ query('lossless.mysql_ha.members') }}"
@@ -129,81 +134,82 @@ EXAMPLES = r"""
 
 RETURN = r"""
 old_primary:
-  description: The primary before.
-  returned: when something was, or would be, done
+  description: The primary before the run.
+  returned: when a change was made, or would be made in check mode
   type: str
   sample: db1
 new_primary:
-  description: The primary now.
+  description: The primary after the run.
   returned: success
   type: str
   sample: db2
 zero_loss:
-  description: V(proven), or V(unproven) when a person accepted that.
+  description: V(proven), or V(unproven) if an operator accepted data loss.
   returned: success
   type: str
   sample: proven
 proof:
-  description: n, k, the servers frozen, how many were required, the testimony of the old primary, the facts with the
-    server, the value and the time of each, and what is missing.
+  description: The zero-loss proof. It contains n, k, the servers whose receivers were stopped (C(frozen)) and how many
+    were required, the old primary's last reported semi-sync state (C(testimony)), the facts with the server, value and
+    time of each, and any missing claims.
   returned: success
   type: dict
 term:
-  description: The number of the new term.
+  description: The new term (the promotion counter).
   returned: success
   type: int
 n:
-  description: How many servers may acknowledge in the new term.
+  description: The number of semi-sync replicas in the new term.
   returned: success
   type: int
 k:
-  description: How many acknowledgements the new primary waits for.
+  description: The number of acknowledgements that the new primary waits for.
   returned: success
   type: int
 plan:
-  description: What was, or in check mode would be, done.
+  description: The steps that were executed, or would be in check mode.
   returned: always
   type: list
   elements: str
 phases:
-  description: What was done when, in milliseconds since the procedure began.
+  description: The start and duration of each phase, in milliseconds. Starts are relative to the start of the run.
   returned: always
   type: list
   elements: dict
   sample: [{name: freeze, start_ms: 31.0, duration_ms: 12.4}]
 promoted_at:
-  description: When the term row was acknowledged, in seconds since the epoch.
+  description: When the membership record was acknowledged, in seconds since the epoch.
   returned: success
   type: float
 errant:
-  description: GTID sets that only one server has, by its name.
+  description: Errant GTID sets, by server name.
   returned: success
   type: dict
 read_replicas:
   description:
-    - What became of each read replica that is in service, by its name. None of these fails the run.
-    - V(follows), V(ahead) (it has errant transactions and was stopped), V(stopped) (its applier was not running, so it
-      was left alone), V(unreachable) or V(failed).
+    - The outcome for each read replica that is in service, by name. No outcome fails the run.
+    - V(follows) (it replicates from the new primary), V(ahead) (it has errant transactions and was stopped), V(stopped)
+      (its applier was not running, so it was left unchanged), V(unreachable) or V(failed).
   returned: success
   type: dict
   sample: {db4: follows, db5: ahead}
 notes:
-  description: What else a person should know.
+  description: Further messages for the operator.
   returned: success
   type: list
   elements: str
 ended_elsewhere:
   description:
-    - The run that had promoted somebody after an interrupted run of this host had begun, so that nothing was left to do
-      for an emergency failover to anybody; empty otherwise.
+    - The ID of the run that promoted a server after an interrupted run on this host began, so that an emergency
+      failover with O(primary=auto) had nothing left to do. Otherwise empty.
   returned: success
   type: str
 run_id:
-  description: The run, as in the journal and the term row.
+  description: The ID of this run, as in the failover journal and the membership record.
   returned: success
   type: str
 journal:
-  description: The journal of this run, on the host that ran it.
+  description: The path of this run's failover journal, on the host that ran it.
   returned: success
   type: str
 code:
@@ -211,11 +217,11 @@ code:
   returned: failure
   type: str
 evidence:
-  description: On failure, what it rests on; on a refusal C(reasons) holds all reasons.
+  description: The facts behind the failure. For a refusal, C(reasons) lists all reasons.
   returned: failure
   type: dict
 next_step:
-  description: On failure, what to do now.
+  description: The recommended action after a failure.
   returned: failure
   type: str
 """
@@ -254,7 +260,7 @@ SPEC = dict(
 
 
 def work(params, check_mode, warn):
-    """One failover; see ``failover/run.py``."""
+    """Run one failover or switchover; see ``failover/run.py``."""
     report = fail_over(
         glue.members(params),
         glue.login(params),

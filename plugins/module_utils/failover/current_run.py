@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The run that is at work: what emergency, switchover and taking up an interrupted run have in common."""
+"""State and operations shared by emergency failover, switchover and the resumption of an interrupted run."""
 
 from __future__ import annotations
 
@@ -21,11 +21,11 @@ from . import plan, read_replicas
 from .faults import reach
 from .plan import EMERGENCY, Elected, NextTerm, Request, Start
 from .report import Refused, Report
-from .wait_applied import Applying
+from .wait_applied import ApplierWait
 
 
 class Effects(Protocol):
-    """The verbs of ``effects.LiveEffects``."""
+    """The server operations that a run uses. ``effects.LiveEffects`` implements and documents them."""
 
     def clock(self) -> float: ...
     def wall(self) -> float: ...
@@ -40,50 +40,53 @@ class Effects(Protocol):
     def start_receivers(self, names: Sequence[str]) -> dict[str, Optional[HaError]]: ...
     def start_appliers(self, names: Sequence[str]) -> dict[str, Optional[HaError]]: ...
     def applied(self, name: str, gtids: GtidSet, wait: float) -> tuple[bool, GtidSet, str]: ...
-    def work(self, name: str) -> Work: ...
+    def applier_activity(self, name: str) -> Work: ...
     def end_session(self, name: str, session: int) -> str: ...
 
-    def follow(
+    def repoint_replicas(
         self, states: Sequence[ServerState], target: Member, *, acknowledge: bool
     ) -> dict[str, Optional[HaError]]: ...
 
-    def follow_unless_ahead(
+    def repoint_unless_ahead(
         self, states: Sequence[ServerState], target: Member, primary: ServerState
     ) -> dict[str, Optional[HaError]]: ...
 
     def connected(self, names: Sequence[str], enough: Optional[int] = None) -> dict[str, Optional[HaError]]: ...
     def leave_source(self, state: ServerState, others: Sequence[Member] = ()) -> None: ...
-    def arm(self, name: str, k: int) -> int: ...
+    def enable_semi_sync(self, name: str, k: int) -> int: ...
     def fence(self, name: str) -> list[str]: ...
-    def disarm(self, name: str, *, applier_may_wait: bool = False) -> None: ...
+    def disable_semi_sync(self, name: str, *, applier_may_wait: bool = False) -> None: ...
     def open_writes(self, name: str) -> None: ...
     def close_writes(self, name: str, budget: float) -> None: ...
     def executed(self, name: str) -> GtidSet: ...
     def write_term(self, name: str, row: TermRow, wait: float) -> None: ...
-    def testify(self, name: str, term: int) -> None: ...
+    def write_heartbeat(self, name: str, term: int) -> None: ...
     def enable_events(self, name: str) -> tuple[list[str], list[str]]: ...
 
 
 @dataclasses.dataclass(frozen=True)
-class Carried:
-    """A testimony heard by an earlier run, and what it testifies about: nothing that was received later."""
+class CarriedSemiSyncState:
+    """The old primary's last reported semi-sync state (``testimony``), as an earlier run read it.
+
+    It vouches for the GTIDs in ``received``, and for nothing that was received later.
+    """
 
     testimony: Testimony
     received: GtidSet
     revision: int
     old_primary_uuid: str
 
-    def for_this(self, start: Start, elected: ServerState) -> Optional[Testimony]:
+    def if_applicable(self, start: Start, elected: ServerState) -> Optional[Testimony]:
         same = self.revision == start.term.revision and self.old_primary_uuid == start.old_primary_uuid
         covered = elected.received.of([start.old_primary_uuid]) <= self.received
         return self.testimony if same and covered and self.testimony.heartbeat else None
 
 
 class Run:
-    """One run on one cluster.
+    """One failover or switchover run on one cluster.
 
-    ``frozen``: members whose receivers are stopped, and run again if this run is refused. ``carried``: what an earlier
-    run heard of the old primary.
+    ``frozen``: members whose receivers are stopped; they are started again if this run is refused.
+    ``carried``: the old primary's last reported semi-sync state, carried over from an earlier run.
     """
 
     def __init__(
@@ -95,7 +98,7 @@ class Run:
         self.journal = journal
         self.report = Report(journal.run_id, request.mode)
         self.frozen: list[str] = []
-        self.carried: Optional[Carried] = None
+        self.carried: Optional[CarriedSemiSyncState] = None
         self._acknowledgement = acknowledgement
         self._began = 0.0
 
@@ -105,7 +108,7 @@ class Run:
 
     @contextmanager
     def phase(self, name: str) -> Iterator[None]:
-        """Time a phase, and give a drill its fault points before and after it."""
+        """Time a phase, and pass the fault injection points before and after it."""
         reach(f"{name}:before")
         began = self.effects.clock()
         try:
@@ -120,7 +123,7 @@ class Run:
             )
         reach(f"{name}:after")
 
-    def look(self) -> tuple[Observation, Diagnosis]:
+    def poll(self) -> tuple[Observation, Diagnosis]:
         if self.request.mode == EMERGENCY:
             observation = read_replicas.observe_without(self.effects, self.members, self.request.primary)
         else:
@@ -133,43 +136,48 @@ class Run:
     def member(self, name: str) -> Member:
         return next(m for m in self.members if m.name == name)
 
-    # --- how it is refused -------------------------------------------------------------------------------------------
+    # --- refusing ----------------------------------------------------------------------------------------------------
     def refuse(self, refusal: Refusal) -> NoReturn:
-        """:raises Refused: always."""
+        """Restart the stopped receivers, end the failover journal and raise the refusal.
+
+        :raises Refused: always.
+        """
         if self.frozen:
-            self.undo_freeze()
+            self.restart_receivers()
         if self.journal.begun:
             self.journal.write(END, how="refused", reasons=[r.as_result() for r in refusal.reasons])
         raise Refused(refusal, self.report)
 
-    def undo_freeze(self) -> None:
-        """Let the receivers run again, also those that were only connecting: nothing was promoted."""
+    def restart_receivers(self) -> None:
+        """Start the stopped receivers again, including those that were only connecting. Nothing was promoted."""
         for name, error in self.effects.start_receivers(self.frozen).items():
             if error:
-                self.report.notes.append(f"{name}: its receiver could not be started again: {error.message}")
+                self.report.notes.append(f"{name}: cannot restart the receiver: {error.message}")
         self.frozen = []
 
-    # --- what every promotion needs ----------------------------------------------------------------------------------
-    def free_appliers(self, replicas: Iterable[ServerState]) -> None:
-        """Replicas whose source side of semi-sync is on, by a configuration file or SET PERSIST, apply nothing: each
-        transaction waits for acknowledgements that nobody gives."""
+    # --- steps common to all promotions ------------------------------------------------------------------------------
+    def unblock_appliers(self, replicas: Iterable[ServerState]) -> None:
+        """Disable source-side semi-sync on replicas that have it enabled by a configuration file or SET PERSIST.
+
+        Such a replica applies nothing: each transaction waits for acknowledgements that no server sends.
+        """
         for state in replicas:
             if state.semi_sync.source_enabled and state.receiver and not state.writable:
                 try:
-                    self.effects.disarm(state.name, applier_may_wait=True)
+                    self.effects.disable_semi_sync(state.name, applier_may_wait=True)
                 except HaError as error:
                     self.report.notes.append(error.message)
 
-    def disarm(self, servers: Iterable[ServerState]) -> None:
-        """Before they follow somebody: the source side of semi-sync off, where it is on."""
+    def disable_semi_sync(self, servers: Iterable[ServerState]) -> None:
+        """Disable source-side semi-sync where it is enabled, before these servers become replicas."""
         for server in servers:
             if server.semi_sync.source_enabled:
-                self.effects.disarm(server.name)
+                self.effects.disable_semi_sync(server.name)
 
     def wait_applied(self, name: str, gtids: GtidSet) -> str:
-        """Wait as long as it works. Returns why it does not get there, or the empty text."""
+        """Wait while the applier makes progress. Return why it cannot apply the GTIDs, or "" on success."""
         urgent = self.request.mode == EMERGENCY
-        return Applying(self.effects, self.request.stall_timeout, urgent, self.report.notes.append).wait(name, gtids)
+        return ApplierWait(self.effects, self.request.stall_timeout, urgent, self.report.notes.append).wait(name, gtids)
 
     def next_term(
         self, start: Start, elected: Elected, following: Sequence[str], states: Mapping[str, ServerState], proof: str
@@ -188,7 +196,7 @@ class Run:
         )
 
     def write_promotion(self, start: Start, elected: Elected, proof: Proof) -> None:
-        """The point of no return: from here on a later run goes forward, with this evidence."""
+        """Journal the promotion and its proof. This is the point of no return: a later run rolls forward from it."""
         self.journal.write(
             "promote",
             elected=elected.name,
@@ -201,39 +209,46 @@ class Run:
         )
 
     def verify(self, new_primary: str, row: TermRow) -> Report:
-        """Enable events, check what the cluster is now, and re-point the read replicas. This ends the run."""
+        """Enable events, verify the resulting topology and re-point the read replicas. This ends the run."""
         with self.phase("verify"):
             self.report.events, failures = self.effects.enable_events(new_primary)
             self.report.notes += failures
-            seen = self.effects.observe()
-            after = diagnose(seen, acknowledgement=row.acknowledgement)
+            observation = self.effects.observe()
+            after = diagnose(observation, acknowledgement=row.acknowledgement)
             self.report.topology_after = {name: s.verdict for name, s in after.servers.items()}
             if after.primary != new_primary or after.servers[new_primary].verdict != verdicts.PRIMARY:
                 raise HaError(
                     "not_primary_after_all",
-                    f"{new_primary} was promoted and is {after.servers[new_primary].verdict} now",
+                    f"{new_primary} was promoted, but its state is now {after.servers[new_primary].verdict}",
                     evidence={"verdict": after.verdict, "reasons": list(after.reasons)},
-                    next_step="Run again.",
+                    next_step="Run the failover again.",
                 )
             self.report.errant.update({name: str(gtids) for name, gtids in after.errant.items()})
         names = read_replicas.in_service(self.members, row)
         if names:
             with self.phase("read_replicas"):
-                self._repoint_read_replicas(names, seen, new_primary, row)
+                self._repoint_read_replicas(names, observation, new_primary, row)
         self.journal.write(END, how="promoted", report=self.report.as_result())
         return self.report
 
-    def _repoint_read_replicas(self, names: Sequence[str], seen: Observation, new_primary: str, row: TermRow) -> None:
-        changed = read_replicas.repoint(self.effects, names, seen, new_primary, self.report)
+    def _repoint_read_replicas(
+        self, names: Sequence[str], observation: Observation, new_primary: str, row: TermRow
+    ) -> None:
+        changed = read_replicas.repoint(self.effects, names, observation, new_primary, self.report)
         if changed:
-            now = dataclasses.replace(seen, answers={**seen.answers, **self.effects.observe(changed).answers})
+            now = dataclasses.replace(
+                observation, answers={**observation.answers, **self.effects.observe(changed).answers}
+            )
             after = diagnose(now, acknowledgement=row.acknowledgement)
             self.report.topology_after.update({name: after.servers[name].verdict for name in changed})
 
 
-def require_behind(elected: Elected, row: TermRow, outcome: Mapping[str, Optional[HaError]]) -> None:
-    """:raises HaError: ``too_few_followers``, with what is in the way for each."""
-    ill = {name: error.message for name, error in outcome.items() if error}
-    refusal = plan.enough_follow(elected, row, [name for name in outcome if name not in ill], ill)
+def require_k_replicas(elected: Elected, row: TermRow, outcome: Mapping[str, Optional[HaError]]) -> None:
+    """Check that at least k semi-sync replicas replicate from the elected server.
+
+    :raises HaError: ``too_few_followers``, with the error of each replica that does not.
+    """
+    failures = {name: error.message for name, error in outcome.items() if error}
+    refusal = plan.enough_follow(elected, row, [name for name in outcome if name not in failures], failures)
     if refusal:
         raise refusal.as_error()

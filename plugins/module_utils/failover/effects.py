@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What a failover does to the servers: one effect each, every one with a deadline; on a member that is locked, on the
-connection that holds its lock.
+"""The executor of a failover: single operations on the servers, each with a deadline.
 
-A run knows only these verbs (``current_run.Effects``); the unit tests put a simulated cluster behind the same verbs
-and interrupt it between any two of them. Nothing here decides.
+On a locked member, operations use the connection that holds the lock. A run uses only these operations
+(``current_run.Effects``); the unit tests implement them with a simulated cluster and interrupt the run between any two.
+No decisions are made here.
 """
 
 from __future__ import annotations
@@ -31,26 +31,33 @@ from ..topology import lineage
 from ..topology.observe import Members
 
 FREEZE_SECONDS = 8.0
-"""STOP REPLICA waits for an attempt to connect that is under way; that ends after replica_net_timeout at the latest
-(``server/settings.py`` allows 8). A receiver whose source is gone without a trace is mostly in such an attempt."""
+"""Time limit for stopping a receiver. STOP REPLICA waits for a connection attempt in progress, which ends after
+replica_net_timeout at the latest (``server/settings.py`` allows 8). A receiver whose source vanished without closing
+the connection is usually in such an attempt.
+"""
 
 CONNECT_SECONDS = 5.0
-"""For a receiver to connect: a first attempt may fail, and the next one comes a second later (connect_retry)."""
+"""Time limit for a receiver to connect. The first attempt may fail; the next follows a second later (connect_retry)."""
 
-SILENT_SECONDS = 0.1
-"""For the answer of a server that a watcher has seen give none for seconds: it is asked once more, and not waited for.
-A look at the lab's members, connecting included, took 15 to 50 ms on a quiet machine (``observe`` in benchmarks)."""
+UNREACHABLE_SECONDS = 0.1
+"""Time limit for one more poll of a server that the manager has found unreachable for seconds. Polling the lab's
+members, including the connection, took 15 to 50 ms on an idle machine (``observe`` in benchmarks).
+"""
 
 WORK_SECONDS = 4.0
-"""For a look at what the applier does. It reads counters of many threads, on a server that is busy: up to a second with
-thirty processes for each core. Less than the time after which a lock falls on whoever is not spoken to meanwhile."""
+"""Time limit for reading the applier's activity. That reads counters of many threads on a busy server: up to a second
+with thirty processes per core. It is shorter than the idle time after which the locks on other members expire.
+"""
 
 _TIMED_OUT_LOCK = 1205
 
 
 @dataclasses.dataclass(frozen=True)
 class ReplicationLogin:
-    """How replicas log in at their source. ``password`` is a secret. ``ca``: a path on the replicas."""
+    """The credentials and options with which replicas connect to their source.
+
+    ``password`` is a secret. ``ca`` is a path on the replicas.
+    """
 
     user_prefix: str
     password: str = dataclasses.field(repr=False)
@@ -60,8 +67,10 @@ class ReplicationLogin:
 
 
 class LiveEffects:
-    """The effects on one cluster. ``deadline``: seconds for one effect on one server. ``silent``: a member that is not
-    expected to answer."""
+    """The operations on a real cluster.
+
+    ``deadline``: seconds for one operation on one server. ``silent``: a member that is expected to be unreachable.
+    """
 
     def __init__(
         self, members: Members, cluster: str, login: ReplicationLogin, *, deadline: float, silent: str = ""
@@ -72,7 +81,7 @@ class LiveEffects:
         self._locks = Locks(members, cluster, within=deadline)
         self._silent = silent
 
-    # --- seeing ------------------------------------------------------------------------------------------------------
+    # --- reading -----------------------------------------------------------------------------------------------------
     def clock(self) -> float:
         return time.monotonic()
 
@@ -86,7 +95,7 @@ class LiveEffects:
         others = [name for name in asked if name != self._silent]
         work = {
             "others": functools.partial(self._members.observe, others, within=self._deadline),
-            "silent": functools.partial(self._members.observe, [self._silent], within=SILENT_SECONDS),
+            "silent": functools.partial(self._members.observe, [self._silent], within=UNREACHABLE_SECONDS),
         }
         seen = in_parallel(work, within=self._deadline * 1.5)
         parts = [part for part in seen.values() if isinstance(part, Observation)]
@@ -94,14 +103,14 @@ class LiveEffects:
             if isinstance(part, HaError):
                 raise part
         if len(parts) != len(work):
-            raise defect("an observation that did not end at its own deadline")
+            raise defect("polling the members did not end at its deadline")
         answers = {**parts[0].answers, **parts[1].answers}
         return dataclasses.replace(
             parts[0], members=tuple(m for m in self._members.members if m.name in answers), answers=answers
         )
 
     def wait(self, seconds: float) -> None:
-        """Let time pass, for a window in which silence is evidence; as long as the locks are held.
+        """Sleep while keeping the locks alive, for example to see that the primary sends nothing.
 
         :raises HaError: ``lock_lost``.
         """
@@ -114,11 +123,11 @@ class LiveEffects:
             time.sleep(min(left, KEEP_EVERY))
 
     def blockers(self, name: str, older_than: float) -> list[dict[str, Any]]:
-        """Transactions of applications that have been open for longer than that many seconds."""
+        """Return the application transactions that have been open for more than ``older_than`` seconds."""
         return client_sessions.long_transactions(self._session(name), max(int(older_than), 1), within=self._deadline)
 
     def log_waits(self, name: str) -> bool:
-        """Whether no commit of that server comes to an end, because its disk is full."""
+        """Return whether the server cannot finish any commit because its disk is full."""
         try:
             return log_waits(self._session(name), within=self._deadline)
         except HaError:
@@ -126,42 +135,43 @@ class LiveEffects:
 
     # --- locks -------------------------------------------------------------------------------------------------------
     def lock(self, names: Sequence[str], required: int, wait: float) -> list[str]:
-        """Take the cluster's advisory lock on these members. From here on, all that is done to one of them is done on
-        the connection that holds its lock.
+        """Take the cluster's advisory lock on these members.
 
-        :param wait: seconds to wait for it, whole.
-        :raises HaError: ``locked`` with who holds it, when fewer than ``required`` could be taken; those taken are
-            released.
+        From then on, all operations on a locked member use the connection that holds its lock.
+
+        :param wait: whole seconds to wait for the lock.
+        :raises HaError: ``locked``, naming the holder, if fewer than ``required`` locks could be taken. Those that were
+            taken are released.
         """
         return self._locks.take(names, required, wait=int(wait))
 
     def keep_locks(self) -> None:
-        """Prove that every lock is still held.
+        """Check that every lock is still held, which also keeps it alive.
 
         :raises HaError: ``lock_lost``.
         """
         self._locks.check()
 
     def release_locks(self) -> None:
-        """Let the locks go. A connection that is gone has let go already."""
+        """Release the locks. A lost connection has already released its lock."""
         self._locks.release()
 
     def _session(self, name: str) -> Session:
-        """A member's connection; the one that holds its lock, if it is locked, and no other.
+        """Return a member's connection. For a locked member this is always the one that holds the lock.
 
-        :raises StatementFailed: ``lock_lost`` when that one is gone.
+        :raises StatementFailed: ``lock_lost`` if that connection is gone.
         """
         return self._members.session(name)
 
-    def _another(self, name: str) -> Session:
-        """A further connection to a member, for what has to be done beside a statement that waits."""
+    def _extra_session(self, name: str) -> Session:
+        """Open a second connection to a member, for work that must run while a statement waits on the first."""
         member = self._members.member(name)
         return Session.connect(name, member.host, member.port, self._members.login, within=self._deadline)
 
-    def _each(
+    def _on_each(
         self, names: Sequence[str], work: Callable[[Session], Any], within: Optional[float] = None
     ) -> dict[str, Optional[HaError]]:
-        """Run on each in parallel. None for a success, the error otherwise."""
+        """Run ``work`` on each member in parallel. Return None for each success and the error for each failure."""
         within = within or self._deadline
 
         def run(name: str) -> Any:
@@ -172,41 +182,41 @@ class LiveEffects:
         for name in names:
             value = outcome[name]
             if value is None:
-                value = HaError("deadline_exceeded", f"{name}: not done in time", evidence={"member": name})
+                value = HaError("deadline_exceeded", f"{name}: the operation timed out", evidence={"member": name})
             result[name] = value if isinstance(value, HaError) else None
         return result
 
-    # --- freezing ----------------------------------------------------------------------------------------------------
+    # --- stopping and starting replication threads -------------------------------------------------------------------
     def stop_receivers(self, names: Sequence[str]) -> dict[str, Optional[HaError]]:
-        """Freeze, in parallel: receiver off, also when it is only connecting; applier on."""
+        """Stop the receivers in parallel, including those that are only connecting. The appliers keep running."""
 
-        def freeze(session: Session) -> bool:
+        def stop(session: Session) -> bool:
             repoint.stop_receiver(session, within=FREEZE_SECONDS)
             return True
 
-        return self._each(names, freeze, FREEZE_SECONDS)
+        return self._on_each(names, stop, FREEZE_SECONDS)
 
     def start_receivers(self, names: Sequence[str]) -> dict[str, Optional[HaError]]:
-        """Undo a freeze."""
+        """Start the receivers again."""
 
-        def thaw(session: Session) -> bool:
+        def restart(session: Session) -> bool:
             repoint.start(session, within=self._deadline)
             return True
 
-        return self._each(names, thaw)
+        return self._on_each(names, restart)
 
     def start_appliers(self, names: Sequence[str]) -> dict[str, Optional[HaError]]:
         def apply(session: Session) -> bool:
             repoint.start_applier(session, within=self._deadline)
             return True
 
-        return self._each(names, apply)
+        return self._on_each(names, apply)
 
     # --- applying ----------------------------------------------------------------------------------------------------
     def applied(self, name: str, gtids: GtidSet, wait: float) -> tuple[bool, GtidSet, str]:
-        """Wait up to that many seconds until the server has executed the set.
+        """Wait up to ``wait`` seconds until the server has executed the GTIDs.
 
-        :returns: whether it has, what it has executed, and the applier's error if it stopped.
+        :returns: whether it has, the GTIDs it has executed, and the applier's error if the applier stopped.
         """
         session = self._session(name)
         if wait_executed(session, str(gtids), patience=wait, statement=self._deadline):
@@ -214,40 +224,43 @@ class LiveEffects:
         threads = repoint.read_threads(session, within=self._deadline)
         return gtids <= threads.executed, threads.executed, threads.applier_message if threads.applier_error else ""
 
-    def work(self, name: str) -> Work:
-        """What the server's applier does now, and who holds it up. On a connection of its own: a look that comes too
-        late must not cost the lock."""
-        session = self._another(name)
+    def applier_activity(self, name: str) -> Work:
+        """Return the applier's current activity and the sessions that block it.
+
+        Uses a separate connection, so that a timeout here does not lose the lock.
+        """
+        session = self._extra_session(name)
         try:
             return applier.look(session, within=WORK_SECONDS)
         finally:
             session.close()
 
     def end_session(self, name: str, session: int) -> str:
-        """End a client's session; what became of it as in ``client_sessions.end``."""
+        """Kill a client session, and return the outcome as ``client_sessions.end`` does."""
         return client_sessions.end(self._session(name), session, within=self._deadline)
 
-    # --- following ---------------------------------------------------------------------------------------------------
-    def follow(
+    # --- re-pointing -------------------------------------------------------------------------------------------------
+    def repoint_replicas(
         self, states: Sequence[ServerState], target: Member, *, acknowledge: bool
     ) -> dict[str, Optional[HaError]]:
-        """Make these servers follow the target, in parallel, without losing a relay log."""
-        return self._follow(states, target, acknowledge, self._deadline, lambda received: EMPTY)
+        """Re-point these servers to the target in parallel, keeping their relay logs."""
+        return self._repoint(states, target, acknowledge, self._deadline, lambda received: EMPTY)
 
-    def follow_unless_ahead(
+    def repoint_unless_ahead(
         self, states: Sequence[ServerState], target: Member, primary: ServerState
     ) -> dict[str, Optional[HaError]]:
-        """The same for read replicas. One with transactions that the primary lacks is stopped instead, and its error
-        is ``errant_transactions``.
+        """Re-point read replicas to the target, except those that have transactions which the primary lacks.
 
-        :raises HaError: the primary's history could not be read; nothing was changed.
+        Such a replica is stopped instead, and its error is ``errant_transactions``.
+
+        :raises HaError: the primary's promotion history could not be read; nothing was changed.
         """
         promotions = schema.read_promotions(self._session(primary.name), within=self._deadline)
-        return self._follow(
+        return self._repoint(
             states, target, False, FREEZE_SECONDS, lambda received: lineage.ahead(received, primary, promotions)
         )
 
-    def _follow(
+    def _repoint(
         self,
         states: Sequence[ServerState],
         target: Member,
@@ -255,7 +268,7 @@ class LiveEffects:
         within: float,
         errant: Callable[[GtidSet], GtidSet],
     ) -> dict[str, Optional[HaError]]:
-        def one(state: ServerState) -> Callable[[Session], bool]:
+        def repoint_one(state: ServerState) -> Callable[[Session], bool]:
             def work(session: Session) -> bool:
                 repoint.repoint(
                     session,
@@ -274,25 +287,25 @@ class LiveEffects:
 
             return work
 
-        work = {s.name: (lambda s=s: one(s)(self._session(s.name))) for s in states}
+        work = {s.name: (lambda s=s: repoint_one(s)(self._session(s.name))) for s in states}
         outcome = in_parallel(work, within=within * 1.5)
-        late = HaError("deadline_exceeded", "not done in time")
-        return {n: (v if isinstance(v, HaError) else None if v else late) for n, v in outcome.items()}
+        timed_out = HaError("deadline_exceeded", "the operation timed out")
+        return {n: (v if isinstance(v, HaError) else None if v else timed_out) for n, v in outcome.items()}
 
     def connected(self, names: Sequence[str], enough: Optional[int] = None) -> dict[str, Optional[HaError]]:
-        """Wait until the receivers of these servers are connected to whom they follow.
+        """Wait until the receivers of these servers are connected to their source.
 
-        :param enough: of how many; all of them by default. Who is late or ill does not hold up the others.
-        :returns: None for who is connected, what is in the way for the others.
+        :param enough: how many must be connected; all by default. A slow or failed replica does not delay the others.
+        :returns: None for each connected replica, and the error for each other one.
         """
         deadline = Deadline(CONNECT_SECONDS)
 
-        def look(session: Session) -> bool:
+        def check(session: Session) -> bool:
             repoint.require_connected(session, within=self._deadline)
             return True
 
         while True:
-            outcome = self._each(names, look)
+            outcome = self._on_each(names, check)
             count = len([error for error in outcome.values() if error is None])
             if count >= (len(names) if enough is None else enough) or deadline.over:
                 return outcome
@@ -300,23 +313,23 @@ class LiveEffects:
 
     # --- promoting ---------------------------------------------------------------------------------------------------
     def leave_source(self, state: ServerState, others: Sequence[Member] = ()) -> None:
-        """Stop following for good. Refuses while anything received is not executed: it would be thrown away.
+        """Remove the server's replication channel. Refuse if it has unapplied transactions, which would be lost.
 
-        :param others: who answers and has nothing that this server lacks.
+        :param others: reachable members that have no transaction which this server lacks.
         """
         session = self._session(state.name)
         within = self._deadline
-        threads = self._off(session)
+        threads = self._stop_receiver_if_applied(session)
         if threads.begun:
-            self._break_off(state, others)
-            threads = self._off(session)
+            self._roll_back_partial_transaction(state, others)
+            threads = self._stop_receiver_if_applied(session)
         if threads.configured:
             session.execute("STOP REPLICA FOR CHANNEL ''", within=within)
             session.execute("RESET REPLICA ALL FOR CHANNEL ''", within=within)
         semi_sync.set_acknowledge(session, False, within=within)
 
-    def _off(self, session: Session) -> repoint.Threads:
-        """Receive nothing more, with everything executed that was received.
+    def _stop_receiver_if_applied(self, session: Session) -> repoint.Threads:
+        """Stop the receiver, and check that everything received has been executed.
 
         :raises HaError: ``not_applied``.
         """
@@ -324,61 +337,64 @@ class LiveEffects:
         if threads.unapplied:
             raise HaError(
                 "not_applied",
-                f"{session.name} still has to execute {threads.unapplied}",
+                f"cannot promote {session.name}: it has not applied {threads.unapplied} yet",
                 evidence={"member": session.name, "unapplied": str(threads.unapplied)},
-                next_step="Run again.",
+                next_step="Run the failover again.",
             )
         return threads
 
-    def _break_off(self, state: ServerState, others: Sequence[Member]) -> None:
-        """End a transaction that came in half: its source died, and nobody has the rest.
+    def _roll_back_partial_transaction(self, state: ServerState, others: Sequence[Member]) -> None:
+        """Roll back a partly received transaction whose source died, and whose remainder no server has.
 
-        The applier waits for it, and when it is told to stop still does for a minute (``sql_slave_killed`` in the
-        server's rpl_replica.cc). As soon as another source speaks to it, it rolls the half back and is idle.
+        The applier waits for the remainder, and keeps waiting for a minute when it is stopped (``sql_slave_killed`` in
+        the server's rpl_replica.cc). As soon as the receiver connects to another source, the applier rolls the partial
+        transaction back and becomes idle.
 
         :raises HaError: ``applier_still_on``.
         """
         session = self._session(state.name)
         if not repoint.read_threads(session, within=self._deadline).begun:
-            return  # it had just come to the end of the last one
+            return  # the applier has just finished its last transaction
         for other in others:
-            failed = self.follow([state], other, acknowledge=False)[state.name]
+            failed = self.repoint_replicas([state], other, acknowledge=False)[state.name]
             if not failed and not repoint.read_to_an_end(session, within=CONNECT_SECONDS).begun:
                 return
         raise HaError(
             "applier_still_on",
-            f"{state.name}: the applier waits for the rest of a transaction whose source is gone",
+            f"cannot promote {state.name}: its applier is waiting for the rest of a transaction whose source is gone",
             evidence={"member": state.name, "asked": [other.name for other in others]},
-            next_step="Run again; it ends as soon as the server can reach one of the others.",
+            next_step="Run the failover again. The wait ends as soon as this server can reach another member.",
         )
 
-    def arm(self, name: str, k: int) -> int:
-        """The source side of semi-sync, complete, before any write is possible. It is not looked at: see there.
+    def enable_semi_sync(self, name: str, k: int) -> int:
+        """Enable source-side semi-sync before any write is possible, without reading its status back.
 
-        :returns: the commits without acknowledgement that the server has counted so far, in whatever part it played.
+        ``semi_sync.py`` explains why that check is not needed here.
+
+        :returns: the number of unacknowledged commits that the server has counted so far, in any role.
         """
         session = self._session(name)
-        semi_sync.arm(session, k, active_within=None, within=self._deadline)
+        semi_sync.enable_source(session, k, active_within=None, within=self._deadline)
         return int(semi_sync.status(session, "rpl_semi_sync_source_no_tx", within=self._deadline))
 
-    def disarm(self, name: str, *, applier_may_wait: bool = False) -> None:
-        """Turn the source side off, on a server that is read-only and where no commit waits; see there.
+    def disable_semi_sync(self, name: str, *, applier_may_wait: bool = False) -> None:
+        """Disable source-side semi-sync on a read-only server where no commit is waiting; see ``semi_sync.py``.
 
         :raises HaError: ``commits_wait``.
         """
-        semi_sync.disarm(self._session(name), applier_may_wait=applier_may_wait, within=self._deadline)
+        semi_sync.disable_source(self._session(name), applier_may_wait=applier_may_wait, within=self._deadline)
 
     def fence(self, name: str) -> list[str]:
-        """Take an old primary that answers offline, and end the sessions of those who are let in all the same.
+        """Set offline_mode on a reachable old primary, and kill the sessions that offline_mode does not end.
 
-        Commits that wait there go on waiting, with nobody left who could be told: semi-sync stays on, and
-        ``super_read_only`` is not asked for, since it waits for them. So they are not committed in the engine, and can
-        still be rolled back.
+        Waiting commits keep waiting, with no client left to receive an OK: semi-sync stays enabled, and
+        ``super_read_only`` is not set because it would wait for them. They are therefore not committed in the storage
+        engine and can still be rolled back.
 
-        :returns: the accounts whose sessions this one may not end.
-        :raises HaError: it could not be taken offline, or not asked who is there.
+        :returns: the accounts whose sessions this account is not allowed to kill.
+        :raises HaError: offline_mode could not be set, or the sessions could not be listed.
         """
-        session = self._another(name)
+        session = self._extra_session(name)
         try:
             session.execute("SET GLOBAL offline_mode = ON", within=self._deadline)
             others = [
@@ -386,50 +402,50 @@ class LiveEffects:
                 for client in client_sessions.clients(session, within=self._deadline)
                 if not client.killed and client.user != self._members.login.user
             ]
-            came = {client: client_sessions.end(session, client.id, within=self._deadline) for client in others}
-            return sorted({client.user for client, what in came.items() if what == client_sessions.REFUSED})
+            outcomes = {client: client_sessions.end(session, client.id, within=self._deadline) for client in others}
+            return sorted({client.user for client, what in outcomes.items() if what == client_sessions.REFUSED})
         finally:
             session.close()
 
     def open_writes(self, name: str) -> None:
-        """Take writes. Each flag is tried, whatever became of the other.
+        """Make the server writable. Each flag is tried even if the other fails.
 
-        Applications are let in last, and not where commits wait for nobody: who undoes a switchover may be late, and
-        another run may have deposed and disarmed that server meanwhile. Disarming asks for super_read_only, so it
-        cannot begin between that look and the flag.
+        ``read_only``, which blocks applications, is cleared last, and only if commits wait for acknowledgements: a
+        switchover rollback may run late, after another run has demoted the server and disabled semi-sync. Disabling
+        semi-sync requires super_read_only, so it cannot start between that check and the change of the flag.
 
-        :raises HaError: what failed, together; ``situation_changed`` when it is not armed.
+        :raises HaError: all failures combined; ``situation_changed`` if semi-sync is not enabled.
         """
         failed: list[HaError] = []
-        for flag, armed in (("super_read_only", False), ("read_only", True)):
+        for flag, needs_semi_sync in (("super_read_only", False), ("read_only", True)):
             try:
                 session = self._session(name)
-                if armed:
-                    self._require_armed(session)
+                if needs_semi_sync:
+                    self._require_semi_sync(session)
                 session.execute(f"SET GLOBAL {flag} = OFF", within=self._deadline)
             except HaError as error:
                 failed.append(error)
         if failed:
             raise together(failed)
 
-    def _require_armed(self, session: Session) -> None:
-        if semi_sync.armed_for(session, within=self._deadline):
+    def _require_semi_sync(self, session: Session) -> None:
+        if semi_sync.source_wait_count(session, within=self._deadline):
             return
         session.execute("SET GLOBAL super_read_only = ON", within=self._deadline)
         raise HaError(
             "situation_changed",
-            f"{session.name} does not wait for acknowledgements, so it takes no writes",
+            f"cannot make {session.name} writable: it does not wait for semi-sync acknowledgements",
             evidence={"member": session.name},
-            next_step="Run again: it is decided anew.",
+            next_step="Run the operation again; it plans from the current state.",
         )
 
     def close_writes(self, name: str, budget: float) -> None:
-        """Take no more writes, within the budget or not at all.
+        """Block writes within ``budget`` seconds, or leave the server writable.
 
-        The statement waits for every running commit and metadata lock. ``lock_wait_timeout`` counts whole seconds, so
-        a shorter budget is kept by killing the statement from another connection.
+        The statement waits for every running commit and metadata lock. ``lock_wait_timeout`` counts whole seconds, so a
+        shorter time limit is enforced by killing the statement from another connection.
 
-        :raises HaError: ``writes_not_blocked``; it was tried to switch both flags off again.
+        :raises HaError: ``writes_not_blocked``, after an attempt to clear both read-only flags again.
         """
         session = self._session(name)
         session.execute("SET SESSION lock_wait_timeout = %s", (max(int(budget + 0.999), 1),), within=self._deadline)
@@ -439,7 +455,7 @@ class LiveEffects:
                 "SET GLOBAL super_read_only = ON",
                 budget=budget,
                 within=self._deadline,
-                connect=functools.partial(self._another, name),
+                connect=functools.partial(self._extra_session, name),
             )
         except StatementFailed as error:
             if error.errno not in (_TIMED_OUT_LOCK, budgets.INTERRUPTED):
@@ -451,31 +467,31 @@ class LiveEffects:
         try:
             self.open_writes(name)
         except HaError:
-            # Whoever asked for the block undoes more than this, tries it again, and says what became of it.
+            # The caller's rollback tries this again, and reports the outcome.
             undone = ""
         return HaError(
             "writes_not_blocked",
-            f"{name}: writes could not be blocked within {budget:g} s{undone}",
+            f"cannot block writes on {name} within {budget:g} s{undone}",
             evidence={"member": name, "budget_s": budget, "errno": error.errno},
-            next_step="Look for a commit that waits, a long transaction or a metadata lock (SHOW PROCESSLIST).",
+            next_step="Run SHOW PROCESSLIST and look for a waiting commit, a long transaction or a metadata lock.",
         )
 
     def executed(self, name: str) -> GtidSet:
-        row = self._session(name).one("SELECT @@GLOBAL.gtid_executed AS gtids", within=self._deadline)
+        row = self._session(name).repoint_one("SELECT @@GLOBAL.gtid_executed AS gtids", within=self._deadline)
         return GtidSet.parse(str(row["gtids"]))
 
     def write_term(self, name: str, row: TermRow, wait: float) -> None:
-        """The first transaction of the new primary. That it returns means that k acknowledgers have it."""
+        """Write the membership record, the new primary's first transaction. On return, k semi-sync replicas have it."""
         schema.write_term(self._session(name), row, within=wait)
 
-    def testify(self, name: str, term: int) -> None:
-        """Commit the primary's heartbeat row. That it returns means that k acknowledgers follow it."""
+    def write_heartbeat(self, name: str, term: int) -> None:
+        """Commit the primary's heartbeat row. On return, k semi-sync replicas are known to replicate from it."""
         schema.write_heartbeat(self._session(name), term, within=CONNECT_SECONDS)
 
     def enable_events(self, name: str) -> tuple[list[str], list[str]]:
-        """Events came here disabled by replication; their home is here now. Their definers are kept.
+        """Enable the scheduled events that replication left disabled on the new primary, keeping their definers.
 
-        :returns: the events that were enabled, and a sentence for each that could not be: no reason to fail over back.
+        :returns: the enabled events, and a message for each that could not be enabled. That does not undo the failover.
         """
         session = self._session(name)
         rows = session.query(
@@ -496,7 +512,7 @@ class LiveEffects:
             except StatementFailed as error:
                 if error.code != "sql_error":
                     raise
-                failures.append(f"event {event} stays disabled: {error.message}")
+                failures.append(f"cannot enable event {event}: {error.message}")
             else:
                 enabled.append(event)
         return enabled, failures

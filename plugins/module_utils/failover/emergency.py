@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Replacing a primary that is dead or cut off, from top to bottom.
+"""Emergency failover: replace a primary that is dead or partitioned from its replicas.
 
-The order is the safety argument (docs/safety.md): nothing is elected before enough acknowledgers are frozen, nothing is
-promoted before the proof, nothing takes writes before it waits for acknowledgements, and the term row is the first
-transaction of the new primary.
+The order is the safety argument (docs/safety.md): no election before enough semi-sync replicas have a stopped receiver,
+no promotion before the zero-loss proof, no writes before semi-sync is enabled, and the membership record is the new
+primary's first transaction. ``election.elect_new_primary`` chooses the new primary.
 """
 
 from __future__ import annotations
@@ -19,55 +19,60 @@ from ..topology import diagnose as verdicts
 from ..topology import proof as proofs
 from ..topology.proof import Proof
 from ..topology.testimony import judge
-from . import plan
-from .current_run import Run, require_behind
+from . import election, plan
+from .current_run import Run, require_k_replicas
 from .plan import Elected, NextTerm, Start
 from .report import Report
 
 LISTEN_EVERY = 0.1
-"""Seconds between two looks at replicas that seem to be connected to a primary that does not answer: a crash shows as
-soon as they have noticed it."""
+"""Seconds between polls of replicas that still appear connected to an unreachable primary. A crash is detected as soon
+as they notice it.
+"""
 
 
 def replace_primary(run: Run, start: Start, observation: Observation) -> Report:
-    """:raises Refused: nothing was promoted, and the receivers run again."""
+    """Run an emergency failover: stop the receivers, elect the new primary, prove zero loss and promote it.
+
+    :raises Refused: nothing was promoted, and the receivers were started again.
+    """
     if start.needs_silence:
         with run.phase("silence"):
-            _wait_for_silence(run, start, observation)
-    frozen = _freeze(run, start)
+            _confirm_primary_down(run, start, observation)
+    frozen = _stop_receivers(run, start)
     elected = _elect_and_apply(run, start, frozen)
     proof, state = _prove(run, start, frozen, elected)
     return _promote(run, start, frozen, elected, proof, state)
 
 
-# --- silence --------------------------------------------------------------------------------------------------------
-def _wait_for_silence(run: Run, start: Start, before: Observation) -> None:
-    """A hung host closes no connection: its replicas seem connected. Listen for longer than a heartbeat takes.
+# --- confirm that the primary is down -------------------------------------------------------------------------------
+def _confirm_primary_down(run: Run, start: Start, before: Observation) -> None:
+    """Watch the replicas for longer than a heartbeat period, and refuse if they still receive from the primary.
 
-    A primary that has just died is still heard for a moment, while its replicas read what had reached them. It is
-    not refused for having been heard, but for not falling silent: within one window, for one window.
+    A hung host closes no connections, so its replicas appear connected. A primary that has just died also appears alive
+    for a moment, while its replicas read what had already reached them. The failover is therefore refused only if the
+    primary does not go quiet within one window and stay quiet for one window.
 
-    One that answers and whose disk is full is heard, for replicas get their heartbeats, and can commit nothing.
+    A reachable primary with a full disk still sends replication heartbeats, but cannot commit.
     """
     if start.cut and run.effects.log_waits(start.old_primary):
         run.report.notes.append(f"the disk of {start.old_primary} is full")
         return
     window = plan.silence_window(start, before)
-    patience = silent_at = run.effects.clock() + window
+    refuse_after = quiet_until = run.effects.clock() + window
     last = before
     while True:
-        run.effects.wait(min(LISTEN_EVERY, max(silent_at - run.effects.clock(), 0.0)))
-        after = _listen(run, start, before)
-        hearing = verdicts.heard_by(after, start.old_primary_uuid)
-        if not hearing or plan.shuts_down(after, start.old_primary, hearing):
+        run.effects.wait(min(LISTEN_EVERY, max(quiet_until - run.effects.clock(), 0.0)))
+        after = _poll_replicas(run, start, before)
+        connected = verdicts.heard_by(after, start.old_primary_uuid)
+        if not connected or plan.shuts_down(after, start.old_primary, connected):
             break
         now = run.effects.clock()
-        heard = plan.silence(start, last, after)
-        if heard and now >= patience:
-            run.refuse(heard)
-        if heard:
-            last, silent_at = after, now + window
-        elif now >= silent_at:
+        refusal = plan.silence(start, last, after)
+        if refusal and now >= refuse_after:
+            run.refuse(refusal)
+        if refusal:
+            last, quiet_until = after, now + window
+        elif now >= quiet_until:
             break
     if start.old_primary in before.answers and not start.cut:
         alive = plan.silence(start, last, run.effects.observe([start.old_primary]))
@@ -75,22 +80,22 @@ def _wait_for_silence(run: Run, start: Start, before: Observation) -> None:
             run.refuse(alive)
 
 
-def _listen(run: Run, start: Start, before: Observation) -> Observation:
-    """The replicas once more. A primary that did not answer is not waited for: it is asked in the end."""
+def _poll_replicas(run: Run, start: Start, before: Observation) -> Observation:
+    """Poll the replicas again. An unreachable primary is skipped here and polled once at the end."""
     after = run.effects.observe([n for n in before.answers if n != start.old_primary])
     silent = before.silent.get(start.old_primary)
     return dataclasses.replace(after, answers={**after.answers, silent.name: silent}) if silent else after
 
 
-# --- freeze ---------------------------------------------------------------------------------------------------------
-def _freeze(run: Run, start: Start) -> Observation:
-    """Stop the receivers of all registered acknowledgers that answer, and see which are held."""
+# --- stop the receivers ---------------------------------------------------------------------------------------------
+def _stop_receivers(run: Run, start: Start) -> Observation:
+    """Stop the receivers of all reachable registered semi-sync replicas, and return their state afterwards."""
     with run.phase("freeze"):
         run.journal.write("freeze", names=list(start.acknowledgers), old_primary=start.old_primary)
         run.frozen = list(start.acknowledgers)
         for name, error in run.effects.stop_receivers(start.acknowledgers).items():
             if error:
-                run.report.notes.append(f"{name} was not frozen: {error.message}")
+                run.report.notes.append(f"cannot stop the receiver of {name}: {error.message}")
         for name, error in run.effects.start_appliers(start.acknowledgers).items():
             if error:
                 run.report.notes.append(f"{name}: {error.message}")
@@ -99,78 +104,78 @@ def _freeze(run: Run, start: Start) -> Observation:
         refusal = plan.enough_held(start, after, run.request)
         if refusal:
             run.refuse(refusal)
-        run.free_appliers(after.states.values())
+        run.unblock_appliers(after.states.values())
     return after
 
 
 # --- elect, apply, prove --------------------------------------------------------------------------------------------
 def _elect_and_apply(run: Run, start: Start, frozen: Observation) -> Elected:
-    """Elect, and wait until it has applied everything. The next equal one if an applier is stuck."""
+    """Elect the new primary and wait until it has applied everything. If its applier stalls, elect an equal one."""
     excluded: dict[str, str] = {}
     while True:
         with run.phase("elect"):
             held = plan.held(start, frozen)
-            errant = _errant(run, start, frozen)
-            elected = plan.elect(run.request, start, held, run.members, errant, excluded=excluded)
+            errant = _find_errant_gtids(run, start, frozen)
+            elected = election.elect_new_primary(run.request, start, held, run.members, errant, excluded=excluded)
         if isinstance(elected, Refusal):
             run.refuse(elected)
         with run.phase("apply"):
             failure = run.wait_applied(elected.name, elected.received)
         if not failure:
             return elected
-        run.report.notes.append(f"{elected.name} has not applied what it received: {failure}")
+        run.report.notes.append(f"{elected.name} has not applied its relay log: {failure}")
         excluded[elected.name] = failure
 
 
-def _errant(run: Run, start: Start, observation: Observation) -> dict[str, GtidSet]:
+def _find_errant_gtids(run: Run, start: Start, observation: Observation) -> dict[str, GtidSet]:
     found = {}
     for server in plan.held(start, observation):
-        surplus = verdicts.errant(server, observation, None, start.old_primary_uuid)
-        # What a half-promoted server wrote itself is its own term row and events, not a stray transaction.
-        if surplus and not server.writable:
-            found[server.name] = surplus
+        errant_gtids = verdicts.errant(server, observation, None, start.old_primary_uuid)
+        # A partly promoted server's own transactions are its membership record and events. They are not errant.
+        if errant_gtids and not server.writable:
+            found[server.name] = errant_gtids
     run.report.errant.update({name: str(gtids) for name, gtids in found.items()})
     return found
 
 
 def _prove(run: Run, start: Start, frozen: Observation, elected: Elected) -> tuple[Proof, ServerState]:
-    """Look once more at all who are held, the elected one applied, and weigh what was gathered.
+    """Poll the stopped replicas again, now that the elected one has applied everything, and build the proof.
 
-    :returns: the proof, and the elected server as it was when proven.
+    :returns: the zero-loss proof, and the state of the elected server that it rests on.
     """
-    # Applying may have taken long: who is held is asked again, so that the proof speaks of now.
+    # Applying may have taken a long time. Poll again so that the proof describes the present state.
     again = run.effects.observe([s.name for s in plan.held(start, frozen)])
     now = again.states.get(elected.name)
     if now is None:
         raise HaError(
             "elected_lost",
-            f"{elected.name} no longer answers",
+            f"cannot promote {elected.name}: it became unreachable",
             evidence={"member": elected.name},
-            next_step="Run again: another server will be elected if enough are held.",
+            next_step="Run the failover again. It elects another server if enough receivers can be stopped.",
         )
     if now.term and now.term.revision > start.term.revision:
-        # It lay unapplied in a relay log: who may acknowledge has changed, so all that was counted is void.
-        run.undo_freeze()
+        # The record was unapplied in a relay log. The set of semi-sync replicas has changed, so all counts are void.
+        run.restart_receivers()
         raise HaError(
             "term_changed",
-            f"a newer term row came to light on {elected.name}: revision {now.term.revision}",
+            f"failover stopped: {elected.name} has a newer membership record (revision {now.term.revision})",
             evidence={"gone_by": start.term.revision, "seen": now.term.revision},
-            next_step="Run again: it is applied now and will be relied on.",
+            next_step="Run the failover again. The record is applied now and will be used.",
         )
     held = plan.held(start, again)
     testimony = judge(start.term, now, held)
     if testimony.reasons == ("semi_sync_unobserved",) and run.carried:
-        testimony = run.carried.for_this(start, now) or testimony
+        testimony = run.carried.if_applicable(start, now) or testimony
     facts = proofs.gather(start.term, now, held, testimony, at=run.effects.wall())
     return proofs.prove(start.term, now, held, testimony, facts), now
 
 
 # --- promote --------------------------------------------------------------------------------------------------------
 def _promote(run: Run, start: Start, frozen: Observation, elected: Elected, proof: Proof, state: ServerState) -> Report:
-    """Decide whether the proof is enough and who follows; then there is no way back."""
-    run.report.state_proof(proof)
+    """Check that the proof suffices, choose the new primary's replicas, and pass the point of no return."""
+    run.report.record_proof(proof)
     refusal = plan.may_promote(proof, run.request)
-    errant = _errant(run, start, frozen)
+    errant = _find_errant_gtids(run, start, frozen)
     followers = [
         s
         for s in frozen.states.values()
@@ -191,27 +196,28 @@ def _promote(run: Run, start: Start, frozen: Observation, elected: Elected, proo
 def finish(
     run: Run, start: Start, elected: Elected, decision: NextTerm, state: ServerState, followers: Sequence[ServerState]
 ) -> Report:
-    """From the journal's ``promote`` record on: acknowledgers, semi-sync, writable, term row, in this order. Everything
-    here may be done twice.
+    """Complete a promotion from the failover journal's ``promote`` record on. Every step is idempotent.
 
-    :param state: the elected server's.
+    The order is: re-point the semi-sync replicas, enable semi-sync, allow writes, write the membership record.
+
+    :param state: the state of the elected server.
     """
     run.effects.keep_locks()
     target, row = run.member(elected.name), decision.row
     with run.phase("acknowledgers"):
-        attached = run.effects.follow(followers, target, acknowledge=True) if followers else {}
+        attached = run.effects.repoint_replicas(followers, target, acknowledge=True) if followers else {}
         for name, error in attached.items():
             if error:
-                run.report.notes.append(f"{name} does not follow yet: {error.message}")
-        behind = [name for name, error in attached.items() if not error]
-        require_behind(elected, row, attached)
+                run.report.notes.append(f"{name} does not replicate from the new primary yet: {error.message}")
+        repointed = [name for name, error in attached.items() if not error]
+        require_k_replicas(elected, row, attached)
     with run.phase("arm"):
-        run.effects.leave_source(state, [run.member(name) for name in behind])
-        counted = run.effects.arm(elected.name, row.k)
-        # One that an interrupted run had opened may have counted commits of its clients: those are not taken out.
+        run.effects.leave_source(state, [run.member(name) for name in repointed])
+        counted = run.effects.enable_semi_sync(elected.name, row.k)
+        # If an interrupted run made it writable, the counter may include client commits. Do not discount those.
         row = dataclasses.replace(row, no_tx_base=0 if state.writable else counted)
-        # They have had the time of arming to connect; the first commit would wait for them in any case.
-        require_behind(elected, row, run.effects.connected(behind, row.k))
+        # The replicas had time to connect while semi-sync was enabled. The first commit would wait for them anyway.
+        require_k_replicas(elected, row, run.effects.connected(repointed, row.k))
     if start.cut:
         with run.phase("fence"):
             run.effects.keep_locks()
@@ -223,22 +229,22 @@ def finish(
         run.effects.write_term(elected.name, row, run.request.stall_timeout)
     run.report.changed = True
     run.report.promoted_at = run.effects.wall()
-    run.report.state_primary(elected.name, row)
+    run.report.record_primary(elected.name, row)
     return run.verify(elected.name, row)
 
 
 def _fence(run: Run, old_primary: str) -> None:
-    """Let nobody in to the old primary, which answers, before another one opens. The last thing before that:
-    whatever can fail has been done, and until then its clients can read there.
+    """Fence a reachable old primary, immediately before the new one becomes writable.
 
-    That it fails stops nothing: it can acknowledge nothing, and its keeper fences it as soon as it hears of the
-    new term.
+    By then every step that can fail is done, and until then the old primary's clients can still read. A failure here
+    does not stop the failover: the old primary cannot acknowledge commits, and its keeper fences it as soon as it
+    learns of the new term.
     """
     try:
         left = run.effects.fence(old_primary)
     except HaError as error:
-        run.report.notes.append(f"{old_primary} is not fenced: {error.message}")
+        run.report.notes.append(f"cannot fence {old_primary}: {error.message}")
     else:
         if left:
-            who = ", ".join(left)
-            run.report.notes.append(f"{old_primary} is fenced, and the sessions of {who} could not be ended there")
+            accounts = ", ".join(left)
+            run.report.notes.append(f"{old_primary} is fenced, but the sessions of {accounts} could not be killed")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The fault points of a failover: before and after each of its phases (``fault_points.py``)."""
+"""The fault injection points of a failover, before and after each phase (see ``fault_points.py``)."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Looking for runs that were interrupted, from outside: who watches wants to know, and changes nothing by looking."""
+"""Read-only detection of interrupted failover runs, for the manager."""
 
 from __future__ import annotations
 
@@ -13,14 +13,15 @@ from .. import durable_file, journal
 from ..journal import Unfinished
 
 QUIET = 10.0
-"""Seconds for which a journal was not written to, before it is asked whether its run is alive. Somebody who starts a
-run may find the lock taken in the moment of asking; and who interrupted a run may be about to run it again."""
+"""Seconds that a failover journal must be unmodified before the lock is probed to see whether its run is alive. The
+probe could make a starting run find the lock taken, and an operator who interrupted a run may be about to repeat it.
+"""
 
 
 class Interrupted:
-    """The journals on this host, of whatever user. Not for two threads. ``wall``: an argument for tests.
+    """Finder of interrupted runs in this host's failover journals, whichever user wrote them. Not thread-safe.
 
-    A journal that has ended is read once: it does not change any more.
+    A finished journal never changes, so it is read only once. ``wall`` is a clock that tests can replace.
     """
 
     def __init__(self, directory: str, *, wall: Callable[[], float] = time.time) -> None:
@@ -29,10 +30,10 @@ class Interrupted:
         self._ended: set[tuple[str, int, int]] = set()
 
     def of(self, cluster: str) -> Optional[Unfinished]:
-        """The newest run of that cluster that has not ended, and that nobody is at work on.
+        """Return the cluster's newest unfinished run, unless a process is still working on it.
 
-        :raises HaError: ``journal_damaged``, ``journal_unreadable``, ``journal_unwritable``: every run will be refused
-            because of it.
+        :raises HaError: ``journal_damaged``, ``journal_unreadable``, ``journal_unwritable``. Every run would be refused
+            for the same reason.
         """
         place = journal.place_of(self._directory, cluster)
         if not _usable(place):
@@ -43,27 +44,27 @@ class Interrupted:
                 continue
             run = journal.read_run(place, name)
             if run is None:
-                # Of one that has not begun more may come.
+                # The journal of a run that has not begun may still grow.
                 if abs(self._wall() - written_at) >= QUIET:
                     self._ended.add(stamp)
                 continue
-            if abs(self._wall() - written_at) < QUIET or _alive(os.path.join(place, journal.LOCK)):
+            if abs(self._wall() - written_at) < QUIET or _lock_is_held(os.path.join(place, journal.LOCK)):
                 return None
             return run
         return None
 
 
 def _usable(place: str) -> bool:
-    """Whether a cluster's directory is there. If not, a run has to be able to make it.
+    """Return whether the cluster's journal directory exists. If it does not, check that a run could create it.
 
     :raises HaError: ``journal_unwritable``.
     """
-    there = os.path.abspath(place)
-    while not os.path.lexists(there):
-        there = os.path.dirname(there)
-    found = there == os.path.abspath(place)
+    existing = os.path.abspath(place)
+    while not os.path.lexists(existing):
+        existing = os.path.dirname(existing)
+    found = existing == os.path.abspath(place)
     lock = os.path.join(place, journal.LOCK)
-    for path in (there, *([lock] if found and os.path.lexists(lock) else [])):
+    for path in (existing, *([lock] if found and os.path.lexists(lock) else [])):
         if not os.access(path, os.R_OK | os.W_OK | (0 if path == lock else os.X_OK)):
             raise journal.unwritable(path, PermissionError(errno.EACCES, os.strerror(errno.EACCES)))
     return found
@@ -71,14 +72,14 @@ def _usable(place: str) -> bool:
 
 def _stamp(path: str) -> tuple[tuple[str, int, int], float]:
     try:
-        about = os.stat(path, follow_symlinks=False)
+        stat = os.stat(path, follow_symlinks=False)
     except OSError as error:
         raise journal.unreadable(path, error) from error
-    return (path, about.st_mtime_ns, about.st_size), about.st_mtime
+    return (path, stat.st_mtime_ns, stat.st_size), stat.st_mtime
 
 
-def _alive(path: str) -> bool:
-    """Whether a run holds the lock of this host."""
+def _lock_is_held(path: str) -> bool:
+    """Return whether a run holds this host's failover lock."""
     try:
         handle = durable_file.open_file(path, os.O_RDONLY)
     except FileNotFoundError:

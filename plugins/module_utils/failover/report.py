@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What a run has to say: its report, and its refusal."""
+"""The report of a failover run, and the exception for a refused one."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from ..topology.proof import Proof
 
 @dataclasses.dataclass
 class Report:
-    """Grows while the run goes on. Times in ``phases``: milliseconds since it began."""
+    """The result of a run, filled in as it proceeds. Times in ``phases`` are milliseconds since the run began."""
 
     run_id: str
     mode: str
@@ -47,18 +47,18 @@ class Report:
     def as_result(self) -> dict[str, Any]:
         return dataclasses.asdict(self)
 
-    def state_proof(self, proof: Proof) -> None:
+    def record_proof(self, proof: Proof) -> None:
         self.zero_loss = proof.zero_loss
         self.proof = proof.as_result()
 
-    def state_primary(self, name: str, row: TermRow) -> None:
-        """The primary of that term."""
+    def record_primary(self, name: str, row: TermRow) -> None:
+        """Record the new primary, and the term, n and k of its membership record."""
         self.new_primary, self.new_primary_uuid = name, row.primary_uuid
         self.term, self.n, self.k = row.term, row.n, row.k
 
 
 class Refused(HaError):
-    """The run ended with a refusal; what it had done was undone."""
+    """The run was refused, and its changes were rolled back."""
 
     def __init__(self, refusal: Refusal, report: Report) -> None:
         error = refusal.as_error()

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Moving the primary while all is well: prepare, block writes, drain, promote, turn the old primary around.
+"""Planned switchover of a healthy cluster: prepare, block writes, drain, promote the target, demote the old primary.
 
-Until the target has executed everything, all of it can be undone, and is when anything fails.
+Until the target has executed everything, any failure rolls the switchover back. ``election.choose_switchover_target``
+chooses the target.
 """
 
 from __future__ import annotations
@@ -18,20 +19,27 @@ from ..topology import proof as proofs
 from ..topology.proof import Proof
 from ..topology.testimony import Testimony
 from . import plan
-from .current_run import Run, require_behind
+from .current_run import Run, require_k_replicas
 from .plan import Elected, Start
 from .report import Report
 
-LET_GO = 0.25
-"""Seconds between the new term and turning off semi-sync on the old primary. That statement takes up to a second and
-nobody can read a global variable there meanwhile; the keeper there, who looks all the time, has to see before that its
-server is read-only, or it holds on to the address for as long."""
-_GAINS = 0.9
-"""A round of catching up over the one before, at most: all of them end within ten times the first."""
+VIP_RELEASE_SECONDS = 0.25
+"""Seconds between writing the membership record and disabling semi-sync on the old primary. That statement takes up to
+a second and blocks all reads of global variables. The keeper there, which polls constantly, must see first that its
+server is read-only, or it keeps the VIP for that long.
+"""
+_CATCH_UP_RATIO = 0.9
+"""The longest that a catch-up round may take relative to the previous one. All rounds total at most ten times the
+first.
+"""
 
 
 def move_primary(run: Run, start: Start, observation: Observation) -> Report:
-    """:raises HaError: writes go on at the old primary, but for what ``not_undone`` in its evidence says."""
+    """Run a switchover to ``start.target``.
+
+    :raises HaError: the switchover was rolled back and the old primary accepts writes, except as ``not_undone`` in the
+        evidence says.
+    """
     blockers = run.effects.blockers(start.old_primary, run.request.block_budget)
     refusal = plan.quick_enough(start, blockers)
     if refusal:
@@ -42,9 +50,9 @@ def move_primary(run: Run, start: Start, observation: Observation) -> Report:
     run.journal.write("switch", start=dataclasses.asdict(start), ahead=list(ahead))
     try:
         with run.phase("prepare"):
-            run.free_appliers(state for name, state in states.items() if name != start.old_primary)
-            _follow_all(run, [states[n] for n in ahead], run.member(start.target))
-            # A receiver that still has to connect would do so at the cost of the blocked time.
+            run.unblock_appliers(state for name, state in states.items() if name != start.old_primary)
+            _repoint_all(run, [states[n] for n in ahead], run.member(start.target))
+            # A receiver that connected later would extend the time for which writes are blocked.
             _raise_first(run.effects.connected(ahead))
             _catch_up(run, start)
         with run.phase("block"):
@@ -53,22 +61,25 @@ def move_primary(run: Run, start: Start, observation: Observation) -> Report:
         with run.phase("drain"):
             final = run.effects.executed(start.old_primary)
             _drain(run, start, final)
-            # The last moment at which all can be undone.
+            # The last point at which the switchover can be rolled back.
             run.effects.keep_locks()
     except HaError as error:
-        left = _roll_back(run, start, states, ahead)
-        if left:
-            error.evidence["not_undone"] = [failure.message for failure in left]
+        failures = _roll_back(run, start, states, ahead)
+        if failures:
+            error.evidence["not_undone"] = [failure.message for failure in failures]
         raise
     elected = Elected(target.name, target.server_uuid, final, ("executed everything the old primary had",))
     return _promote(run, start, elected, states, ahead)
 
 
 # --- before the point of no return ----------------------------------------------------------------------------------
-def _follow_all(run: Run, states: Sequence[ServerState], target: Member) -> None:
-    """:raises HaError: the first failure."""
+def _repoint_all(run: Run, states: Sequence[ServerState], target: Member) -> None:
+    """Re-point these servers to the target as semi-sync replicas.
+
+    :raises HaError: the first failure.
+    """
     if states:
-        _raise_first(run.effects.follow(states, target, acknowledge=True))
+        _raise_first(run.effects.repoint_replicas(states, target, acknowledge=True))
 
 
 def _raise_first(outcome: Mapping[str, Optional[HaError]]) -> None:
@@ -78,7 +89,7 @@ def _raise_first(outcome: Mapping[str, Optional[HaError]]) -> None:
 
 
 def _catch_up(run: Run, start: Start) -> None:
-    """More is written while the target catches up: again and again, until little is left or it gains nothing."""
+    """Let the target catch up in rounds while writes continue, until its lag is small or stops shrinking."""
     before = float("inf")
     while True:
         began = run.effects.clock()
@@ -86,12 +97,12 @@ def _catch_up(run: Run, start: Start) -> None:
         if failure:
             raise HaError(
                 "target_behind",
-                f"{start.target} does not catch up: {failure}",
+                f"cannot switch over: {start.target} is not catching up: {failure}",
                 evidence={"member": start.target},
-                next_step="Nothing was changed. Wait until its lag is gone, or name another server.",
+                next_step="Nothing was changed. Wait until its replication lag is gone, or choose another server.",
             )
         took = run.effects.clock() - began
-        if took < run.request.block_budget / 4 or took > before * _GAINS:
+        if took < run.request.block_budget / 4 or took > before * _CATCH_UP_RATIO:
             return
         before = took
 
@@ -104,7 +115,7 @@ def _drain(run: Run, start: Start, final: GtidSet) -> None:
             f"{start.target} did not execute the last transactions within {run.request.block_budget:g} s"
             + (f": {error}" if error else ""),
             evidence={"lacks": str(final - executed)},
-            next_step="Writes go on at the old primary. Run again when it is less busy.",
+            next_step="The old primary accepts writes again. Run the switchover again when the load is lower.",
         )
 
 
@@ -112,7 +123,7 @@ def _drain(run: Run, start: Start, final: GtidSet) -> None:
 def _promote(
     run: Run, start: Start, elected: Elected, states: Mapping[str, ServerState], ahead: Sequence[str]
 ) -> Report:
-    """Nothing is written any more and the target has everything: promote it, and turn the old primary around."""
+    """Promote the target and demote the old primary. Writes are blocked, and the target has executed everything."""
     old = states.get(start.old_primary)
     following = [n for n in start.acknowledgers if n != elected.name]
     if old is not None:
@@ -120,25 +131,25 @@ def _promote(
     proof = _proof(start, elected, run.effects.wall())
     decision = run.next_term(start, elected, following, states, proof.zero_loss)
     if isinstance(decision, Refusal):
-        left = _roll_back(run, start, states, ahead)
-        if left:
+        failures = _roll_back(run, start, states, ahead)
+        if failures:
             # A refusal leaves nothing half done.
-            raise together(left)
+            raise together(failures)
         run.refuse(decision)
-    run.report.state_proof(proof)
+    run.report.record_proof(proof)
     run.write_promotion(start, elected, proof)
     rest = [states[n] for n in following if n not in ahead and n != start.old_primary]
-    turn = [old] if old is not None else []
+    to_demote = [old] if old is not None else []
     with run.phase("arm"):
         run.effects.leave_source(states[elected.name])
-        row = dataclasses.replace(decision.row, no_tx_base=run.effects.arm(elected.name, decision.row.k))
-    # The old primary and whoever stayed with it follow before the term row, whose commit may need their
-    # acknowledgement; the row is the first transaction they can acknowledge.
+        row = dataclasses.replace(decision.row, no_tx_base=run.effects.enable_semi_sync(elected.name, decision.row.k))
+    # Re-point the old primary and the replicas that stayed on it before writing the membership record, whose commit may
+    # need their acknowledgement. The record is the first transaction that they can acknowledge.
     early = len(ahead) < row.k
     if early:
-        _turn_around(run, turn, rest, elected)
-        behind = [n for n in following if n in states]
-        require_behind(elected, row, run.effects.connected(behind, row.k))
+        _demote(run, to_demote, rest, elected)
+        replicas = [n for n in following if n in states]
+        require_k_replicas(elected, row, run.effects.connected(replicas, row.k))
     with run.phase("open"):
         run.effects.keep_locks()
         run.effects.open_writes(elected.name)
@@ -146,14 +157,14 @@ def _promote(
         run.effects.write_term(elected.name, row, run.request.stall_timeout)
     run.report.changed = True
     run.report.promoted_at = run.effects.wall()
-    run.report.state_primary(elected.name, row)
+    run.report.record_primary(elected.name, row)
     if not early:
-        _turn_around(run, turn, rest, elected, let_go=LET_GO)
+        _demote(run, to_demote, rest, elected, vip_release=VIP_RELEASE_SECONDS)
     return run.verify(elected.name, row)
 
 
 def _proof(start: Start, elected: Elected, at: float) -> Proof:
-    """With the old primary alive and read-only, its own gtid_executed is all that was ever acknowledged."""
+    """Build the zero-loss proof: the old primary is read-only, so its gtid_executed has every acknowledged commit."""
     executed = str(elected.received)
     fact = proofs.Fact("contains", start.old_primary_uuid, {"executed_by_old_primary": executed}, at)
     done = proofs.Fact("applied", elected.server_uuid, {"executed": executed}, at)
@@ -169,68 +180,70 @@ def _proof(start: Start, elected: Elected, at: float) -> Proof:
     )
 
 
-def _turn_around(
-    run: Run, old: Sequence[ServerState], rest: Sequence[ServerState], elected: Elected, *, let_go: float = 0.0
+def _demote(
+    run: Run, old: Sequence[ServerState], rest: Sequence[ServerState], elected: Elected, *, vip_release: float = 0.0
 ) -> None:
     with run.phase("demote"):
-        if old and let_go:
-            run.effects.wait(let_go)
+        if old and vip_release:
+            run.effects.wait(vip_release)
         for state in old:
-            run.effects.disarm(state.name)
-        for name, error in run.effects.follow([*rest, *old], run.member(elected.name), acknowledge=True).items():
+            run.effects.disable_semi_sync(state.name)
+        for name, error in run.effects.repoint_replicas(
+            [*rest, *old], run.member(elected.name), acknowledge=True
+        ).items():
             if error:
-                run.report.notes.append(f"{name} does not follow yet: {error.message}")
+                run.report.notes.append(f"{name} does not replicate from the new primary yet: {error.message}")
 
 
-# --- the way back ---------------------------------------------------------------------------------------------------
+# --- rollback -------------------------------------------------------------------------------------------------------
 def _roll_back(run: Run, start: Start, states: Mapping[str, ServerState], ahead: Sequence[str]) -> list[HaError]:
-    """Writes go on at the old primary, and everybody follows it again.
+    """Make the old primary writable again, and re-point the replicas back to it.
 
-    :returns: what could not be undone. Then the journal has no end, and the next run undoes the rest.
+    :returns: the steps that failed. If there are any, the failover journal stays open and the next run retries them.
     """
-    left = _open_again(run, start.old_primary)
-    left += _follow_again(run, start.old_primary, [states[n] for n in ahead])
-    if left:
+    failures = _reopen_old_primary(run, start.old_primary)
+    failures += _repoint_back(run, start.old_primary, [states[n] for n in ahead])
+    if failures:
         run.journal.write("not undone", notes=run.report.notes)
     else:
         run.journal.write(END, how="rolled back", notes=run.report.notes)
-    return left
+    return failures
 
 
 def undo_interrupted(run: Run, start: Start, old: ServerState, ahead: Sequence[ServerState]) -> None:
-    """Undo the switchover of an earlier run whose promotion had not begun.
+    """Roll back an earlier run's switchover whose promotion had not begun.
 
-    :param ahead: who may follow the target already.
-    :raises HaError: the old primary could not be opened. Who does not follow it again is noted.
+    :param ahead: the servers that may already replicate from the target.
+    :raises HaError: the old primary could not be made writable. Replicas that cannot be re-pointed are only noted.
     """
     reopen = not old.writable and old.semi_sync.source_enabled
-    astray = [s for s in ahead if not s.follows(start.old_primary_uuid)]
-    failed = _open_again(run, old.name) if reopen else []
-    run.disarm(astray)
-    _follow_again(run, old.name, astray)
+    to_repoint = [s for s in ahead if not s.follows(start.old_primary_uuid)]
+    failed = _reopen_old_primary(run, old.name) if reopen else []
+    run.disable_semi_sync(to_repoint)
+    _repoint_back(run, old.name, to_repoint)
     if failed:
         raise failed[0]
     if reopen:
-        # While it took no writes its keeper could commit no heartbeat: the last one may be stale by now.
-        run.effects.testify(old.name, start.term.term)
+        # The keeper could not commit heartbeats while the server was read-only, so the last one may be stale.
+        run.effects.write_heartbeat(old.name, start.term.term)
 
 
-def _open_again(run: Run, old_primary: str) -> list[HaError]:
-    """Let the old primary take writes. A failure is noted and returned: it keeps nothing else from being tried."""
+def _reopen_old_primary(run: Run, old_primary: str) -> list[HaError]:
+    """Make the old primary writable. A failure is noted and returned, so that the other steps are still tried."""
     try:
         run.effects.open_writes(old_primary)
     except HaError as error:
-        run.report.notes.append(f"{old_primary} does not take writes again: {error.message}")
+        run.report.notes.append(f"cannot make {old_primary} writable again: {error.message}")
         return [error]
     return []
 
 
-def _follow_again(run: Run, old_primary: str, servers: Sequence[ServerState]) -> list[HaError]:
-    """Let these follow the old primary. Failures as in ``_open_again``."""
+def _repoint_back(run: Run, old_primary: str, servers: Sequence[ServerState]) -> list[HaError]:
+    """Re-point these servers back to the old primary. Failures are noted and returned."""
     if not servers:
         return []
-    outcome = run.effects.follow(servers, run.member(old_primary), acknowledge=True)
+    outcome = run.effects.repoint_replicas(servers, run.member(old_primary), acknowledge=True)
     failed = {name: error for name, error in outcome.items() if error}
     for name, error in failed.items():
-        run.report.notes.append(f"{name} does not follow {old_primary} again: {error.message}")
+        run.report.notes.append(f"cannot re-point {name} back to {old_primary}: {error.message}")
     return list(failed.values())

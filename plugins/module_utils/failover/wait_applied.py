@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Waiting until a server has applied what it received: as long as it works, and no longer than that.
+"""Waiting for a server to apply its relay log, for as long as the applier makes progress.
 
-In an emergency everybody waits for this one server, so a client that keeps its applier from working is ended: it can
-only have read, for the server takes no writes.
+In an emergency failover all clients wait for this server, so a session that blocks its applier is killed. That session
+can only have read, because the server is read-only.
 """
 
 from __future__ import annotations
@@ -17,60 +17,64 @@ from ..server import client_sessions
 from ..server.applier_progress import Pace, Work
 
 APPLY_SLICE = 0.5
-"""Seconds of one wait for the applier; between two the locks are kept alive and it is seen whether it works."""
+"""Seconds of one wait for the applier. Between waits, the locks are kept alive and the applier's progress is checked.
+"""
 
-LEAVE_ALONE = 2.0
-"""Seconds for which a client may go on holding what the applier waits for: most let go by themselves."""
+KILL_BLOCKER_AFTER = 2.0
+"""Seconds for which a client may hold a lock that the applier needs. Most clients release it sooner."""
 
 
 class Effects(Protocol):
-    """Those of the verbs of ``effects.LiveEffects`` that this needs."""
+    """The operations of ``effects.LiveEffects`` that this module uses."""
 
     def clock(self) -> float: ...
     def keep_locks(self) -> None: ...
     def applied(self, name: str, gtids: GtidSet, wait: float) -> tuple[bool, GtidSet, str]: ...
-    def work(self, name: str) -> Work: ...
+    def applier_activity(self, name: str) -> Work: ...
     def end_session(self, name: str, session: int) -> str: ...
 
 
 @dataclasses.dataclass(frozen=True)
-class Applying:
-    """``stall_timeout``: seconds without any work after which a server is given up. ``urgent``: nobody serves
-    meanwhile. ``say``: takes a sentence for the report."""
+class ApplierWait:
+    """A wait for the applier.
+
+    ``stall_timeout``: seconds without progress after which the wait fails. ``urgent``: the cluster has no primary
+    meanwhile. ``note``: adds a message to the report.
+    """
 
     effects: Effects
     stall_timeout: float
     urgent: bool
-    say: Callable[[str], None]
+    note: Callable[[str], None]
 
     def wait(self, name: str, gtids: GtidSet) -> str:
-        """Returns why it does not get there, or the empty text."""
+        """Wait until the server has applied the GTIDs. Return why it cannot, or "" on success."""
         pace = Pace(self.stall_timeout, self.effects.clock())
-        asked: set[int] = set()
+        tried: set[int] = set()
         while True:
             done, _executed, error = self.effects.applied(name, gtids, APPLY_SLICE)  # pylint: disable=unpacking-non-sequence
             if done:
                 return ""
             if error:
                 return f"its applier stopped: {error}"
-            # A look that failed says nothing; a server that is gone shows in the next wait.
+            # A failed poll proves nothing. If the server is gone, the next wait fails.
             with contextlib.suppress(HaError):
-                pace.note(self.effects.work(name), self.effects.clock())
+                pace.note(self.effects.applier_activity(name), self.effects.clock())
             now = self.effects.clock()
             stuck = pace.stuck(now)
             if stuck:
                 return stuck
-            if self.urgent and pace.last and pace.last.waits and pace.still(now) >= LEAVE_ALONE:
-                self._end_holders(name, pace.last, asked)
+            if self.urgent and pace.last and pace.last.waits and pace.still(now) >= KILL_BLOCKER_AFTER:
+                self._kill_blockers(name, pace.last, tried)
             self.effects.keep_locks()
 
-    def _end_holders(self, name: str, work: Work, asked: set[int]) -> None:
+    def _kill_blockers(self, name: str, work: Work, tried: set[int]) -> None:
         for holder in work.holders:
-            if holder.id in asked:
+            if holder.id in tried:
                 continue
-            asked.add(holder.id)
+            tried.add(holder.id)
             outcome = self.effects.end_session(name, holder.id)
             if outcome == client_sessions.ENDED:
-                self.say(f"{name}: ended {holder}: the applier was {work.waits[:1].lower()}{work.waits[1:]}")
+                self.note(f"{name}: killed {holder}: the applier was {work.waits[:1].lower()}{work.waits[1:]}")
             elif outcome == client_sessions.REFUSED:
-                self.say(f"{name}: {holder} may not be ended by this account, and holds up the applier")
+                self.note(f"{name}: {holder} blocks the applier, and this account is not allowed to kill it")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A lossless cluster of scratch servers with a stand-in for the keeper, and failovers run as processes of their own."""
+"""A lossless cluster of scratch servers with a fake keeper, and failovers that run as subprocesses."""
 
 from __future__ import annotations
 
@@ -45,22 +45,22 @@ class Failover:
 
 @pytest.fixture
 def lossless(fresh: Any, tmp_path: Path) -> Iterator[Any]:
-    """``lossless(3)``: a cluster with a beating heart on s1, as ``(cluster, failover)``."""
+    """Return a factory: ``lossless(3)`` gives ``(cluster, failover)``, with heartbeats being written on s1."""
     hearts: list[Heart | Mouth] = []
 
-    def new_mouth(cluster: Any) -> Mouth:
+    def start_out_of_band_heartbeat(cluster: Any) -> Mouth:
         hearts.append(Mouth(cluster))
         return hearts[-1]
 
-    def make(count: int = 3, **wish: Any) -> tuple[Any, Failover]:
+    def make(count: int = 3, **desired: Any) -> tuple[Any, Failover]:
         import scratch
 
         cluster = fresh(count)
-        cluster.converge(**wish)
+        cluster.converge(**desired)
         hearts.append(Heart(cluster, 1, 1))
         cluster.heart = hearts[-1]
-        cluster.new_mouth = lambda: new_mouth(cluster)
-        cluster.new_heart = lambda number, term: hearts.append(Heart(cluster, number, term))
+        cluster.start_out_of_band_heartbeat = lambda: start_out_of_band_heartbeat(cluster)
+        cluster.start_heartbeat = lambda number, term: hearts.append(Heart(cluster, number, term))
         return cluster, Failover(cluster, scratch, tmp_path / "journal")
 
     yield make

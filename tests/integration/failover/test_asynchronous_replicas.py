@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Read replicas and delayed replicas on real servers: convergence, switchover, failover, and being ahead."""
+"""Read replicas and delayed replicas on real servers: convergence, switchover, failover and errant transactions."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def follows(replica: Any, source: Any) -> bool:
 
 
 def configured(cluster: Any, **roles: dict[str, Any]) -> list[dict[str, Any]]:
-    """Converge to these roles; the module's ``members``."""
+    """Converge to these roles, and return the module's ``members``."""
     cluster.converge(members=cluster.members(**roles))
     assert not cluster.converge(members=cluster.members(**roles)).changed
     return [s.as_member(zone=f"z{s.number}", city="one", **roles.get(s.name, {})) for s in cluster.servers]
@@ -60,7 +60,7 @@ def test_roles_change_and_a_delay_survives_a_switchover_and_a_restart(lossless: 
 
     killed = failover.start(mode="planned", primary="s2", members=members, fault="read_replicas:before")
     assert killed.wait(60) == -signal.SIGKILL
-    cluster.new_heart(2, 2)
+    cluster.start_heartbeat(2, 2)
     done = failover(mode="planned", primary="s2", members=members)
     assert done["read_replicas"] == {"s3": "follows", "s4": "follows"}
     eventually(lambda: follows(s3, s2) and follows(s4, s2))
@@ -76,7 +76,7 @@ def test_roles_change_and_a_delay_survives_a_switchover_and_a_restart(lossless: 
     eventually(lambda: rows(s4) == [1] and s2.status("Rpl_semi_sync_source_clients") == "3")
 
 
-def test_replicas_that_are_ahead_are_stopped_and_a_hung_one_is_not_waited_for(lossless: Any) -> None:
+def test_errant_read_replicas_are_stopped_and_a_hung_one_is_not_waited_for(lossless: Any) -> None:
     cluster, failover = lossless(5)
     s1, s2, s3, s4, s5 = cluster.servers
     s1.sql(*TABLE)
@@ -100,9 +100,9 @@ def test_replicas_that_are_ahead_are_stopped_and_a_hung_one_is_not_waited_for(lo
         docker("unpause", s4.container)
     assert done["zero_loss"] == "proven"
     assert done["read_replicas"] == {"s4": "unreachable", "s5": "ahead"}
-    assert sorted(done["topology_before"]) == ["s1", "s2", "s3"], "read replicas were asked before the promotion"
+    assert sorted(done["topology_before"]) == ["s1", "s2", "s3"], "read replicas were polled before the promotion"
 
-    with pytest.raises(HaError, match="only s4 has"):
+    with pytest.raises(HaError, match="s4 has errant transactions:"):
         cluster.maintain("follow", "s4")
     assert [s.replica()["Replica_IO_Running"] for s in (s4, s5)] == ["No", "No"]
     assert s5.replica()["Replica_SQL_Running"] == "No" and rows(s5) == []

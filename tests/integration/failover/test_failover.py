@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""``mysql_failover`` on real servers: it acts, its answer is asserted, then the servers are asked independently."""
+"""``mysql_failover`` on real servers: its result is asserted, then the servers are queried independently."""
 
 from __future__ import annotations
 
@@ -44,13 +44,13 @@ def test_a_planned_switchover_and_back(lossless: Any) -> None:
     again = failover(mode="planned", primary="s2")
     assert not again["changed"] and not again.get("failed")
 
-    cluster.new_heart(2, 2)
+    cluster.start_heartbeat(2, 2)
     back = failover(mode="planned", primary="s1")
     assert back["changed"] and back["term"] == 3
     assert [writable(s) for s in (s1, s2, s3)] == [True, False, False]
 
 
-def test_a_crash_is_proven_and_every_event_comes_along(lossless: Any) -> None:
+def test_failover_after_a_crash_is_proven_and_enables_events(lossless: Any) -> None:
     cluster, failover = lossless(3)
     s1, s2, s3 = cluster.servers
     s1.sql(*TABLE, "CREATE USER app_owner@localhost IDENTIFIED BY 'x'", "GRANT ALL ON app.* TO app_owner@localhost")
@@ -72,7 +72,7 @@ def test_a_crash_is_proven_and_every_event_comes_along(lossless: Any) -> None:
     eventually(lambda: rows(other) == [1, 2, 3])
 
 
-def test_one_acknowledger_missing_promotes_nothing_and_leaves_the_other_as_it_was(lossless: Any) -> None:
+def test_missing_semi_sync_replica_refuses_failover_and_restores_the_other(lossless: Any) -> None:
     cluster, failover = lossless(3)
     s1, s2, s3 = cluster.servers
     s3.kill()
@@ -86,7 +86,7 @@ def test_one_acknowledger_missing_promotes_nothing_and_leaves_the_other_as_it_wa
     s2.sql("SELECT 1")
 
 
-def test_semi_sync_that_was_off_is_not_proven_and_a_person_may_override(lossless: Any) -> None:
+def test_disabled_semi_sync_is_unproven_and_an_operator_can_override(lossless: Any) -> None:
     cluster, failover = lossless(3)
     s1, s2, s3 = cluster.servers
     s1.sql(*TABLE)
@@ -105,14 +105,14 @@ def test_semi_sync_that_was_off_is_not_proven_and_a_person_may_override(lossless
     assert new.value("(SELECT proof FROM lossless_ha.term ORDER BY revision DESC LIMIT 1)") == "unproven"
 
 
-def test_a_live_primary_is_left_alone(lossless: Any) -> None:
+def test_failover_is_refused_while_the_primary_is_alive(lossless: Any) -> None:
     cluster, failover = lossless(3)
     refused = failover(mode="emergency")
     assert refused["failed"] and refused["code"] == "primary_alive"
     assert writable(cluster.servers[0])
 
 
-def test_a_transaction_that_holds_up_the_block_leaves_writes_where_they_were(lossless: Any) -> None:
+def test_switchover_is_rolled_back_if_writes_cannot_be_blocked(lossless: Any) -> None:
     cluster, failover = lossless(3)
     s1, s2, s3 = cluster.servers
     s1.sql(*TABLE)
@@ -127,7 +127,7 @@ def test_a_transaction_that_holds_up_the_block_leaves_writes_where_they_were(los
     eventually(lambda: rows(s2) == rows(s3) == [1, 2, 3])
 
 
-def test_an_open_transaction_older_than_the_budget_is_named(lossless: Any) -> None:
+def test_transaction_older_than_the_block_time_limit_is_reported(lossless: Any) -> None:
     cluster, failover = lossless(3)
     s1 = cluster.servers[0]
     s1.sql(*TABLE)
@@ -148,7 +148,7 @@ def test_an_open_transaction_older_than_the_budget_is_named(lossless: Any) -> No
     ["lock:after", "freeze:before", "freeze:after", "apply:after", "acknowledgers:after", "arm:after", "open:after"]
     + ["term:before", "term:after", "verify:before"],
 )
-def test_killed_in_an_emergency_and_run_again(lossless: Any, point: str) -> None:
+def test_killed_failover_is_resumed(lossless: Any, point: str) -> None:
     cluster, failover = lossless(3)
     s1, s2, s3 = cluster.servers
     s1.sql(*TABLE)
@@ -168,7 +168,7 @@ def test_killed_in_an_emergency_and_run_again(lossless: Any, point: str) -> None
 @pytest.mark.parametrize(
     "point", ["prepare:after", "block:after", "drain:after", "arm:after", "term:after", "demote:before"]
 )
-def test_killed_in_a_switchover_and_run_again(lossless: Any, point: str) -> None:
+def test_killed_switchover_is_resumed(lossless: Any, point: str) -> None:
     cluster, failover = lossless(3)
     s1, s2, s3 = cluster.servers
     s1.sql(*TABLE)
@@ -184,7 +184,7 @@ def test_killed_in_a_switchover_and_run_again(lossless: Any, point: str) -> None
     eventually(lambda: rows(s1) == rows(s2) == rows(s3) == [1, 2, 3])
 
 
-def test_two_at_once_and_only_one_acts(lossless: Any) -> None:
+def test_only_one_of_two_concurrent_runs_acts(lossless: Any) -> None:
     cluster, failover = lossless(3)
     other = type(failover)(cluster, failover.scratch, failover.journal.with_name("another-host"))
     cluster.servers[0].kill()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A primary that dies while nothing can be committed: its last heartbeat row is old, what its keeper said is not."""
+"""A primary that dies while commits are blocked: its heartbeat row is stale, its out-of-band heartbeat is not."""
 
 from __future__ import annotations
 
@@ -22,14 +22,14 @@ LOAD = (
 LOCK = ("FLUSH TABLES WITH READ LOCK", "SELECT SLEEP(60)")
 
 
-def hold_up(server: Any, *statements: str) -> None:
-    """Nothing else is committed any more, until the server dies."""
+def block_commits(server: Any, *statements: str) -> None:
+    """Block all other commits until the server dies."""
 
     def work() -> None:
         try:
             server.sql(*statements)
         except pymysql.err.MySQLError:
-            return  # it died
+            return  # the server died
 
     threading.Thread(target=work, daemon=True).start()
 
@@ -37,16 +37,16 @@ def hold_up(server: Any, *statements: str) -> None:
 def stand_still(cluster: Any, seconds: float = 5.0) -> None:
     s1, s2, _s3 = cluster.servers
     s1.sql("CREATE DATABASE app", "CREATE TABLE app.ledger (id INT PRIMARY KEY)", "INSERT INTO app.ledger VALUES (1)")
-    hold_up(s1, *LOCK)
+    block_commits(s1, *LOCK)
     age = "(SELECT TIMESTAMPDIFF(MICROSECOND, written_at, NOW(6)) / 1e6 FROM lossless_ha.heartbeat)"
     eventually(lambda: float(s2.value(age)) > seconds)
 
 
-@pytest.mark.parametrize("speaks", [True, False], ids=["told", "not told"])
-def test_a_crash_while_nothing_could_be_committed(lossless: Any, speaks: bool) -> None:
+@pytest.mark.parametrize("out_of_band", [True, False], ids=["out-of-band heartbeat", "row only"])
+def test_crash_while_commits_are_blocked(lossless: Any, out_of_band: bool) -> None:
     cluster, failover = lossless(3)
     s1, s2, s3 = cluster.servers
-    mouth = cluster.new_mouth() if speaks else None
+    mouth = cluster.start_out_of_band_heartbeat() if out_of_band else None
     if mouth:
         eventually(lambda: mouth.circle.said() == {"s2": "receiver ON", "s3": "receiver ON"})
     stand_still(cluster)
@@ -54,26 +54,26 @@ def test_a_crash_while_nothing_could_be_committed(lossless: Any, speaks: bool) -
     ended = time.time()
     done = failover(mode="emergency")
     print(f"failover after {time.time() - ended:.1f} s: {done.get('proof')}")
-    if speaks:
+    if out_of_band:
         assert (done["zero_loss"], done["proof"]["testimony"]["way"]) == ("proven", "word")
         fact = next(f for f in done["proof"]["evidence"] if f["claim"] == "testified")
         assert fact["value"]["heard_by"] == "word"
         new = s2 if done["new_primary"] == "s2" else s3
         assert new.sql("SELECT id FROM app.ledger") == [{"id": 1}]
     else:
-        assert done["failed"], "without a word the row is too old: the test can fail"
+        assert done["failed"], "without an out-of-band heartbeat the row is stale and the proof must fail"
         assert "semi_sync_unobserved" in str(done)
 
 
 def test_a_crash_in_the_middle_of_a_large_transaction(lossless: Any) -> None:
-    """The elected server's applier waits for the rest, and does not stop when it is told to: that costs no minute."""
+    """The elected server's applier waits for the rest and ignores STOP REPLICA. The failover must not take a minute."""
     cluster, failover = lossless(3)
     s1, s2, s3 = cluster.servers
-    mouth = cluster.new_mouth()
+    mouth = cluster.start_out_of_band_heartbeat()
     eventually(lambda: mouth.circle.said() == {"s2": "receiver ON", "s3": "receiver ON"})
     s1.sql("CREATE DATABASE app", "CREATE TABLE app.load_ (id INT PRIMARY KEY, v LONGBLOB)")
     eventually(lambda: s2.sql("SHOW TABLES FROM app") and s3.sql("SHOW TABLES FROM app"))
-    hold_up(s1, *LOAD)
+    block_commits(s1, *LOAD)
     eventually(lambda: s2.value(QUEUEING) or s3.value(QUEUEING), 120)
     s1.kill()
     done = failover(mode="emergency")

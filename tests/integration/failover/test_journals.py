@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What a run left that was killed is taken up by whoever runs next on that host: manager and module share journals."""
+"""The manager and the module share failover journals: whichever runs next on the host resumes a killed run."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def journalled(lossless: Any) -> tuple[Any, Any]:
 
 @pytest.fixture
 def watch(journalled: Any, tmp_path: Path) -> Iterator[Any]:
-    """A manager that keeps its journals where the module does."""
+    """Start a manager that uses the module's journal directory."""
     made: list[Watching] = []
 
     def start() -> Watching:
@@ -46,7 +46,7 @@ def watch(journalled: Any, tmp_path: Path) -> Iterator[Any]:
 
 
 def killed(failover: Any, point: str, **options: Any) -> str:
-    """A run of the module that dies there. Its journal's name."""
+    """Run the module so that it dies at this fault point, and return the name of its journal."""
     process = failover.start(fault=point, **options)
     process.communicate(timeout=60)
     assert process.returncode == -signal.SIGKILL
@@ -54,7 +54,7 @@ def killed(failover: Any, point: str, **options: Any) -> str:
     return str(left.stem)
 
 
-def taken_up(found: Watching, run_id: str) -> dict[str, Any]:
+def resumed_recovery(found: Watching, run_id: str) -> dict[str, Any]:
     return dict(
         eventually(
             lambda: [r for r in found.manager.recoveries() if r["ended_at"] and run_id in " ".join(r["reasons"])],
@@ -67,24 +67,24 @@ def ended(failover: Any, run_id: str) -> bool:
     return bool(json.loads(last)["what"] == "end")
 
 
-def test_the_manager_undoes_a_switchover_of_a_module_that_was_killed(journalled: Any, watch: Any) -> None:
+def test_manager_rolls_back_the_switchover_of_a_killed_module(journalled: Any, watch: Any) -> None:
     cluster, failover = journalled
     s1, s2, s3 = cluster.servers
     run_id = killed(failover, "block:after", mode="planned", primary="s2")
     assert not writable(s1)
-    entry = taken_up(watch(), run_id)
-    # It would not replace a primary that lives: it put things right, and says so.
+    entry = resumed_recovery(watch(), run_id)
+    # The manager does not replace a live primary: it rolled the run back, and reports that.
     assert (entry["outcome"], entry["codes"]) == ("refused", ["primary_alive"])
     assert [writable(s) for s in (s1, s2, s3)] == [True, False, False] and ended(failover, run_id)
     s1.sql("INSERT INTO app.ledger VALUES (3, 30)")
     eventually(lambda: rows(s2) == rows(s3) == [1, 2, 3])
 
 
-def test_the_manager_brings_a_promotion_of_a_module_to_its_end(journalled: Any, watch: Any) -> None:
+def test_manager_completes_the_promotion_of_a_killed_module(journalled: Any, watch: Any) -> None:
     cluster, failover = journalled
     s1, s2, s3 = cluster.servers
     run_id = killed(failover, "demote:before", mode="planned", primary="s2")
-    entry = taken_up(watch(), run_id)
+    entry = resumed_recovery(watch(), run_id)
     assert ended(failover, run_id), entry
     assert [writable(s) for s in (s1, s2, s3)] == [False, True, False]
     s2.sql("INSERT INTO app.ledger VALUES (3, 30)")
@@ -92,7 +92,7 @@ def test_the_manager_brings_a_promotion_of_a_module_to_its_end(journalled: Any, 
 
 
 @pytest.mark.parametrize("point", ["freeze:after", "arm:after"])
-def test_a_module_goes_on_where_the_manager_was_killed(journalled: Any, tmp_path: Path, point: str) -> None:
+def test_module_resumes_the_run_of_a_killed_manager(journalled: Any, tmp_path: Path, point: str) -> None:
     cluster, failover = journalled
     s1, s2, s3 = cluster.servers
     config = tmp_path / "manager.json"

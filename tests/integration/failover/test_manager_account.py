@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The manager's own account: enough for all that it does, nothing more, and nothing of it in vain.
+"""The manager's account has exactly the privileges that the manager needs.
 
-The manager itself, with its loop and its connections, watches real servers by that account, takes a member out and
-brings it back, switches over, and replaces a primary that dies. What the account cannot do is tried as well, and each
-of its privileges is taken away once.
+The real manager uses that account to monitor real servers, take a member out and bring it back, switch over, and fail
+over from a primary that dies. The tests also try what the account must not do, and revoke each privilege in turn.
 """
 
 from __future__ import annotations
@@ -28,11 +27,11 @@ from waiting import PATIENCE, eventually
 MANAGER, PASSWORD = "lossless_manager", "manager'\\canary%s"
 ACCOUNT = accounts.Account(MANAGER, "%", accounts.MANAGER)
 DENIED = {1044, 1045, 1142, 1143, 1227, 1370, 1410}
-"""Access denied, to a database, a table, a column, for want of a privilege; no right to create users by GRANT."""
+"""The access-denied errors: for a database, table, column or privilege, and for creating users with GRANT."""
 
 
 def make_account(server: scratch.Server) -> None:
-    """As the role does, on a primary."""
+    """Create the account on a primary, as the role does."""
     login = Login("root", "", ca=str(server.farm.files / "ca.pem"))
     session = Session.connect(server.name, server.address, 33062, login, within=5)
     for expected in (True, False):
@@ -73,7 +72,7 @@ def watching(lossless: Any, tmp_path: Path) -> Iterator[tuple[Any, Watching]]:
     found.close()
 
 
-def test_the_manager_switches_over_and_replaces_a_dead_primary_by_its_own_account(
+def test_manager_switches_over_and_fails_over_with_its_own_account(
     watching: tuple[Any, Watching],
 ) -> None:
     cluster, found = watching
@@ -95,8 +94,8 @@ def test_the_manager_switches_over_and_replaces_a_dead_primary_by_its_own_accoun
 
     switched = found.manager.switchover("scratch", "s2", "ann")
     assert (switched["outcome"], switched["zero_loss"], switched["new_primary"]) == ("promoted", "proven", "s2")
-    assert not [note for note in switched["notes"] if "event" in note and "disabled" in note], switched["notes"]
-    cluster.new_heart(2, 2)
+    assert not [note for note in switched["notes"] if "cannot enable event" in note], switched["notes"]
+    cluster.start_heartbeat(2, 2)
     eventually(lambda: found.verdict() == "healthy")
     s2.sql("INSERT INTO app.ledger VALUES (2)")
 
@@ -125,7 +124,7 @@ def server(farm: scratch.Farm) -> scratch.Server:
 
 
 def attempt(server: scratch.Server, *statements: str, port: int = 33062) -> int:
-    """The number of the error that these statements end in, 0 when they succeed; nothing of them is committed."""
+    """Run the statements without committing, and return their error number, or 0 on success."""
     try:
         with server.connected(MANAGER, PASSWORD, port) as connection, connection.cursor() as cursor:
             connection.autocommit(False)
@@ -170,15 +169,15 @@ def attempt(server: scratch.Server, *statements: str, port: int = 33062) -> int:
         "SELECT * FROM sys.session",
     ],
 )
-def test_it_can_not(server: scratch.Server, statement: str) -> None:
+def test_manager_account_is_denied(server: scratch.Server, statement: str) -> None:
     assert attempt(server, statement) in DENIED
 
 
 @pytest.mark.parametrize(
     "statement", ["SET SESSION sql_log_bin = 0", "ALTER USER app_owner@localhost IDENTIFIED BY 'y'"]
 )
-def test_what_mysql_gives_with_what_it_needs_is_documented(server: scratch.Server, statement: str) -> None:
-    """Why the documentation says to guard its password like the administrator's."""
+def test_implied_privileges_are_documented(server: scratch.Server, statement: str) -> None:
+    """These are why the documentation says to protect its password like the administrator's."""
     assert attempt(server, statement) == 0
 
 
@@ -215,7 +214,7 @@ NEEDED = {
 }
 
 
-def test_every_privilege_is_looked_at() -> None:
+def test_every_privilege_is_tested() -> None:
     held = {
         (privilege, subject)
         for privileges, subject in accounts.grants_of(accounts.MANAGER, Dialect((8, 4, 0)))
@@ -225,8 +224,8 @@ def test_every_privilege_is_looked_at() -> None:
 
 
 @pytest.mark.parametrize(("privilege", "subject"), NEEDED)
-def test_it_needs(server: scratch.Server, privilege: str, subject: str) -> None:
-    """Without that one privilege something fails that a failover, or taking a member out, does."""
+def test_manager_account_needs_the_privilege(server: scratch.Server, privilege: str, subject: str) -> None:
+    """Without this privilege, a statement of a failover or of taking a member out fails."""
     statement = NEEDED[privilege, subject]
     privilege = server.farm.in_its_words(privilege)
     assert attempt(server, statement) == 0
@@ -238,7 +237,7 @@ def test_it_needs(server: scratch.Server, privilege: str, subject: str) -> None:
     assert attempt(server, statement) == 0
 
 
-def test_it_may_end_the_session_of_an_application_and_is_let_in_while_the_server_is_offline(
+def test_manager_account_can_kill_application_sessions_and_connect_in_offline_mode(
     server: scratch.Server,
 ) -> None:
     server.sql("CREATE USER IF NOT EXISTS app@'%' IDENTIFIED BY 'x'")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Who is at work on a server is seen while a client says what does not fit into utf8mb3."""
+"""Sessions can be listed while a client runs a statement whose text does not fit into utf8mb3."""
 
 from __future__ import annotations
 
@@ -18,8 +18,8 @@ from waiting import eventually
 
 
 @contextlib.contextmanager
-def saying(server, literal):
-    """In a transaction that holds a row. Yields its session's number, and what ends the statement."""
+def running_statement(server, literal):
+    """Run the statement in a transaction that locks a row. Yield its session ID and a function that ends it."""
     with server.connected() as connection, ThreadPoolExecutor(1) as pool:
         connection.query("START TRANSACTION WITH CONSISTENT SNAPSHOT")
         connection.query("SELECT * FROM app.ledger FOR SHARE")
@@ -41,7 +41,7 @@ def test_clients_transactions_and_the_applier_are_seen(lossless, literal):
     s1.sql("CREATE DATABASE app", "CREATE TABLE app.ledger (id INT PRIMARY KEY)", "INSERT INTO app.ledger VALUES (1)")
     assert not s2.value(f"WAIT_FOR_EXECUTED_GTID_SET('{s1.value('@@gtid_executed')}', 30)")
     session = Session.connect(s2.name, s2.address, 33062, cluster.login, within=30)
-    with contextlib.closing(session), saying(s2, literal) as (number, end):
+    with contextlib.closing(session), running_statement(s2, literal) as (number, end):
         s1.sql("DELETE FROM app.ledger")
         assert number in [each.id for each in client_sessions.clients(session, within=30)]
         eventually(lambda: [each.id for each in applier.look(session, within=30).holders] == [number])

@@ -28,22 +28,22 @@ def has(server: Any, gtids: str) -> bool:
     return bool(int(server.value(f"GTID_SUBSET('{gtids}', @@GLOBAL.gtid_executed)")))
 
 
-def test_one_long_alter_is_waited_for_though_no_transaction_ends(lossless: Any) -> None:
+def test_failover_waits_for_one_long_alter(lossless: Any) -> None:
     cluster, failover = lossless(3)
     s1, s2, s3 = cluster.servers
     s1.sql(*ROWS)
     done = s1.value("@@GLOBAL.gtid_executed")
     eventually(lambda: has(s2, done) and has(s3, done))
-    # The failover starts them again: all of it is left to do then.
+    # The failover restarts the appliers, so the whole ALTER is still to be applied.
     s2.sql("STOP REPLICA SQL_THREAD")
     s3.sql("STOP REPLICA SQL_THREAD")
     s1.sql("ALTER TABLE app.entry MODIFY a BIGINT, ALGORITHM = COPY")
-    cluster.new_heart(1, 1)  # has beaten once behind it
+    cluster.start_heartbeat(1, 1)  # commits one heartbeat after it
     s1.kill()
     report = failover(mode="emergency", stall_timeout=0.6)
     assert report.get("zero_loss") == "proven", report
     applied = next(phase for phase in report["phases"] if phase["name"] == "apply")["duration_ms"]
-    assert applied > 600, "it was done too soon to show anything"
+    assert applied > 600, "the ALTER finished too soon to test the wait"
     new = s2 if report["new_primary"] == "s2" else s3
     assert new.value("(SELECT DATA_TYPE FROM information_schema.COLUMNS WHERE COLUMN_NAME = 'a')") == "bigint"
 
@@ -58,7 +58,7 @@ def test_one_long_alter_is_waited_for_though_no_transaction_ends(lossless: Any) 
     ],
     ids=["global read lock", "metadata lock", "row lock", "backup lock"],
 )
-def test_a_client_that_holds_up_the_server_everybody_waits_for_is_ended(
+def test_client_that_blocks_the_elected_applier_is_killed(
     lossless: Any, holds: tuple[str, ...], statement: str
 ) -> None:
     cluster, failover = lossless(3)
@@ -79,10 +79,10 @@ def test_a_client_that_holds_up_the_server_everybody_waits_for_is_ended(
         s1.kill()
         report = failover(mode="emergency")
         assert report.get("zero_loss") == "proven", report
-        assert any("ended session" in note and "of backup" in note for note in report["notes"]), report["notes"]
+        assert any("killed session" in note and "of backup" in note for note in report["notes"]), report["notes"]
 
 
-def test_a_primary_that_was_told_to_shut_down_is_replaced_while_its_replicas_are_still_connected(lossless: Any) -> None:
+def test_primary_in_shutdown_is_replaced_while_its_replicas_are_still_connected(lossless: Any) -> None:
     cluster, failover = lossless(3)
     s1, s2, _s3 = cluster.servers
 
@@ -95,6 +95,6 @@ def test_a_primary_that_was_told_to_shut_down_is_replaced_while_its_replicas_are
     report = failover(mode="emergency")
     codes = [reason["code"] for reason in report.get("evidence", {}).get("reasons", [])]
     if codes == ["semi_sync_unobserved"] and time.monotonic() - began > 4.0:
-        pytest.skip("this machine was too slow: the last heartbeat no longer testified")
+        pytest.skip("this machine was too slow: the last heartbeat was stale")
     assert report.get("zero_loss") == "proven", report
     assert s2.replica() == {} or report["new_primary"] == "s3"

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Runs on the simulated cluster: how they begin, who interferes, and what has to hold afterwards.
+"""Helpers for runs on the simulated cluster: starting states, interference, and the invariants to check afterwards.
 
-The invariants are those of the design: no acknowledged transaction is missing on the final primary; a deposed primary
-never acknowledges; a run that is killed anywhere and run again converges; an unprovable situation promotes nothing.
+The invariants are those of the design: the final primary has every acknowledged transaction; a demoted primary never
+acknowledges; a run that is killed anywhere and repeated converges; nothing is promoted without a proof.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ def run(cluster: Cluster, request: Request, directory: Path, **effects: object) 
 
 
 def boundaries(make: Callable[[], Cluster], request: Request, directory: Path) -> int:
-    """How many places there are to be interrupted at."""
+    """Count the points at which a run can be interrupted."""
     journal = Journal(str(directory), "ledger", f"run-{next(RUNS):09d}")
     effects = LiveEffects(make())
     Procedure(effects, effects.cluster.members, request, journal).run()
@@ -38,7 +38,7 @@ def boundaries(make: Callable[[], Cluster], request: Request, directory: Path) -
 
 
 def everybody_commits(cluster: Cluster) -> None:
-    """Whoever believes itself writable tries; commits that waited are answered when they can be."""
+    """Try a commit on every writable server, and complete waiting commits that can now be acknowledged."""
     cluster.revive_receivers()
     cluster.settle_waiting()
     for server in cluster.open_primaries():
@@ -53,8 +53,8 @@ def after_crash(size: int = 3, k: int = 1) -> Cluster:
     return cluster
 
 
-def after_cut(size: int = 3, k: int = 1) -> Cluster:
-    """The control host cannot reach the primary, which is alive, and its replicas have lost it for now."""
+def after_control_host_partition(size: int = 3, k: int = 1) -> Cluster:
+    """Return a cluster whose primary is alive, but for now unreachable from the control host and its replicas."""
     cluster = Cluster(size, k)
     cluster.beat("db1")
     cluster.servers["db1"].reachable = False
@@ -65,7 +65,7 @@ def after_cut(size: int = 3, k: int = 1) -> Cluster:
 
 
 def after_replication_cut(size: int = 3, k: int = 1, receivers: str = CONNECTING) -> Cluster:
-    """The primary lives, answers the control host, and waits; no acknowledger reaches it."""
+    """Return a cluster whose primary is reachable from the control host but partitioned from its replicas."""
     cluster = Cluster(size, k)
     cluster.commit("db1")
     cluster.beat("db1")
@@ -73,12 +73,12 @@ def after_replication_cut(size: int = 3, k: int = 1, receivers: str = CONNECTING
     for server in cluster.servers.values():
         if server.receiver == ON:
             server.receiver = receivers
-    assert not cluster.commit("db1"), "it acknowledges all the same"
+    assert not cluster.commit("db1"), "the partitioned primary still acknowledges"
     return cluster
 
 
 def after_full_disk(size: int = 3, k: int = 1) -> Cluster:
-    """The primary lives, its replicas hear it, and its binary log waits for room."""
+    """Return a cluster whose primary sends heartbeats but has no disk space for its binlog."""
     cluster = Cluster(size, k)
     cluster.commit("db1")
     cluster.beat("db1")
@@ -102,8 +102,10 @@ def check(cluster: Cluster, new_primary: str) -> None:
 
 
 def check_cut(cluster: Cluster, new_primary: str) -> None:
-    """As ``check``, and no two servers that answer took writes at once; then the cut heals, and the old primary still
-    acknowledges nothing."""
+    """Check as ``check`` does, and that no two reachable servers were writable at once.
+
+    Then heal the network partition, and check that the old primary still acknowledges nothing.
+    """
     assert cluster.beside == []
     assert cluster.lost(new_primary) == []
     term = cluster.term_of(cluster.servers[new_primary])

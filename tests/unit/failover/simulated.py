@@ -1,14 +1,12 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A cluster in memory behind the verbs of ``failover/effects.py``, which can be interrupted between any two effects.
+"""An in-memory cluster with the operations of ``failover/effects.py``, which can be interrupted between any two.
 
-It models what the safety argument rests on and nothing else: commits that wait for k acknowledgements of attached
-receivers, receivers and appliers, relay logs that are lost by a wrong RESET, semi-sync on both sides, read-only flags,
-locks that die with their holder or are lost before, and the rows of the collection's own schema travelling as
-transactions.
+It models only what the safety argument rests on: commits that wait for k acknowledgements from connected receivers,
+receivers and appliers, relay logs that a wrong RESET loses, semi-sync on both sides, read-only flags, locks that die
+with their holder or are lost earlier, and the rows of the collection's own schema replicating as transactions.
 
-``adversary`` is called at every boundary: it lets every server that believes itself writable try to commit, the old
-primary included when it is only cut off from the control host. What gets acknowledged is remembered, and must be on the
-final primary.
+``adversary`` is called at every boundary. It lets every writable server try to commit, including an old primary that is
+only partitioned from the control host. Acknowledged transactions are recorded, and must be on the final primary.
 """
 
 from __future__ import annotations
@@ -41,7 +39,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology import 
 
 
 class Killed(BaseException):
-    """The acting process died here. Not an Exception: nothing may catch it."""
+    """The acting process was killed. This is not an Exception, so that nothing catches it."""
 
 
 GOOD_SETTINGS = {s.name: s.expected for s in (*settings.SETTINGS, settings.SYNC_RELAY_LOG)}
@@ -60,11 +58,11 @@ class Server:
     name: str
     uuid: str
     mysqld: str = "running"
-    """running, dead, hung, or closing: its port is closed, its clients are gone, its replicas are still connected"""
+    """Running, dead, hung, or closing: its port is closed and its clients are gone, but replicas are connected."""
     reachable: bool = True
-    """from the control host"""
+    """Whether the control host can reach it."""
     refuses: bool = False
-    """what is not reachable seems to refuse: a network that answers in its place"""
+    """While it is unreachable, a firewall refuses connections in its place."""
     writable: bool = False
     executed: GtidSet = EMPTY
     relay: GtidSet = EMPTY
@@ -74,15 +72,15 @@ class Server:
     applier_error: str = ""
     applier_slow: bool = False
     delay: int = 0
-    """it applies nothing within a test"""
+    """Its applier is too slow to apply anything within a test."""
     source_enabled: bool = False
     wait_count: int = 1
     replica_enabled: bool = False
     locked_out: bool = False
-    """no source lets its receiver in"""
+    """Every source refuses its receiver's login."""
     offline: bool = False
     disk_full: bool = False
-    """its binary log waits for room, and no commit comes to an end"""
+    """Its binlog waits for disk space, so no commit finishes."""
     no_tx: int = 0
     last_queued_at: float = 0.0
     last_queued_committed_at: float = 0.0
@@ -93,10 +91,13 @@ class Server:
 
 
 class Cluster:
-    """``size`` servers, the first is primary of term 1, all others acknowledge; k acknowledgements are waited for."""
+    """``size`` servers: the first is the primary of term 1 and waits for k of the others, all semi-sync replicas."""
 
     def __init__(self, size: int = 3, k: int = 1, **roles: dict[str, Any]) -> None:
-        """:param roles: fields of ``Member``, by name, for those that are not ordinary acknowledgers."""
+        """Create the cluster.
+
+        :param roles: fields of ``Member`` by name, for servers that are not ordinary semi-sync replicas.
+        """
         self.now = 1000.0
         self.servers = {f"db{i}": Server(f"db{i}", uuid_of(i)) for i in range(1, size + 1)}
         self.members = tuple(
@@ -106,11 +107,11 @@ class Cluster:
         self.acknowledged: list[tuple[str, int]] = []
         self.acknowledged_by: list[str] = []
         self.locks: dict[str, object] = {}
-        """Who holds the advisory lock on a member: a ``LiveEffects``, or any other object for another run."""
-        # Servers that no receiver reaches, though they live and answer the control host.
+        """The holder of the advisory lock on each member: a ``LiveEffects``, or any other object for another run."""
+        # Servers that are alive and reachable from the control host, but that no receiver can reach.
         self.unheard: set[str] = set()
         self.beside: list[str] = []
-        """Each time that a server was opened while another one that answers the control host took writes."""
+        """Each time that a server became writable while another reachable one was writable."""
         primary = self.servers["db1"]
         primary.writable = True
         primary.source_enabled = True
@@ -138,7 +139,7 @@ class Cluster:
         ]
 
     def commit(self, name: str, payload: Any = "row") -> bool:
-        """Whether the commit was acknowledged to its client."""
+        """Commit a transaction, and return whether it was acknowledged to its client."""
         server = self.servers[name]
         if server.mysqld != "running" or not server.writable or server.offline or server.prepared or server.disk_full:
             return False
@@ -180,8 +181,8 @@ class Cluster:
         return self.commit(name, beat)
 
     def apply(self, server: Server, *, slow_too: bool = False) -> None:
-        in_vain = server.source_enabled and server.configured and not self.followers(server.name)
-        if in_vain or server.delay:  # in vain: it waits for acknowledgements with each transaction that it applies
+        blocked = server.source_enabled and server.configured and not self.followers(server.name)
+        if blocked or server.delay:  # blocked: it waits for acknowledgements for each transaction that it applies
             return
         if server.mysqld == "running" and not server.applier_error and (slow_too or not server.applier_slow):
             server.executed = server.executed | server.relay
@@ -193,7 +194,7 @@ class Cluster:
                 follower.receiver = CONNECTING
 
     def revive_receivers(self) -> None:
-        """A receiver that tries to connect reaches its source when that lives."""
+        """Connect the receivers that are trying to reach a running source."""
         for server in self.servers.values():
             source = self.servers.get(server.source)
             if server.receiver != CONNECTING or source is None or source.mysqld != "running" or server.locked_out:
@@ -208,7 +209,7 @@ class Cluster:
             self.apply(server)
 
     def settle_waiting(self) -> None:
-        """Commits that waited are acknowledged once enough acknowledgers are attached."""
+        """Acknowledge waiting commits once enough semi-sync replicas are connected."""
         for server in self.servers.values():
             attached = [s for s in self.followers(server.name) if s.replica_enabled]
             if server.prepared and server.mysqld == "running" and len(attached) >= server.wait_count:
@@ -223,7 +224,7 @@ class Cluster:
                 server.prepared = []
 
     def heartbeat(self, name: str) -> None:
-        """A replication heartbeat: what a source sends while it has nothing to send."""
+        """Send a replication heartbeat, as an idle source does."""
         for follower in self.servers.values():
             if follower.source == name and follower.receiver == ON:
                 follower.heartbeats += 1
@@ -303,25 +304,25 @@ class Cluster:
         return Observation(asked, answers, self.now, self.now, 0.01)
 
     def note_open(self, name: str) -> None:
-        """Applications were let in: who else takes their writes at that moment, and could be told not to?"""
+        """Record any other reachable server that is writable when this one becomes writable."""
         self.beside += [
             f"{s.name} beside {name}" for s in self.open_primaries() if s.name != name and s.reachable and not s.offline
         ]
 
-    # --- what must hold -----------------------------------------------------------------------------------------------
+    # --- invariants ---------------------------------------------------------------------------------------------------
     def open_primaries(self) -> list[Server]:
         return [s for s in self.servers.values() if s.writable and s.mysqld == "running"]
 
     def lost(self, name: str) -> list[tuple[str, int]]:
-        """Acknowledged transactions that this server does not have."""
+        """Return the acknowledged transactions that this server lacks."""
         return [key for key in self.acknowledged if not one(*key) <= self.servers[name].executed]
 
 
 class LiveEffects:
-    """The verbs, on a ``Cluster``. ``kill_at``: die at that boundary, counted from 0; ``None`` for never.
+    """The failover operations on a ``Cluster``. ``kill_at``: the boundary to die at, from 0; ``None`` for never.
 
     ``lose_at``: from that boundary on, as soon as locks are held, those on the members ``loses`` (all by default) are
-    lost, and with each the only connection that this run may use there.
+    lost, each with the only connection that this run may use on that member.
     """
 
     def __init__(
@@ -339,7 +340,7 @@ class LiveEffects:
         self.loses = loses
         self.lost: set[str] = set()
         self.lost_after: Optional[int] = None
-        """At which boundary the locks were lost."""
+        """The boundary at which the locks were lost."""
         self.adversary = adversary
         self.boundaries = 0
         self.trace: list[str] = []
@@ -409,7 +410,7 @@ class LiveEffects:
         able = [name for name in names if self._answers(name)]
         others = sorted(name for name in able if locks.get(name, self) is not self)
         if len(able) - len(others) < required:
-            raise HaError("locked", "another run is at work", evidence={"members": others})
+            raise HaError("locked", "another run is in progress", evidence={"members": others})
         taken = [name for name in able if name not in others]
         locks.update(dict.fromkeys(taken, self))
         return taken
@@ -431,7 +432,7 @@ class LiveEffects:
         self.lost.clear()
 
     def _on_each(self, names: Sequence[str], verb: str, work: Callable[[Server], None]) -> dict[str, Any]:
-        """Each server is a boundary of its own: a run may die when half of them are done."""
+        """Run on each server with a boundary per server, so that a run can die when half of them are done."""
         result: dict[str, Any] = {}
         for name in names:
             self._boundary(f"{verb} {name}")
@@ -466,16 +467,16 @@ class LiveEffects:
         self.cluster.apply(server, slow_too=True)
         return gtids <= server.executed, server.executed, server.applier_error
 
-    def work(self, name: str) -> Work:
+    def applier_activity(self, name: str) -> Work:
         return Work(self.cluster.servers[name].executed)
 
     def end_session(self, name: str, session: int) -> str:
-        raise AssertionError("nobody holds anything here")
+        raise AssertionError("no session blocks the applier in the simulation")
 
-    def follow(self, states: Sequence[ServerState], target: Member, *, acknowledge: bool) -> dict[str, Any]:
+    def repoint_replicas(self, states: Sequence[ServerState], target: Member, *, acknowledge: bool) -> dict[str, Any]:
         def work(server: Server) -> None:
             assert not server.writable, "a writable server was made a replica"
-            assert not server.source_enabled, "a replica with the source side on blocks its own applier"
+            assert not server.source_enabled, "a replica with source-side semi-sync blocks its own applier"
             server.receiver = OFF
             server.configured, server.source = True, target.name
             server.replica_enabled = acknowledge
@@ -484,26 +485,31 @@ class LiveEffects:
             self.cluster.revive_receivers()
             self.cluster.settle_waiting()
 
-        return self._on_each([s.name for s in states], f"follow {target.name}:", work)
+        return self._on_each([s.name for s in states], f"repoint {target.name}:", work)
 
-    def follow_unless_ahead(
+    def repoint_unless_ahead(
         self, states: Sequence[ServerState], target: Member, primary: ServerState
     ) -> dict[str, Any]:
         def stop(server: Server) -> None:
             server.receiver = OFF
-            surplus = lineage.ahead(server.executed | server.relay, primary, [primary.term] if primary.term else [])
-            if surplus:
-                raise HaError("errant_transactions", f"{server.name} is ahead", evidence={"gtids": str(surplus)})
+            errant_gtids = lineage.ahead(
+                server.executed | server.relay, primary, [primary.term] if primary.term else []
+            )
+            if errant_gtids:
+                raise HaError("errant_transactions", f"{server.name} is ahead", evidence={"gtids": str(errant_gtids)})
 
         outcome = self._on_each([s.name for s in states], "stop_receiver", stop)
-        return {**outcome, **self.follow([s for s in states if not outcome[s.name]], target, acknowledge=False)}
+        return {
+            **outcome,
+            **self.repoint_replicas([s for s in states if not outcome[s.name]], target, acknowledge=False),
+        }
 
     def connected(self, names: Sequence[str], enough: Optional[int] = None) -> dict[str, Any]:
-        def look(server: Server) -> None:
+        def check_connected(server: Server) -> None:
             if server.receiver != ON or server.locked_out:
                 raise HaError("receiver_not_connected", f"{server.name} is not connected")
 
-        return self._on_each(names, "connected", look)
+        return self._on_each(names, "connected", check_connected)
 
     def leave_source(self, state: ServerState, others: Sequence[Member] = ()) -> None:
         self._boundary(f"leave_source {state.name}")
@@ -516,8 +522,8 @@ class LiveEffects:
         server.replica_enabled = False
         self._boundary(f"left_source {state.name}")
 
-    def arm(self, name: str, k: int) -> int:
-        self._boundary(f"arm {name}")
+    def enable_semi_sync(self, name: str, k: int) -> int:
+        self._boundary(f"enable_semi_sync {name}")
         server = self._server(name)
         server.source_enabled, server.wait_count = True, k
         return server.no_tx
@@ -531,8 +537,8 @@ class LiveEffects:
         self._boundary(f"fenced {name}")
         return []
 
-    def disarm(self, name: str, *, applier_may_wait: bool = False) -> None:
-        self._boundary(f"disarm {name}")
+    def disable_semi_sync(self, name: str, *, applier_may_wait: bool = False) -> None:
+        self._boundary(f"disable_semi_sync {name}")
         server = self._server(name)
         if server.writable or server.prepared:
             raise HaError("commits_wait", f"{name}: commits wait")
@@ -565,12 +571,12 @@ class LiveEffects:
         self._server(name)
         if not self.cluster.commit(name, row):
             self.cluster.settle_waiting()
-            raise HaError("deadline_exceeded", f"{name}: the term row was not acknowledged")
-        self.cluster.beat(name)  # the same transaction, in truth
+            raise HaError("deadline_exceeded", f"{name}: the membership record was not acknowledged")
+        self.cluster.beat(name)  # on a real server this is the same transaction
         self._boundary(f"wrote_term {name}")
 
-    def testify(self, name: str, term: int) -> None:
-        self._boundary(f"testify {name}")
+    def write_heartbeat(self, name: str, term: int) -> None:
+        self._boundary(f"write_heartbeat {name}")
         self._server(name)
         if not self.cluster.beat(name):
             self.cluster.settle_waiting()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What the effects do when half of it fails."""
+"""The failover operations when they partly fail."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover import effects as room
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover import effects as effects_module
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.effects import LiveEffects, ReplicationLogin
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.dialect import Dialect
@@ -20,7 +20,7 @@ BLOCK = "SET GLOBAL super_read_only = ON"
 
 
 class Session:
-    """Answers statements with the error that is said for them, or with nothing."""
+    """A session that fails the configured statements and ignores the others."""
 
     name = "db1"
 
@@ -49,7 +49,7 @@ class Session:
 
 
 class Pool:
-    """Opens a new session when the last one broke."""
+    """A pool that opens a new session when the last one broke."""
 
     login = Login("u")
 
@@ -71,7 +71,7 @@ class Pool:
 
 @pytest.fixture
 def pool(monkeypatch: pytest.MonkeyPatch) -> Pool:
-    monkeypatch.setattr(room.Session, "connect", lambda *_where, **_how: Session())
+    monkeypatch.setattr(effects_module.Session, "connect", lambda *_where, **_how: Session())
     return Pool()
 
 
@@ -84,7 +84,7 @@ def failed(errno: int = 1045) -> StatementFailed:
 
 
 @pytest.mark.parametrize("flag", [SUPER, READ_ONLY])
-def test_both_flags_are_tried_whatever_becomes_of_the_other(pool: Pool, flag: str) -> None:
+def test_open_writes_tries_both_flags_if_one_fails(pool: Pool, flag: str) -> None:
     pool.opened[0].errors = {flag: failed()}
     with pytest.raises(StatementFailed) as caught:
         effects(pool).open_writes("db1")
@@ -92,14 +92,14 @@ def test_both_flags_are_tried_whatever_becomes_of_the_other(pool: Pool, flag: st
     assert pool.log == [SUPER, ARMED, READ_ONLY]
 
 
-def test_a_connection_that_breaks_on_the_first_flag_is_replaced_for_the_second(pool: Pool) -> None:
+def test_open_writes_reconnects_for_the_second_flag(pool: Pool) -> None:
     pool.opened[0].errors = {SUPER: StatementFailed("connection_lost", "gone")}
     with pytest.raises(HaError):
         effects(pool).open_writes("db1")
     assert [session.log for session in pool.opened] == [[SUPER], [ARMED, READ_ONLY]]
 
 
-def test_when_both_flags_fail_both_are_said(pool: Pool) -> None:
+def test_open_writes_reports_both_failures(pool: Pool) -> None:
     pool.opened[0].errors = {SUPER: failed(1), READ_ONLY: failed(2)}
     with pytest.raises(HaError) as caught:
         effects(pool).open_writes("db1")
@@ -107,8 +107,8 @@ def test_when_both_flags_fail_both_are_said(pool: Pool) -> None:
     assert len(caught.value.evidence["failures"]) == 2
 
 
-class Crowded(Session):
-    """The old primary of a cut replication, with a client that this account may not end, and one that is gone."""
+class SessionWithClients(Session):
+    """A partitioned old primary, with one client that this account may not kill and one that has disconnected."""
 
     def query(self, sql: str, values: Any = (), *, within: float) -> list[dict[str, Any]]:
         assert "performance_schema.threads" in sql and "offline_mode" in self.log[0]
@@ -116,18 +116,18 @@ class Crowded(Session):
         return [{"id": number, "user": user, "killed": int(user == "late")} for number, user in there.items()]
 
 
-def test_a_fence_lets_nobody_in_ends_who_is_left_and_releases_nothing(
+def test_fence_sets_offline_mode_kills_sessions_and_releases_no_commit(
     pool: Pool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    session = Crowded()
+    session = SessionWithClients()
     session.errors = {"KILL CONNECTION 12": failed(1095), "KILL CONNECTION 15": failed(1094)}
-    monkeypatch.setattr(room.Session, "connect", lambda *_where, **_how: session)
+    monkeypatch.setattr(effects_module.Session, "connect", lambda *_where, **_how: session)
     assert effects(pool).fence("db1") == ["root"]
     assert session.log == ["SET GLOBAL offline_mode = ON", *(f"KILL CONNECTION {n}" for n in (11, 12, 13, 15))]
-    assert not session.usable and pool.log == [], "not a connection of its own"
+    assert not session.usable and pool.log == [], "the fence must use a separate connection"
 
 
-def test_applications_are_not_let_in_where_commits_wait_for_nobody(pool: Pool) -> None:
+def test_open_writes_is_refused_without_semi_sync(pool: Pool) -> None:
     pool.opened[0].armed = 0
     with pytest.raises(HaError) as caught:
         effects(pool).open_writes("db1")
@@ -135,7 +135,7 @@ def test_applications_are_not_let_in_where_commits_wait_for_nobody(pool: Pool) -
     assert pool.log == [SUPER, ARMED, BLOCK]
 
 
-def test_without_an_answer_whether_it_is_armed_applications_are_not_let_in(pool: Pool) -> None:
+def test_open_writes_is_refused_if_semi_sync_cannot_be_read(pool: Pool) -> None:
     pool.opened[0].errors = {ARMED: failed()}
     with pytest.raises(HaError):
         effects(pool).open_writes("db1")
@@ -143,7 +143,7 @@ def test_without_an_answer_whether_it_is_armed_applications_are_not_let_in(pool:
 
 
 @pytest.mark.parametrize("errno", [1205, 1317])
-def test_a_block_that_takes_too_long_switches_both_flags_off_again(pool: Pool, errno: int) -> None:
+def test_close_writes_timeout_clears_both_flags(pool: Pool, errno: int) -> None:
     pool.opened[0].errors = {BLOCK: failed(errno)}
     with pytest.raises(HaError) as caught:
         effects(pool).close_writes("db1", 5)
@@ -151,7 +151,7 @@ def test_a_block_that_takes_too_long_switches_both_flags_off_again(pool: Pool, e
     assert pool.log[-3:] == [SUPER, ARMED, READ_ONLY]
 
 
-def test_a_block_that_can_not_be_undone_does_not_say_that_nothing_was_changed(pool: Pool) -> None:
+def test_close_writes_with_failed_rollback_does_not_claim_nothing_changed(pool: Pool) -> None:
     pool.opened[0].errors = {BLOCK: failed(1317), SUPER: failed()}
     with pytest.raises(HaError) as caught:
         effects(pool).close_writes("db1", 5)
@@ -159,15 +159,15 @@ def test_a_block_that_can_not_be_undone_does_not_say_that_nothing_was_changed(po
     assert pool.log[-3:] == [SUPER, ARMED, READ_ONLY]
 
 
-def test_another_error_of_the_block_is_left_to_the_caller(pool: Pool) -> None:
+def test_close_writes_propagates_other_errors(pool: Pool) -> None:
     pool.opened[0].errors = {BLOCK: failed(1227)}
     with pytest.raises(StatementFailed) as caught:
         effects(pool).close_writes("db1", 5)
     assert caught.value.errno == 1227
 
 
-class Follower(Session):
-    """A replica that has the beginning of a transaction whose source is dead, and whom only one other can reach."""
+class PartialTransactionReplica(Session):
+    """A replica with a partial transaction from a dead source, which can reach only one other member."""
 
     def __init__(self, ends: str) -> None:
         super().__init__()
@@ -183,33 +183,35 @@ class Follower(Session):
         return {**there, "receiver": "OFF", "applier": "ON", "begun": self.begun}
 
 
-def leave(pool: Pool, monkeypatch: pytest.MonkeyPatch, follower: Follower) -> None:
+def leave(pool: Pool, monkeypatch: pytest.MonkeyPatch, follower: PartialTransactionReplica) -> None:
     pool.opened = [follower]
-    monkeypatch.setattr(room, "CONNECT_SECONDS", 0.1)
-    monkeypatch.setattr(room.semi_sync, "set_acknowledge", lambda *_where, **_how: None)
+    monkeypatch.setattr(effects_module, "CONNECT_SECONDS", 0.1)
+    monkeypatch.setattr(effects_module.semi_sync, "set_acknowledge", lambda *_where, **_how: None)
     state = ServerState("db1", "u", 1, "9.7.4", GtidSet())
     effects(pool).leave_source(state, [Member(name, name) for name in ("db2", "db3", "db4")])
 
 
-def test_half_a_transaction_is_ended_by_another_source(pool: Pool, monkeypatch: pytest.MonkeyPatch) -> None:
-    follower = Follower("db3")
+def test_partial_transaction_is_rolled_back_by_connecting_to_another_source(
+    pool: Pool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    follower = PartialTransactionReplica("db3")
     leave(pool, monkeypatch, follower)
     assert len([sql for sql in follower.log if sql.startswith("CHANGE")]) == 2
     assert [sql.split(" FOR ")[0] for sql in follower.log[-2:]] == ["STOP REPLICA", "RESET REPLICA ALL"]
 
 
-def test_an_applier_that_waits_for_the_rest_is_not_told_to_stop(pool: Pool, monkeypatch: pytest.MonkeyPatch) -> None:
-    """It would not for a minute, and answer to nobody."""
-    follower = Follower("nobody")
+def test_applier_in_a_partial_transaction_is_not_stopped(pool: Pool, monkeypatch: pytest.MonkeyPatch) -> None:
+    """STOP REPLICA would block for a minute."""
+    follower = PartialTransactionReplica("nobody")
     with pytest.raises(HaError) as caught:
         leave(pool, monkeypatch, follower)
     assert caught.value.code == "applier_still_on"
     assert not [sql for sql in follower.log if sql.startswith(("STOP REPLICA FOR", "STOP REPLICA SQL", "RESET"))]
 
 
-def test_a_transaction_that_was_just_ended_is_none(pool: Pool, monkeypatch: pytest.MonkeyPatch) -> None:
-    follower = Follower("nobody")
-    read = room.repoint.read_threads
+def test_transaction_that_just_finished_needs_no_rollback(pool: Pool, monkeypatch: pytest.MonkeyPatch) -> None:
+    follower = PartialTransactionReplica("nobody")
+    read = effects_module.repoint.read_threads
 
     def once(session: Any, *, within: float) -> Any:
         found = read(session, within=within)
@@ -217,6 +219,6 @@ def test_a_transaction_that_was_just_ended_is_none(pool: Pool, monkeypatch: pyte
             follower.begun = ""
         return found
 
-    monkeypatch.setattr(room.repoint, "read_threads", once)
+    monkeypatch.setattr(effects_module.repoint, "read_threads", once)
     leave(pool, monkeypatch, follower)
     assert not [sql for sql in follower.log if sql.startswith("CHANGE")]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What of the effects can be seen without a server."""
+"""Polling the members when one is known to be unreachable."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from typing import Any, cast
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.effects import (
-    SILENT_SECONDS,
+    UNREACHABLE_SECONDS,
     LiveEffects,
     ReplicationLogin,
 )
@@ -23,8 +23,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.observe
 MEMBERS = tuple(Member(f"db{n}", f"10.0.0.{n}") for n in (1, 2, 3))
 
 
-class Asked:
-    """Stands in for ``Members``: who was asked, and for how long."""
+class RecordingMembers:
+    """A fake ``Members`` that records which members were polled, with which timeout."""
 
     members = MEMBERS
 
@@ -39,18 +39,18 @@ class Asked:
         return Observation(tuple(m for m in MEMBERS if m.name in names), answers)
 
 
-def look(silent: str, names: Sequence[str] | None = None) -> tuple[Observation, list[tuple[tuple[str, ...], float]]]:
-    asked = Asked()
+def poll(silent: str, names: Sequence[str] | None = None) -> tuple[Observation, list[tuple[tuple[str, ...], float]]]:
+    asked = RecordingMembers()
     effects = LiveEffects(cast(Members, asked), "ledger", ReplicationLogin("r", ""), deadline=1.5, silent=silent)
     return effects.observe(names), sorted(asked.asked)
 
 
-def test_who_is_silent_is_asked_and_not_waited_for() -> None:
-    seen, asked = look("db2")
-    assert asked == [(("db1", "db3"), 1.5), (("db2",), SILENT_SECONDS)]
+def test_unreachable_member_is_polled_with_a_short_timeout() -> None:
+    seen, asked = poll("db2")
+    assert asked == [(("db1", "db3"), 1.5), (("db2",), UNREACHABLE_SECONDS)]
     assert [m.name for m in seen.members] == ["db1", "db2", "db3"] and set(seen.answers) == {"db1", "db2", "db3"}
 
 
-def test_where_nobody_is_silent_everybody_is_asked_alike() -> None:
-    assert look("")[1] == [(("db1", "db2", "db3"), 1.5)]
-    assert look("db2", ["db1", "db3"])[1] == [(("db1", "db3"), 1.5)]
+def test_all_members_get_the_same_timeout_by_default() -> None:
+    assert poll("")[1] == [(("db1", "db2", "db3"), 1.5)]
+    assert poll("db2", ["db1", "db3"])[1] == [(("db1", "db3"), 1.5)]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A primary that is dead or cut off: who replaces it, on what proof, and when nobody does."""
+"""Emergency failover from a dead or partitioned primary: election, proof and refusals."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.run imp
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.journal import Journal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import CONNECTING, ON
 
-from .runs import FILTER, RUNS, after_crash, after_cut, check, everybody_commits, run
+from .runs import FILTER, RUNS, after_control_host_partition, after_crash, check, everybody_commits, run
 from .simulated import Cluster, LiveEffects, one
 
 
-def test_a_crash_is_failed_over_and_proven(tmp_path: Path) -> None:
+def test_failover_after_a_crash_is_proven(tmp_path: Path) -> None:
     cluster = after_crash()
     report = run(cluster, Request(EMERGENCY), tmp_path)
     assert (report.zero_loss, report.new_primary, report.term, report.n, report.k) == ("proven", "db2", 2, 1, 1)
@@ -26,7 +26,7 @@ def test_a_crash_is_failed_over_and_proven(tmp_path: Path) -> None:
     check(cluster, "db2")
 
 
-def test_the_server_that_received_most_is_elected(tmp_path: Path) -> None:
+def test_most_advanced_replica_is_elected(tmp_path: Path) -> None:
     cluster = Cluster()
     cluster.servers["db2"].receiver = CONNECTING
     cluster.commit("db1")
@@ -37,7 +37,7 @@ def test_the_server_that_received_most_is_elected(tmp_path: Path) -> None:
     check(cluster, "db3")
 
 
-def test_a_slow_applier_is_waited_for(tmp_path: Path) -> None:
+def test_failover_waits_for_a_slow_applier(tmp_path: Path) -> None:
     cluster = Cluster()
     for name in ("db2", "db3"):
         cluster.servers[name].applier_slow = True
@@ -48,7 +48,7 @@ def test_a_slow_applier_is_waited_for(tmp_path: Path) -> None:
     check(cluster, run(cluster, Request(EMERGENCY), tmp_path).new_primary)
 
 
-def test_a_broken_applier_gives_way_to_the_next_equal_server(tmp_path: Path) -> None:
+def test_broken_applier_makes_an_equal_replica_be_elected(tmp_path: Path) -> None:
     cluster = Cluster()
     cluster.servers["db2"].applier_error = "duplicate key"
     cluster.beat("db1")
@@ -59,8 +59,8 @@ def test_a_broken_applier_gives_way_to_the_next_equal_server(tmp_path: Path) -> 
 
 
 @pytest.mark.parametrize("mode", ["emergency", "planned"])
-def test_a_replica_that_waits_like_a_primary_is_freed_and_promoted(tmp_path: Path, mode: str) -> None:
-    """Both sides of semi-sync were switched on with SET PERSIST: its applier waits for replicas that nobody gave it."""
+def test_replica_with_source_side_semi_sync_is_unblocked_and_promoted(tmp_path: Path, mode: str) -> None:
+    """Both sides of semi-sync were enabled with SET PERSIST, so its applier waits for replicas that it lacks."""
     cluster = Cluster()
     for name in ("db2", "db3"):
         cluster.servers[name].source_enabled = True
@@ -74,7 +74,7 @@ def test_a_replica_that_waits_like_a_primary_is_freed_and_promoted(tmp_path: Pat
     check(cluster, report.new_primary)
 
 
-def test_nobody_takes_writes_with_fewer_than_k_behind_it_and_a_second_run_converges(tmp_path: Path) -> None:
+def test_promotion_needs_k_replicas_and_a_second_run_converges(tmp_path: Path) -> None:
     cluster = after_crash()
     cluster.servers["db3"].locked_out = True
     with pytest.raises(HaError) as stopped:
@@ -85,20 +85,20 @@ def test_nobody_takes_writes_with_fewer_than_k_behind_it_and_a_second_run_conver
     check(cluster, run(cluster, Request(EMERGENCY), tmp_path).new_primary)
 
 
-def test_a_writable_server_that_is_elected_leaves_its_source_too(tmp_path: Path) -> None:
+def test_elected_writable_server_also_leaves_its_source(tmp_path: Path) -> None:
     cluster = after_crash()
     cluster.servers["db3"].writable = True
     report = run(cluster, Request(EMERGENCY), tmp_path)
     assert not cluster.servers[report.new_primary].configured
 
 
-def test_a_live_primary_is_not_deposed_by_an_emergency(tmp_path: Path) -> None:
+def test_failover_is_refused_while_the_primary_is_alive(tmp_path: Path) -> None:
     with pytest.raises(Refused) as refused:
         run(Cluster(), Request(EMERGENCY), tmp_path)
     assert refused.value.code == "primary_alive"
 
 
-def test_one_replica_missing_refuses_and_lets_the_other_run_again(tmp_path: Path) -> None:
+def test_missing_replica_refuses_failover_and_restarts_the_other_receiver(tmp_path: Path) -> None:
     cluster = after_crash()
     cluster.servers["db3"].mysqld = "dead"
     with pytest.raises(Refused) as refused:
@@ -108,7 +108,7 @@ def test_one_replica_missing_refuses_and_lets_the_other_run_again(tmp_path: Path
     assert cluster.open_primaries() == []
 
 
-def test_k_of_two_survives_one_more_loss(tmp_path: Path) -> None:
+def test_k_2_survives_the_loss_of_one_replica_too(tmp_path: Path) -> None:
     cluster = after_crash(size=5, k=2)
     cluster.servers["db4"].mysqld = "dead"
     report = run(cluster, Request(EMERGENCY), tmp_path)
@@ -116,7 +116,7 @@ def test_k_of_two_survives_one_more_loss(tmp_path: Path) -> None:
     check(cluster, report.new_primary)
 
 
-def test_accepted_loss_is_written_down(tmp_path: Path) -> None:
+def test_accepted_data_loss_is_recorded(tmp_path: Path) -> None:
     cluster = after_crash(size=4, k=1)
     cluster.servers["db4"].mysqld = "dead"
     report = run(cluster, Request(EMERGENCY, accept_data_loss="a.person"), tmp_path)
@@ -133,9 +133,9 @@ def test_accepted_loss_is_written_down(tmp_path: Path) -> None:
         (lambda c: c.servers["db2"].settings.update(relay_log_recovery="ON"), "unsafe_settings"),
         (lambda c: setattr(c, "now", c.now + 60), "semi_sync_unobserved"),
     ],
-    ids=["semi-sync off", "degraded", "relay log thrown away at restarts", "keeper silent"],
+    ids=["semi-sync off", "degraded", "relay log discarded at restart", "no keeper heartbeat"],
 )
-def test_what_can_not_be_proven_is_not_promoted(tmp_path: Path, damage: Callable[[Cluster], None], code: str) -> None:
+def test_no_promotion_without_a_zero_loss_proof(tmp_path: Path, damage: Callable[[Cluster], None], code: str) -> None:
     cluster = Cluster()
     damage(cluster)
     if code != "semi_sync_unobserved":
@@ -146,10 +146,10 @@ def test_what_can_not_be_proven_is_not_promoted(tmp_path: Path, damage: Callable
         run(cluster, Request(EMERGENCY), tmp_path)
     assert code in refused.value.refusal.codes
     assert cluster.open_primaries() == []
-    assert all(cluster.servers[n].receiver == CONNECTING for n in ("db2", "db3")), "the freeze was not undone"
+    assert all(cluster.servers[n].receiver == CONNECTING for n in ("db2", "db3")), "receivers were not restarted"
 
 
-def test_a_server_that_keeps_everything_is_preferred_and_proven(tmp_path: Path) -> None:
+def test_unfiltered_replica_is_preferred_and_proven(tmp_path: Path) -> None:
     cluster = after_crash()
     cluster.servers["db2"].settings.update(FILTER)
     report = run(cluster, Request(EMERGENCY), tmp_path)
@@ -157,7 +157,7 @@ def test_a_server_that_keeps_everything_is_preferred_and_proven(tmp_path: Path) 
     check(cluster, "db3")
 
 
-def test_a_server_that_leaves_something_out_is_not_promoted_by_name_either(tmp_path: Path) -> None:
+def test_filtered_replica_is_not_promoted_even_by_name(tmp_path: Path) -> None:
     cluster = after_crash()
     cluster.servers["db2"].settings.update(FILTER)
     with pytest.raises(Refused) as refused:
@@ -168,7 +168,7 @@ def test_a_server_that_leaves_something_out_is_not_promoted_by_name_either(tmp_p
     assert (report.new_primary, report.zero_loss) == ("db2", "unproven")
 
 
-def test_nobody_is_promoted_when_only_a_filtered_server_received_everything(tmp_path: Path) -> None:
+def test_no_promotion_if_only_a_filtered_replica_received_everything(tmp_path: Path) -> None:
     cluster = Cluster()
     cluster.servers["db2"].settings.update(FILTER)
     cluster.servers["db3"].receiver = CONNECTING
@@ -180,7 +180,7 @@ def test_nobody_is_promoted_when_only_a_filtered_server_received_everything(tmp_
     assert refused.value.refusal.codes == ("incomplete_data",)
 
 
-def test_a_hung_primary_is_told_from_a_cut_controller(tmp_path: Path) -> None:
+def test_hung_primary_is_distinguished_from_a_partitioned_control_host(tmp_path: Path) -> None:
     hung = Cluster()
     hung.beat("db1")
     hung.servers["db1"].mysqld = "hung"
@@ -189,35 +189,35 @@ def test_a_hung_primary_is_told_from_a_cut_controller(tmp_path: Path) -> None:
     cut = Cluster()
     cut.servers["db1"].reachable = False
 
-    def primary_goes_on(cluster: Cluster) -> None:
+    def primary_keeps_running(cluster: Cluster) -> None:
         cluster.beat("db1")
 
     with pytest.raises(Refused) as refused:
-        run(cut, Request(EMERGENCY), tmp_path / "cut", adversary=primary_goes_on)
+        run(cut, Request(EMERGENCY), tmp_path / "cut", adversary=primary_keeps_running)
     assert refused.value.code == "primary_alive_elsewhere"
     assert all(cut.servers[n].receiver == ON for n in ("db2", "db3"))
 
 
 @pytest.mark.parametrize("ends", [CONNECTING, ON])
-def test_what_a_dead_primary_had_sent_is_no_sign_of_life(tmp_path: Path, ends: str) -> None:
-    """A replica reads what had reached it; then it sees the connection closed, or (the primary is hung) it does not."""
+def test_buffered_events_of_a_dead_primary_do_not_block_failover(tmp_path: Path, ends: str) -> None:
+    """A replica reads its buffered events. Then it sees the connection close, or does not if the primary hangs."""
     cluster = Cluster()
     cluster.commit("db1")
     cluster.beat("db1")
     cluster.servers["db1"].mysqld = "hung"
 
-    def reads_on(cluster: Cluster) -> None:
+    def keeps_reading(cluster: Cluster) -> None:
         server = cluster.servers["db3"]
         if server.heartbeats < 5:
             server.heartbeats += 1
         elif ends == CONNECTING:
             cluster.kill("db1")
 
-    check(cluster, run(cluster, Request(EMERGENCY), tmp_path, adversary=reads_on).new_primary)
+    check(cluster, run(cluster, Request(EMERGENCY), tmp_path, adversary=keeps_reading).new_primary)
 
 
 @pytest.mark.parametrize("ago", [0.0, 0.7, 1.3, 2.0])
-def test_a_primary_that_shuts_down_is_replaced_while_its_replicas_still_hear_it(tmp_path: Path, ago: float) -> None:
+def test_primary_in_shutdown_is_replaced_while_replicas_are_connected(tmp_path: Path, ago: float) -> None:
     cluster = Cluster()
     cluster.beat("db1")
     cluster.servers["db1"].mysqld = "closing"
@@ -227,20 +227,20 @@ def test_a_primary_that_shuts_down_is_replaced_while_its_replicas_still_hear_it(
     check(cluster, report.new_primary)
 
 
-def test_a_network_that_refuses_in_the_primarys_place_is_a_cut(tmp_path: Path) -> None:
+def test_firewall_reject_is_treated_as_a_partition(tmp_path: Path) -> None:
     cluster = Cluster()
     cluster.servers["db1"].reachable, cluster.servers["db1"].refuses = False, True
 
-    def primary_goes_on(cluster: Cluster) -> None:
+    def primary_keeps_running(cluster: Cluster) -> None:
         cluster.beat("db1")
 
     with pytest.raises(Refused) as refused:
-        run(cluster, Request(EMERGENCY), tmp_path, adversary=primary_goes_on)
+        run(cluster, Request(EMERGENCY), tmp_path, adversary=primary_keeps_running)
     assert refused.value.code == "primary_alive_elsewhere"
     assert all(cluster.servers[n].receiver == ON for n in ("db2", "db3"))
 
 
-def test_a_plan_in_check_mode_touches_nothing(tmp_path: Path) -> None:
+def test_check_mode_changes_nothing(tmp_path: Path) -> None:
     cluster = after_crash()
     before = {n: vars(s).copy() for n, s in cluster.servers.items()}
     journal = Journal(str(tmp_path / "none"), "ledger", "check")
@@ -250,10 +250,10 @@ def test_a_plan_in_check_mode_touches_nothing(tmp_path: Path) -> None:
     assert not (tmp_path / "none").exists()
 
 
-def test_the_primary_that_wakes_up_at_any_moment_loses_nothing(tmp_path: Path) -> None:
-    """Cut off from the control host, its replicas trying to reach it, it comes back at each boundary in turn."""
+def test_primary_returning_at_any_moment_loses_nothing(tmp_path: Path) -> None:
+    """The primary is partitioned, its replicas keep reconnecting, and it returns at each boundary in turn."""
     for place in range(40):
-        cluster = after_cut()
+        cluster = after_control_host_partition()
         seen = {"boundaries": 0}
 
         def wakes(  # pylint: disable=dangerous-default-value
@@ -271,13 +271,13 @@ def test_the_primary_that_wakes_up_at_any_moment_loses_nothing(tmp_path: Path) -
         assert "db1" not in cluster.acknowledged_by[cluster.acknowledged_by.index(report.new_primary) :]
 
 
-def test_a_run_that_touched_nothing_leaves_no_journal(tmp_path: Path) -> None:
+def test_run_without_changes_leaves_no_journal(tmp_path: Path) -> None:
     with pytest.raises(Refused):
         run(Cluster(), Request(EMERGENCY), tmp_path)
     assert not list(tmp_path.rglob("*.jsonl"))
 
 
-def test_a_watcher_that_listened_saves_the_second_look(tmp_path: Path) -> None:
+def test_manager_heartbeat_counts_skip_the_second_poll(tmp_path: Path) -> None:
     def listens(quiet: dict[str, int]) -> float:
         hung = Cluster()
         hung.beat("db1")
@@ -290,12 +290,12 @@ def test_a_watcher_that_listened_saves_the_second_look(tmp_path: Path) -> None:
 
     uuids = [s.uuid for s in Cluster().servers.values()]
     assert listens(dict.fromkeys(uuids, 0)) < 0.5
-    # One that heard more since, or that nobody watched, is listened to.
+    # A replica that has received more since, or that the manager did not watch, is polled again.
     assert listens({uuids[1]: 0, uuids[2]: 7}) > 1.0
     assert listens({uuids[1]: 0}) > 1.0
 
 
-def test_a_server_that_is_never_to_be_promoted_is_not(tmp_path: Path) -> None:
+def test_never_promote_replica_is_not_elected(tmp_path: Path) -> None:
     cluster = after_crash()
     assert run(cluster, Request(EMERGENCY, never=("db2",)), tmp_path / "1").new_primary == "db3"
     with pytest.raises(Refused) as refused:
@@ -308,13 +308,13 @@ def test_a_server_that_is_never_to_be_promoted_is_not(tmp_path: Path) -> None:
     assert refused.value.code == "no_candidate"
 
 
-def test_mutant_electing_without_freezing_loses_an_acknowledged_transaction(tmp_path: Path) -> None:
-    class Careless(LiveEffects):
-        """One acknowledger is neither followed up nor kept frozen: what a receiver does that nobody really stopped."""
+def test_mutant_election_without_stopped_receivers_loses_an_acknowledged_transaction(tmp_path: Path) -> None:
+    class LeavesReceiverRunning(LiveEffects):
+        """A mutant that neither re-points one semi-sync replica nor keeps its receiver stopped."""
 
-        def follow(self, states, target, *, acknowledge):  # type: ignore[no-untyped-def]
+        def repoint_replicas(self, states, target, *, acknowledge):  # type: ignore[no-untyped-def]
             self.forgotten = states[0].name
-            return super().follow(states[1:], target, acknowledge=acknowledge)
+            return super().repoint_replicas(states[1:], target, acknowledge=acknowledge)
 
         def leave_source(self, state, others=()):  # type: ignore[no-untyped-def]
             self.cluster.servers[self.forgotten].receiver = CONNECTING
@@ -322,14 +322,14 @@ def test_mutant_electing_without_freezing_loses_an_acknowledged_transaction(tmp_
             self.cluster.commit("db1")
             super().leave_source(state, others)
 
-    cluster = after_cut(4)
+    cluster = after_control_host_partition(4)
     journal = Journal(str(tmp_path), "ledger", "mutant")
-    report = Procedure(Careless(cluster), cluster.members, Request(EMERGENCY), journal).run()
-    assert cluster.lost(report.new_primary), "the check saw nothing"
+    report = Procedure(LeavesReceiverRunning(cluster), cluster.members, Request(EMERGENCY), journal).run()
+    assert cluster.lost(report.new_primary), "the mutant was not detected"
 
 
-def test_a_receiver_that_runs_again_while_the_elected_server_applies_voids_the_proof(tmp_path: Path) -> None:
-    class Thawed(LiveEffects):
+def test_receiver_restarted_during_apply_voids_the_proof(tmp_path: Path) -> None:
+    class RestartsReceiver(LiveEffects):
         def applied(self, name, gtids, wait):  # type: ignore[no-untyped-def]
             answer = super().applied(name, gtids, wait)
             other = next(n for n in ("db2", "db3") if n != name)
@@ -338,24 +338,24 @@ def test_a_receiver_that_runs_again_while_the_elected_server_applies_voids_the_p
             self.cluster.commit("db1")
             return answer
 
-    cluster = after_cut()
+    cluster = after_control_host_partition()
     journal = Journal(str(tmp_path), "ledger", "thawed")
     with pytest.raises(Refused) as refused:
-        Procedure(Thawed(cluster), cluster.members, Request(EMERGENCY), journal).run()
+        Procedure(RestartsReceiver(cluster), cluster.members, Request(EMERGENCY), journal).run()
     assert refused.value.code == "too_few_frozen"
 
 
-def test_mutant_opening_before_arming_acknowledges_without_an_acknowledger(tmp_path: Path) -> None:
-    class Hasty(LiveEffects):
-        def arm(self, name, k):  # type: ignore[no-untyped-def]
+def test_mutant_writes_before_semi_sync_are_acknowledged_without_a_replica(tmp_path: Path) -> None:
+    class SkipsSemiSync(LiveEffects):
+        def enable_semi_sync(self, name, k):  # type: ignore[no-untyped-def]
             self.cluster.servers[name].writable = True
             self.cluster.commit(name)
-            return super().arm(name, k)
+            return super().enable_semi_sync(name, k)
 
     cluster = after_crash()
     for server in cluster.servers.values():
         server.replica_enabled = False
     journal = Journal(str(tmp_path), "ledger", "mutant")
-    Procedure(Hasty(cluster), cluster.members, Request(EMERGENCY), journal).run()
+    Procedure(SkipsSemiSync(cluster), cluster.members, Request(EMERGENCY), journal).run()
     unsafe = cluster.acknowledged[cluster.acknowledged_by.index("db2")]
     assert not one(*unsafe) <= cluster.servers["db1"].executed

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Fault points: inert unless asked for; then no clean-up runs."""
+"""Fault injection points: inactive unless requested; a triggered one kills the process without cleanup."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ finally:
 
 
 def run(point: str | None) -> subprocess.CompletedProcess[str]:
-    """Walk over all points in a process of its own."""
+    """Pass all points in a subprocess."""
     environment = {k: v for k, v in os.environ.items() if k != faults.VARIABLE}
     environment["PYTHONPATH"] = os.pathsep.join(sys.path)
     if point is not None:
@@ -38,27 +38,27 @@ def run(point: str | None) -> subprocess.CompletedProcess[str]:
 
 
 @pytest.mark.parametrize("point", [faults.POINTS[0], "freeze:after", "silence:before", faults.POINTS[-1]])
-def test_the_process_dies_at_the_point_asked_for_and_cleans_nothing_up(point: str) -> None:
+def test_fault_point_kills_the_process_without_cleanup(point: str) -> None:
     done = run(point)
     assert done.returncode == -signal.SIGKILL
     assert done.stdout.split() == list(faults.POINTS[: faults.POINTS.index(point) + 1])
 
 
 @pytest.mark.parametrize("point", [None, "", "freeze", "freeze:", "FREEZE:AFTER", "nowhere:before"])
-def test_without_a_point_that_is_reached_nothing_happens(point: str | None) -> None:
+def test_unreached_fault_point_has_no_effect(point: str | None) -> None:
     done = run(point)
     assert done.returncode == 0
     assert done.stdout.split() == [*faults.POINTS, "finally", "cleaned", "up"]
 
 
-def test_inert_in_this_process(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_fault_points_are_inactive_by_default(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv(faults.VARIABLE, raising=False)
     for point in faults.POINTS:
         faults.reach(point)
 
 
 def phases_of_the_procedure() -> list[str]:
-    """The names in ``with run.phase("...")``, wherever in the room."""
+    """Return the names in every ``with run.phase("...")`` of the package."""
     calls = [
         node
         for path in Path(faults.__file__).parent.glob("*.py")
@@ -66,11 +66,11 @@ def phases_of_the_procedure() -> list[str]:
         if isinstance(node, ast.Call) and isinstance(node.func, ast.Attribute) and node.func.attr == "phase"
     ]
     assert calls
-    assert all(isinstance(call.args[0], ast.Constant) for call in calls), "a phase's name has to be seen in the source"
+    assert all(isinstance(call.args[0], ast.Constant) for call in calls), "a phase name must be a literal"
     return [call.args[0].value for call in calls]  # type: ignore[attr-defined]
 
 
-def test_every_phase_of_the_procedure_can_be_interrupted_before_and_after() -> None:
+def test_every_phase_has_fault_points_before_and_after() -> None:
     assert set(phases_of_the_procedure()) == set(faults.PHASES)
     assert set(faults.POINTS) == {f"{phase}:{moment}" for phase in faults.PHASES for moment in ("before", "after")}
     assert len(set(faults.PHASES)) == len(faults.PHASES)

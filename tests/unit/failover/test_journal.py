@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The journal: on disk before anything is done, readable after any death, and one run at a time."""
+"""The failover journal: written before each action, readable after any crash, and used by one run at a time."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def journal(tmp_path: Path) -> Iterator[Journal]:
 
 
 def later(directory: Path, run_id: str = "run-2") -> Journal:
-    """The next run, after the first one died: its lock fell with its process."""
+    """Open the next run's journal, after the first run died and released its lock."""
     return opened(directory, run_id)
 
 
@@ -44,7 +44,7 @@ def lines(journal: Journal) -> list[dict[str, Any]]:
 
 
 # --- writing ---------------------------------------------------------------------------------------------------------
-def test_a_record_is_a_line_with_its_time(journal: Journal) -> None:
+def test_record_is_one_line_with_a_timestamp(journal: Journal) -> None:
     journal.write("begin", request={"mode": "emergency"})
     journal.write("freeze", names=["db2", "db3"])
     first, second = lines(journal)
@@ -52,8 +52,8 @@ def test_a_record_is_a_line_with_its_time(journal: Journal) -> None:
     assert first["at"] <= second["at"]
 
 
-def test_a_record_is_on_disk_before_the_call_returns(journal: Journal, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Written, then synced; and the new file's name is synced with its directory."""
+def test_record_is_synced_before_write_returns(journal: Journal, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The record is written, then synced. A new file's directory is synced too."""
     trace: list[str] = []
 
     def spy(name: str) -> None:
@@ -74,13 +74,13 @@ def test_a_record_is_on_disk_before_the_call_returns(journal: Journal, monkeypat
     assert trace == ["write run-1.jsonl", "fdatasync run-1.jsonl"]
 
 
-def test_only_its_owner_reads_it(journal: Journal) -> None:
+def test_journal_is_readable_by_its_owner_only(journal: Journal) -> None:
     journal.write("begin")
     assert os.stat(journal.path).st_mode & 0o077 == 0
     assert os.stat(journal.directory).st_mode & 0o077 == 0
 
 
-def test_names_can_not_leave_the_directory(tmp_path: Path) -> None:
+def test_names_cannot_escape_the_directory(tmp_path: Path) -> None:
     journal = opened(tmp_path / "journal", "../../run", "../ledger/eu")
     journal.write("begin")
     journal.release()
@@ -88,8 +88,8 @@ def test_names_can_not_leave_the_directory(tmp_path: Path) -> None:
     assert sorted(p.name for p in tmp_path.iterdir()) == ["journal"]
 
 
-# --- two at once -----------------------------------------------------------------------------------------------------
-def test_two_runs_on_one_host_never_both_act(tmp_path: Path, journal: Journal) -> None:
+# --- concurrent runs -------------------------------------------------------------------------------------------------
+def test_two_runs_on_one_host_exclude_each_other(tmp_path: Path, journal: Journal) -> None:
     with pytest.raises(HaError) as caught:
         later(tmp_path)
     assert caught.value.code == "locked_here"
@@ -101,8 +101,8 @@ def test_two_clusters_do_not_wait_for_each_other(tmp_path: Path, journal: Journa
     opened(tmp_path, cluster="other").release()
 
 
-def test_the_lock_falls_with_its_process(tmp_path: Path) -> None:
-    """SIGKILL leaves a journal and a lock file behind, and no lock."""
+def test_lock_is_released_when_its_process_dies(tmp_path: Path) -> None:
+    """SIGKILL leaves the journal and the lock file, but not the lock."""
     script = (
         "import os, signal, sys\n"
         "from ansible_collections.lossless.mysql_ha.plugins.module_utils.journal import Journal\n"
@@ -121,7 +121,7 @@ def test_the_lock_falls_with_its_process(tmp_path: Path) -> None:
     journal.release()
 
 
-def test_who_waits_comes_next(tmp_path: Path) -> None:
+def test_waiting_run_gets_the_lock_next(tmp_path: Path) -> None:
     first = opened(tmp_path)
     ends = threading.Timer(0.2, first.release)
     ends.start()
@@ -131,7 +131,7 @@ def test_who_waits_comes_next(tmp_path: Path) -> None:
     ends.join()
 
 
-def test_after_release_the_next_run_may_come(tmp_path: Path) -> None:
+def test_lock_can_be_taken_after_release(tmp_path: Path) -> None:
     first = opened(tmp_path)
     first.write("begin")
     first.release()
@@ -147,7 +147,7 @@ def test_no_child_inherits_the_lock(journal: Journal) -> None:
 
 
 # --- interrupted runs ------------------------------------------------------------------------------------------------
-def test_a_run_without_an_end_is_unfinished(tmp_path: Path) -> None:
+def test_run_without_end_record_is_unfinished(tmp_path: Path) -> None:
     first = opened(tmp_path)
     first.write("begin", request={"mode": "emergency"})
     first.write("freeze", names=["db3", "db2"])
@@ -164,7 +164,7 @@ def test_a_run_without_an_end_is_unfinished(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("how", ["refused", "promoted"])
-def test_a_run_with_an_end_is_finished(tmp_path: Path, how: str) -> None:
+def test_run_with_end_record_is_finished(tmp_path: Path, how: str) -> None:
     first = opened(tmp_path)
     first.write("begin", request={})
     first.write(END, how=how)
@@ -174,12 +174,12 @@ def test_a_run_with_an_end_is_finished(tmp_path: Path, how: str) -> None:
     second.release()
 
 
-def test_a_run_is_not_its_own_predecessor(journal: Journal) -> None:
+def test_run_does_not_find_itself_unfinished(journal: Journal) -> None:
     journal.write("begin")
     assert journal.unfinished() is None
 
 
-def test_the_newest_interrupted_run_comes_first_and_an_older_one_is_not_forgotten(tmp_path: Path) -> None:
+def test_interrupted_runs_are_returned_newest_first(tmp_path: Path) -> None:
     """A finished run after an interrupted one does not hide it: its promotion may have begun."""
     for run_id, records in (("run-1", ["begin", "promote"]), ("run-2", ["begin"]), ("run-3", ["begin", END])):
         each = Journal(str(tmp_path), "ledger", run_id)
@@ -196,7 +196,7 @@ def test_the_newest_interrupted_run_comes_first_and_an_older_one_is_not_forgotte
     journal.release()
 
 
-def test_another_cluster_s_journal_is_not_ours(tmp_path: Path) -> None:
+def test_journal_of_another_cluster_is_ignored(tmp_path: Path) -> None:
     other = opened(tmp_path, cluster="other")
     other.write("begin")
     other.release()
@@ -206,7 +206,7 @@ def test_another_cluster_s_journal_is_not_ours(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("torn", ["", "{", '{"what": "promote", "at": 17', '{"what": "end"}', "\0\0\0\0"])
-def test_a_torn_last_line_never_happened(tmp_path: Path, torn: str) -> None:
+def test_torn_last_line_is_ignored(tmp_path: Path, torn: str) -> None:
     first = opened(tmp_path)
     first.write("begin", request={"mode": "emergency"})
     first.release()
@@ -221,7 +221,7 @@ def test_a_torn_last_line_never_happened(tmp_path: Path, torn: str) -> None:
 
 @pytest.mark.parametrize("torn", ["", "{", '{"what": "promote", "at": 17'])
 def test_an_interrupted_run_with_a_torn_line_can_be_closed(tmp_path: Path, torn: str) -> None:
-    """Else the end would be glued to the torn line, and every later run would choke on it."""
+    """Otherwise the end record would be appended to the torn line, and every later run would fail on it."""
     first = opened(tmp_path)
     first.write("begin", request={"mode": "emergency"})
     first.release()
@@ -237,7 +237,7 @@ def test_an_interrupted_run_with_a_torn_line_can_be_closed(tmp_path: Path, torn:
     second.release()
 
 
-def test_a_journal_that_was_never_begun_is_nobodys(tmp_path: Path) -> None:
+def test_journal_without_begin_record_is_ignored(tmp_path: Path) -> None:
     first = opened(tmp_path)
     Path(first.path).write_text('{"what": "beg')
     first.release()
@@ -246,8 +246,8 @@ def test_a_journal_that_was_never_begun_is_nobodys(tmp_path: Path) -> None:
     second.release()
 
 
-def test_a_damaged_journal_is_named_and_not_skipped(tmp_path: Path) -> None:
-    """A whole line that is no record was not torn by a crash: what that run did is not known."""
+def test_damaged_journal_is_reported_and_not_skipped(tmp_path: Path) -> None:
+    """A complete line that is not a record was not torn by a crash, so what that run did is unknown."""
     first = opened(tmp_path)
     first.write("begin")
     first.release()
@@ -260,13 +260,13 @@ def test_a_damaged_journal_is_named_and_not_skipped(tmp_path: Path) -> None:
     second.release()
 
 
-# --- no room ---------------------------------------------------------------------------------------------------------
+# --- disk full -------------------------------------------------------------------------------------------------------
 def full(*_arguments: Any, **_options: Any) -> int:
     raise OSError(errno.ENOSPC, "No space left on device")
 
 
 @pytest.mark.parametrize("call", ["makedirs", "open", "ftruncate", "pwrite"])
-def test_without_a_journal_nothing_is_begun(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, call: str) -> None:
+def test_run_does_not_start_without_a_journal(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, call: str) -> None:
     journal = Journal(str(tmp_path), "ledger", "run-1")
     with monkeypatch.context() as patch:
         patch.setattr(journals.os, call, lambda *a, **k: full())
@@ -277,7 +277,7 @@ def test_without_a_journal_nothing_is_begun(tmp_path: Path, monkeypatch: pytest.
     opened(tmp_path, "run-2").release()
 
 
-def test_a_file_in_the_place_of_the_directory_is_unwritable(tmp_path: Path) -> None:
+def test_file_in_place_of_the_directory_is_reported_as_unwritable(tmp_path: Path) -> None:
     (tmp_path / "journal").write_text("")
     with pytest.raises(HaError) as caught:
         opened(tmp_path / "journal")
@@ -285,9 +285,7 @@ def test_a_file_in_the_place_of_the_directory_is_unwritable(tmp_path: Path) -> N
 
 
 @pytest.mark.parametrize("call", ["open", "write", "fdatasync"])
-def test_a_record_that_is_not_on_disk_stops_the_run(
-    journal: Journal, monkeypatch: pytest.MonkeyPatch, call: str
-) -> None:
+def test_failed_record_write_stops_the_run(journal: Journal, monkeypatch: pytest.MonkeyPatch, call: str) -> None:
     with monkeypatch.context() as patch:
         patch.setattr(journals.os, call, full)
         with pytest.raises(HaError) as caught:
@@ -296,37 +294,33 @@ def test_a_record_that_is_not_on_disk_stops_the_run(
     assert caught.value.evidence["errno"] == errno.ENOSPC
 
 
-def test_a_disk_that_fills_in_the_middle_of_a_record_stops_the_run(
-    journal: Journal, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """write() takes what there is room for and says how much: that is not the record."""
+def test_disk_full_in_the_middle_of_a_record_stops_the_run(journal: Journal, monkeypatch: pytest.MonkeyPatch) -> None:
+    """write() stores as much as fits and returns that count. A partial write is not a record."""
     journal.write("begin")
     real = os.write
-    room = iter([10])
+    effects_module = iter([10])
 
-    def little(handle: int, data: bytes) -> int:
-        left = next(room, 0)
+    def short_write(handle: int, data: bytes) -> int:
+        left = next(effects_module, 0)
         return real(handle, data[:left]) if left else full()
 
     with monkeypatch.context() as patch:
-        patch.setattr(journals.os, "write", little)
+        patch.setattr(journals.os, "write", short_write)
         with pytest.raises(HaError) as caught:
             journal.write("promote", elected="db2")
     assert caught.value.code == "journal_unwritable"
     journal.write(END, how="refused")
-    assert [r["what"] for r in lines(journal)] == ["begin", END], "what was half written is gone"
+    assert [r["what"] for r in lines(journal)] == ["begin", END], "the partial record was removed"
 
 
-def test_a_record_that_is_taken_in_pieces_is_whole(journal: Journal, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_record_written_in_pieces_is_complete(journal: Journal, monkeypatch: pytest.MonkeyPatch) -> None:
     real = os.write
     monkeypatch.setattr(journals.os, "write", lambda handle, data: real(handle, data[:7]))
     journal.write("promote", elected="db2")
     assert lines(journal)[0]["elected"] == "db2"
 
 
-def test_an_interrupted_run_that_can_not_be_closed_stops_the_next(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_failure_to_close_an_interrupted_run_stops_the_next(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     first = opened(tmp_path)
     first.write("begin")
     first.release()
@@ -343,7 +337,7 @@ def test_an_interrupted_run_that_can_not_be_closed_stops_the_next(
 
 
 @pytest.mark.skipif(not os.path.exists("/dev/full"), reason="no /dev/full here")
-def test_a_really_full_device(journal: Journal) -> None:
+def test_write_to_dev_full_fails(journal: Journal) -> None:
     journal._file = DurableFile(os.open("/dev/full", os.O_RDWR))
     with pytest.raises(HaError) as caught:
         journal.write("begin")

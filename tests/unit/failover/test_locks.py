@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The cluster's lock: two runs never both act, and one that has lost it stops."""
+"""The cluster lock: two runs never both act, and a run that loses it stops."""
 
 from __future__ import annotations
 
@@ -17,28 +17,28 @@ from .runs import RUNS, SITUATIONS, boundaries, check, run
 from .simulated import Cluster, Killed, LiveEffects
 
 
-def everything(cluster: Cluster) -> dict[str, dict[str, object]]:
+def cluster_state(cluster: Cluster) -> dict[str, dict[str, object]]:
     return {name: copy.deepcopy(vars(server)) for name, server in cluster.servers.items()}
 
 
 @pytest.mark.parametrize("held", [("db2", "db3"), ("db3",)])
 @pytest.mark.parametrize("situation", ["crash, n=2 k=1", "switchover, n=2 k=1"])
-def test_a_run_that_meets_a_held_lock_changes_nothing(tmp_path: Path, situation: str, held: tuple[str, ...]) -> None:
+def test_run_changes_nothing_if_the_lock_is_held(tmp_path: Path, situation: str, held: tuple[str, ...]) -> None:
     make, request, _adversary = SITUATIONS[situation]
     cluster = make()
     cluster.locks.update(dict.fromkeys(held, "another run"))
-    before = everything(cluster)
+    before = cluster_state(cluster)
     with pytest.raises(HaError) as refused:
         run(cluster, request, tmp_path)
     assert refused.value.code == "locked" and refused.value.evidence["members"] == list(held)
-    assert everything(cluster) == before
-    assert cluster.locks == dict.fromkeys(held, "another run"), "a lock was taken and not let go"
+    assert cluster_state(cluster) == before
+    assert cluster.locks == dict.fromkeys(held, "another run"), "a lock was taken and not released"
     cluster.locks.clear()
     check(cluster, run(cluster, request, tmp_path).new_primary)
 
 
 @pytest.mark.parametrize("situation", SITUATIONS)
-def test_an_interrupted_run_is_not_taken_up_while_another_holds_the_lock(tmp_path: Path, situation: str) -> None:
+def test_interrupted_run_is_not_resumed_while_the_lock_is_held(tmp_path: Path, situation: str) -> None:
     make, request, adversary = SITUATIONS[situation]
     locked = 0
     for place in range(boundaries(make, request, tmp_path / "count")):
@@ -48,11 +48,11 @@ def test_an_interrupted_run_is_not_taken_up_while_another_holds_the_lock(tmp_pat
             run(cluster, request, directory, kill_at=place, adversary=adversary)
         assert cluster.locks == {}, "a lock outlived its holder"
         cluster.locks.update(dict.fromkeys(("db2", "db3", "db4", "db5"), "another run"))
-        before = everything(cluster)
+        before = cluster_state(cluster)
         with pytest.raises(HaError) as refused:
             run(cluster, request, directory)
         locked += refused.value.code == "locked"
-        assert everything(cluster) == before, f"killed at {place}"
+        assert cluster_state(cluster) == before, f"killed at {place}"
         cluster.locks.clear()
         check(cluster, run(cluster, request, directory, adversary=adversary).new_primary)
     assert locked > 10
@@ -60,7 +60,7 @@ def test_an_interrupted_run_is_not_taken_up_while_another_holds_the_lock(tmp_pat
 
 @pytest.mark.parametrize("loses", [None, ("db2",), ("db3",)], ids=["all", "db2", "db3"])
 @pytest.mark.parametrize("situation", SITUATIONS)
-def test_a_run_that_loses_its_lock_anywhere_stops_and_the_next_one_converges(
+def test_run_stops_after_losing_its_lock_and_the_next_converges(
     tmp_path: Path, situation: str, loses: Optional[tuple[str, ...]]
 ) -> None:
     make, request, adversary = SITUATIONS[situation]
@@ -74,38 +74,36 @@ def test_a_run_that_loses_its_lock_anywhere_stops_and_the_next_one_converges(
             report = Procedure(effects, cluster.members, request, journal).run()
         except HaError as error:
             codes.add(error.code)
-            assert effects.lost_after is not None, f"stopped at {place} and had lost nothing"
-            stops(effects)
+            assert effects.lost_after is not None, f"stopped at {place} without losing a lock"
+            assert_stopped(effects)
             report = run(cluster, request, directory, adversary=adversary)
         assert cluster.locks == {}
         check(cluster, report.new_primary)
     assert "lock_lost" in codes
 
 
-def stops(effects: LiveEffects) -> None:
-    """From the first look at the locks after the loss on, nothing is begun that leads to a promotion."""
+def assert_stopped(effects: LiveEffects) -> None:
+    """Assert that no step towards a promotion begins after the first lock check that follows the loss."""
     later = effects.trace[effects.lost_after or 0 :]
     if effects.lost_after is None or "keep_locks" not in later:
         return
-    begins = ("close_writes", "leave_source", "arm", "open_writes", "write_term")
+    begins = ("close_writes", "leave_source", "enable_semi_sync", "open_writes", "write_term")
     begun = [what for what in later[later.index("keep_locks") :] if what.startswith(begins)]
-    assert set(begun) <= {"open_writes db1"}, f"went on after the loss at {later[0]}"
+    assert set(begun) <= {"open_writes db1"}, f"continued after the loss at {later[0]}"
 
 
 @pytest.mark.parametrize("situation", SITUATIONS)
-def test_the_lock_is_looked_at_right_before_writes_are_blocked_a_promotion_is_begun_and_writes_are_opened(
-    tmp_path: Path, situation: str
-) -> None:
+def test_lock_is_checked_before_blocking_writes_promoting_and_allowing_writes(tmp_path: Path, situation: str) -> None:
     make, request, adversary = SITUATIONS[situation]
     effects = LiveEffects(make(), adversary=adversary)
     Procedure(effects, effects.cluster.members, request, Journal(str(tmp_path), "ledger", "run")).run()
-    moments = {PLANNED: ("close_writes", "leave_source", "open_writes"), EMERGENCY: ("follow", "open_writes")}
+    moments = {PLANNED: ("close_writes", "leave_source", "open_writes"), EMERGENCY: ("repoint", "open_writes")}
     for moment in moments[request.mode]:
         first = next(n for n, what in enumerate(effects.trace) if what.startswith(moment))
         assert effects.trace[first - 1] == "keep_locks", moment
 
 
-def test_the_locks_of_a_run_that_takes_up_another_are_never_let_go_in_between(tmp_path: Path) -> None:
+def test_locks_are_kept_between_resuming_and_the_new_run(tmp_path: Path) -> None:
     class Watched(LiveEffects):
         taken = False
 

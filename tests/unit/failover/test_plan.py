@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Deciding a failover: every refusal has a situation, and no election loses what was received."""
+"""The failover planner and the election: every refusal is tested, and no election loses a received transaction."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from itertools import combinations
 from typing import Any
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover import plan
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover import election, plan
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.plan import (
     EMERGENCY,
     PLANNED,
@@ -72,19 +72,19 @@ STOPPED = {"receiver": receiver(state=OFF)}
 NO_ROWS = {"term": None, "heartbeats": ()}
 
 
-def ask(mode: str, seen: Observation, **request: Any) -> Start | Refusal:
+def check_start(mode: str, seen: Observation, **request: Any) -> Start | Refusal:
     return plan.may_start(Request(mode, **request), seen, diagnose(seen))
 
 
 def begun(mode: str = EMERGENCY, row: TermRow = T, **changes: Any) -> Start:
-    """A failover that may start, all acknowledgers answering."""
+    """Return a failover that may start, with all semi-sync replicas reachable."""
     seen = after_crash(row) if mode == EMERGENCY else healthy(row)
-    start = ask(mode, seen)
+    start = check_start(mode, seen)
     assert isinstance(start, Start), start
     return dataclasses.replace(start, **changes)
 
 
-# --- may it start ----------------------------------------------------------------------------------------------------
+# --- preconditions ---------------------------------------------------------------------------------------------------
 REFUSED: list[tuple[str, str, Observation, dict[str, Any], tuple[str, ...]]] = [
     # what, mode, seen, request, all the codes
     ("no member of that name", PLANNED, H, {"primary": "db9"}, ("unknown_primary",)),
@@ -94,7 +94,7 @@ REFUSED: list[tuple[str, str, Observation, dict[str, Any], tuple[str, ...]]] = [
         for word in ("no", "False", "yes", "1", " null ", "-")
     ),
     (
-        "nobody answers",
+        "no member is reachable",
         EMERGENCY,
         observe(no_answer(1, TIMED_OUT), no_answer(2, TIMED_OUT)),
         {},
@@ -111,7 +111,7 @@ REFUSED: list[tuple[str, str, Observation, dict[str, Any], tuple[str, ...]]] = [
     ("several writable", PLANNED, replaced(H, primary(T, 3)), {}, ("topology_several_writable",)),
     ("several writable, in an emergency", EMERGENCY, replaced(H, primary(T, 3)), {}, ("topology_several_writable",)),
     (
-        "no term row",
+        "no membership record",
         EMERGENCY,
         observe(no_answer(1), cut(replica(T, 2, **NO_ROWS))),
         {},
@@ -127,7 +127,7 @@ REFUSED: list[tuple[str, str, Observation, dict[str, Any], tuple[str, ...]]] = [
         ("not_lossless_primary_dead_uncertain",),
     ),
     (
-        "the primary waits for nobody",
+        "semi-sync is disabled on the primary",
         PLANNED,
         replaced(H, primary(T, semi_sync=dataclasses.replace(primary(T).semi_sync, source_active=False))),
         {},
@@ -136,28 +136,28 @@ REFUSED: list[tuple[str, str, Observation, dict[str, Any], tuple[str, ...]]] = [
     ("no heartbeat", PLANNED, replaced(H, primary(T, heartbeats=())), {}, ("not_lossless_lossless_uncertain",)),
     ("writes are blocked", PLANNED, replaced(H, primary(T, read_only=True)), {}, ("not_lossless_no_writes",)),
     (
-        "the target is no acknowledger",
+        "the target is not a semi-sync replica",
         PLANNED,
         observe(primary(term(2)), replica(term(2), 2), bare(3)),
         {"primary": "db3"},
         ("not_an_acknowledger",),
     ),
     (
-        "the target is silent",
+        "the target is unreachable",
         PLANNED,
         replaced(healthy(term(4, 2)), no_answer(3)),
         {"primary": "db3"},
         ("not_an_acknowledger",),
     ),
     (
-        "a member is no MySQL",
+        "a member is not MySQL",
         PLANNED,
         observe(primary(T), replica(T, 2), replica(T, 3), no_answer(4, NOT_SUPPORTED)),
         {},
         ("connect_not_supported",),
     ),
     (
-        "the primary does not let us in",
+        "the primary refuses the login",
         PLANNED,
         replaced(H, no_answer(1, TLS_FAILED)),
         {},
@@ -179,35 +179,35 @@ REFUSED: list[tuple[str, str, Observation, dict[str, Any], tuple[str, ...]]] = [
         ("never_promoted",),
     ),
     (
-        "no target fits",
+        "no target is eligible",
         PLANNED,
         replaced(H, replica(T, 2, **STOPPED), replica(T, 3, **LATE)),
         {},
         ("target_not_healthy", "target_delayed"),
     ),
     (
-        "no acknowledger answers",
+        "no semi-sync replica is reachable",
         PLANNED,
         replaced(H, no_answer(2), no_answer(3)),
         {},
         ("no_candidate", "too_few_acknowledgers"),
     ),
-    ("one of two acknowledgers is away", PLANNED, replaced(H, no_answer(3)), {}, ("too_few_acknowledgers",)),
+    ("one of two replicas is unreachable", PLANNED, replaced(H, no_answer(3)), {}, ("too_few_acknowledgers",)),
     # emergency
-    ("the primary answers", EMERGENCY, H, {}, ("primary_alive",)),
-    ("the primary answers, read-only", EMERGENCY, replaced(H, primary(T, read_only=True)), {}, ("primary_alive",)),
-    ("it does not let us in", EMERGENCY, replaced(H, no_answer(1, LOGIN_FAILED)), {}, ("primary_alive_no_login",)),
+    ("the primary is reachable", EMERGENCY, H, {}, ("primary_alive",)),
+    ("the primary is reachable, read-only", EMERGENCY, replaced(H, primary(T, read_only=True)), {}, ("primary_alive",)),
+    ("it refuses the login", EMERGENCY, replaced(H, no_answer(1, LOGIN_FAILED)), {}, ("primary_alive_no_login",)),
     ("its certificate expired", EMERGENCY, replaced(H, no_answer(1, TLS_FAILED)), {}, ("primary_alive_no_login",)),
-    ("too few answer", EMERGENCY, replaced(DEAD, no_answer(3)), {}, ("too_few_acknowledgers",)),
+    ("too few are reachable", EMERGENCY, replaced(DEAD, no_answer(3)), {}, ("too_few_acknowledgers",)),
     (
-        "enough to prove it, and another run could do the same with the other half",
+        "enough for the proof, but another run could lock the other half",
         EMERGENCY,
         replaced(after_crash(term(5, 3)), no_answer(4), no_answer(5)),
         {"lower_k": plan.TO_REMAINING},
         ("too_few_acknowledgers",),
     ),
     (
-        "nobody who may have acknowledged answers, and a person would accept the loss",
+        "no semi-sync replica is reachable, and an operator accepts data loss",
         EMERGENCY,
         observe(no_answer(1), no_answer(2), no_answer(3), bare(4, executed=gtids("1:1-5"), term=T)),
         {"accept_data_loss": "M. Mustermann"},
@@ -234,8 +234,8 @@ REFUSED: list[tuple[str, str, Observation, dict[str, Any], tuple[str, ...]]] = [
 @pytest.mark.parametrize(
     ("mode", "seen", "request_", "codes"), [row[1:] for row in REFUSED], ids=[f"{r[1]}: {r[0]}" for r in REFUSED]
 )
-def test_what_may_not_start(mode: str, seen: Observation, request_: dict[str, Any], codes: tuple[str, ...]) -> None:
-    refusal = ask(mode, seen, **request_)
+def test_preconditions_refuse(mode: str, seen: Observation, request_: dict[str, Any], codes: tuple[str, ...]) -> None:
+    refusal = check_start(mode, seen, **request_)
     assert isinstance(refusal, Refusal)
     assert refusal.codes == codes
     assert all(reason.message and reason.next_step for reason in refusal.reasons)
@@ -251,7 +251,7 @@ ALLOWED: list[tuple[str, str, Observation, dict[str, Any], dict[str, Any]]] = [
         {},
         {"acknowledgers": ("db2", "db3"), "required": 2, "locks": 2},
     ),
-    ("one target fits", PLANNED, replaced(H, replica(T, 3, **LATE)), {}, {}),
+    ("one eligible target", PLANNED, replaced(H, replica(T, 3, **LATE)), {}, {}),
     ("dead", EMERGENCY, DEAD, {}, {"old_primary": "db1", "old_primary_uuid": uuid(1), "needs_silence": ()}),
     (
         "hung: its replicas seem connected",
@@ -260,10 +260,10 @@ ALLOWED: list[tuple[str, str, Observation, dict[str, Any], dict[str, Any]]] = [
         {},
         {"needs_silence": ("db2", "db3")},
     ),
-    ("frozen by a run that died", EMERGENCY, replaced(DEAD, frozen(T, 2), frozen(T, 3)), {}, {"required": 2}),
+    ("stopped by a killed run", EMERGENCY, replaced(DEAD, frozen(T, 2), frozen(T, 3)), {}, {"required": 2}),
     ("half promoted", EMERGENCY, replaced(DEAD, primary(T, 2)), {}, {"acknowledgers": ("db2", "db3")}),
     (
-        "too few answer, and a person takes it upon themselves",
+        "too few are reachable, and an operator accepts data loss",
         EMERGENCY,
         replaced(DEAD, no_answer(3)),
         {"accept_data_loss": "M. Mustermann"},
@@ -274,9 +274,9 @@ ALLOWED: list[tuple[str, str, Observation, dict[str, Any], dict[str, Any]]] = [
 
 
 NEXT_STEPS: list[tuple[str, str, Observation, dict[str, Any], str, str]] = [
-    # what, mode, seen, request, what the next step says, what it must not say
+    # what, mode, seen, request, what the next step must and must not contain
     ("wrong password", PLANNED, observe(no_answer(1, LOGIN_FAILED)), {}, "its password", "network"),
-    ("nobody answers", PLANNED, observe(no_answer(1, TIMED_OUT)), {}, "control host's own network", "password"),
+    ("all unreachable", PLANNED, observe(no_answer(1, TIMED_OUT)), {}, "control host's own network", "password"),
     ("expired", PLANNED, replaced(H, no_answer(1, TLS_FAILED)), {}, "certificate's dates", "use mode emergency"),
     ("dead", PLANNED, DEAD, {}, "use mode emergency", "certificate"),
     ("no login", EMERGENCY, replaced(H, no_answer(1, LOGIN_FAILED)), {}, "its password", "mode planned"),
@@ -294,10 +294,10 @@ NEXT_STEPS: list[tuple[str, str, Observation, dict[str, Any], str, str]] = [
 @pytest.mark.parametrize(
     ("mode", "seen", "request_", "says", "not_"), [row[1:] for row in NEXT_STEPS], ids=[row[0] for row in NEXT_STEPS]
 )
-def test_the_next_step_follows_from_the_kind_of_silence(
+def test_next_step_depends_on_the_kind_of_connection_failure(
     mode: str, seen: Observation, request_: dict[str, Any], says: str, not_: str
 ) -> None:
-    refusal = ask(mode, seen, **request_)
+    refusal = check_start(mode, seen, **request_)
     assert isinstance(refusal, Refusal)
     next_step = refusal.as_error().next_step
     assert says in next_step
@@ -307,8 +307,8 @@ def test_the_next_step_follows_from_the_kind_of_silence(
 @pytest.mark.parametrize(
     ("mode", "seen", "request_", "fields"), [row[1:] for row in ALLOWED], ids=[f"{r[1]}: {r[0]}" for r in ALLOWED]
 )
-def test_what_may_start(mode: str, seen: Observation, request_: dict[str, Any], fields: dict[str, Any]) -> None:
-    start = ask(mode, seen, **request_)
+def test_preconditions_pass(mode: str, seen: Observation, request_: dict[str, Any], fields: dict[str, Any]) -> None:
+    start = check_start(mode, seen, **request_)
     assert isinstance(start, Start), start
     assert {name: getattr(start, name) for name in fields} == fields
     assert plan.sentences(dataclasses.replace(start, target="db2"), seen)
@@ -316,27 +316,27 @@ def test_what_may_start(mode: str, seen: Observation, request_: dict[str, Any], 
 
 @pytest.mark.parametrize("row", [term(3, 0), dataclasses.replace(T, members=T.members[:1])])
 @pytest.mark.parametrize("mode", [PLANNED, EMERGENCY])
-def test_a_term_that_waits_for_nobody_ends_in_words_and_not_in_a_traceback(row: TermRow, mode: str) -> None:
+def test_record_without_semi_sync_replicas_causes_no_traceback(row: TermRow, mode: str) -> None:
     for seen in (healthy(row), after_crash(row)):
-        assert isinstance(ask(mode, seen), (Start, Refusal))
-        assert isinstance(ask(mode, seen, accept_data_loss="M. Mustermann"), (Start, Refusal))
+        assert isinstance(check_start(mode, seen), (Start, Refusal))
+        assert isinstance(check_start(mode, seen, accept_data_loss="M. Mustermann"), (Start, Refusal))
 
 
-def test_one_server_under_two_names_is_not_two_acknowledgers() -> None:
+def test_one_server_under_two_names_counts_once() -> None:
     twin = dataclasses.replace(cut(replica(T, 2)), name="db22")
     seen = observe(no_answer(1), cut(replica(T, 2)), twin, no_answer(3))
-    refusal = ask(EMERGENCY, seen)
+    refusal = check_start(EMERGENCY, seen)
     assert isinstance(refusal, Refusal)
     assert refusal.codes == ("too_few_acknowledgers",)
     held = observe(frozen(T, 2), dataclasses.replace(frozen(T, 2), name="db22"), members=(member(2), member(22)))
     assert plan.enough_held(begun(), held, Request(EMERGENCY)) is not None
 
 
-def test_every_refusal_code_has_a_situation() -> None:
+def test_every_refusal_code_is_tested() -> None:
     """The codes are read from the source, so that a new one without a row here fails."""
     in_source = set()
-    for node in ast.walk(ast.parse(inspect.getsource(plan))):
-        if isinstance(node, ast.Call) and isinstance(node.func, ast.Name) and node.func.id == "_reason":
+    for node in (node for module in (plan, election) for node in ast.walk(ast.parse(inspect.getsource(module)))):
+        if isinstance(node, ast.Call) and isinstance(node.func, ast.Name) and node.func.id == "make_reason":
             code = node.args[0]
             if isinstance(code, ast.Constant):
                 in_source.add(code.value)
@@ -350,7 +350,7 @@ def test_every_refusal_code_has_a_situation() -> None:
     assert in_source - families - shown == LATER_CODES
 
 
-# These come up after the start; each has a test below that names it.
+# These arise after the start. Each has a test below that names it.
 LATER_CODES = {
     "replication_not_cut",
     "primary_alive_elsewhere",
@@ -365,12 +365,12 @@ LATER_CODES = {
 }
 
 
-def test_every_verdict_without_a_primary_says_what_to_do() -> None:
+def test_every_verdict_without_a_primary_has_a_next_step() -> None:
     codes = {code for row in REFUSED for code in row[4]}
     assert {f"topology_{verdict}" for verdict in plan._NEXT_BY_VERDICT} <= codes
 
 
-# --- silence ---------------------------------------------------------------------------------------------------------
+# --- confirming that the primary is down -----------------------------------------------------------------------------
 HUNG = replaced(H, no_answer(1, TIMED_OUT))
 
 
@@ -381,11 +381,11 @@ HUNG = replaced(H, no_answer(1, TIMED_OUT))
         ("the receivers noticed", DEAD, False),
         ("a heartbeat came", replaced(HUNG, replica(T, 3, receiver=receiver(heartbeats=11))), True),
         ("a transaction came", replaced(HUNG, replica(T, 3, receiver=receiver(retrieved=gtids("1:1-101")))), True),
-        ("it answers again", H, True),
+        ("it is reachable again", H, True),
     ],
 )
-def test_the_second_look(what: str, after: Observation, alive: bool) -> None:
-    start = ask(EMERGENCY, HUNG)
+def test_second_poll_detects_a_live_primary(what: str, after: Observation, alive: bool) -> None:
+    start = check_start(EMERGENCY, HUNG)
     assert isinstance(start, Start)
     refusal = plan.silence(start, HUNG, after)
     assert (refusal is not None) is alive
@@ -394,14 +394,14 @@ def test_the_second_look(what: str, after: Observation, alive: bool) -> None:
 
 
 @pytest.mark.parametrize(("periods", "window"), [((0.5, 0.5), 1.2), ((0.5, 2.0), 4.2), ((0.0, 0.0), 2.2)])
-def test_silence_has_to_last_for_more_than_two_heartbeats(periods: tuple[float, float], window: float) -> None:
+def test_quiet_window_exceeds_two_heartbeat_periods(periods: tuple[float, float], window: float) -> None:
     seen = observe(
         no_answer(1), *(replica(T, i, receiver=receiver(heartbeat_period=p)) for i, p in enumerate(periods, 2))
     )
     assert plan.silence_window(begun(), seen) == pytest.approx(window)
 
 
-# --- held ------------------------------------------------------------------------------------------------------------
+# --- stopped receivers -----------------------------------------------------------------------------------------------
 @pytest.mark.parametrize(
     ("what", "changes", "held"),
     [
@@ -409,26 +409,26 @@ def test_silence_has_to_last_for_more_than_two_heartbeats(periods: tuple[float, 
         ("without a source", {"receiver": None, "applier": None}, True),
         ("still attached", {"receiver": receiver()}, False),
         (
-            "connecting: it would acknowledge as soon as the old primary wakes",
+            "connecting: it would acknowledge as soon as the old primary returns",
             {"receiver": receiver(state=CONNECTING)},
             False,
         ),
         ("attached to another server, for it could not be stopped", {"receiver": receiver(3)}, False),
-        ("connecting to another server: whoever answers there", {"receiver": receiver(3, state=CONNECTING)}, False),
+        ("connecting to another address: any server may be there", {"receiver": receiver(3, state=CONNECTING)}, False),
         ("stopped, of another server", {"receiver": receiver(3, state=OFF)}, True),
-        ("attached, and it does not say to whom", {"receiver": receiver(source_uuid="")}, False),
+        ("attached to an unknown source", {"receiver": receiver(source_uuid="")}, False),
         ("connecting, and it was never connected", {"receiver": receiver(source_uuid="", state=CONNECTING)}, False),
-        ("stopped, beside another channel", {"receiver": receiver(state=OFF), "channels": ("", "x")}, False),
+        ("stopped, with another channel", {"receiver": receiver(state=OFF), "channels": ("", "x")}, False),
         ("another channel alone", {"receiver": None, "applier": None, "channels": ("x",)}, False),
     ],
 )
-def test_who_is_held(what: str, changes: dict[str, Any], held: bool) -> None:
+def test_which_replicas_count_as_stopped(what: str, changes: dict[str, Any], held: bool) -> None:
     seen = replaced(DEAD, replica(T, 2, **changes))
     assert [s.name for s in plan.held(begun(), seen)] == (["db2"] if held else [])
 
 
-def test_what_is_held_is_what_the_proof_counts() -> None:
-    """The plan and the proof must not disagree about what frozen means."""
+def test_planner_and_proof_count_the_same_stopped_replicas() -> None:
+    """The planner and the proof must agree on which receivers count as stopped."""
     start = begun()
     for state in (ON, OFF, CONNECTING):
         for source in ("", uuid(1), uuid(3), uuid(9)):
@@ -438,7 +438,7 @@ def test_what_is_held_is_what_the_proof_counts() -> None:
             assert held == any(fact.claim == "frozen" for fact in facts), (state, source)
 
 
-def test_servers_that_may_not_acknowledge_are_not_held() -> None:
+def test_unregistered_servers_do_not_count_as_stopped() -> None:
     seen = replaced(DEAD, frozen(T, 2), frozen(T, 9))
     seen = dataclasses.replace(seen, members=(*seen.members, member(9)))
     assert [s.name for s in plan.held(begun(), seen)] == ["db2"]
@@ -447,7 +447,9 @@ def test_servers_that_may_not_acknowledge_are_not_held() -> None:
 @pytest.mark.parametrize(
     ("count", "accepted", "enough"), [(2, "", True), (1, "", False), (1, "me", True), (0, "", False), (0, "me", False)]
 )
-def test_enough_are_held_or_a_person_accepts_less_but_never_none(count: int, accepted: str, enough: bool) -> None:
+def test_accepted_data_loss_needs_fewer_stopped_receivers_but_at_least_one(
+    count: int, accepted: str, enough: bool
+) -> None:
     servers = [frozen(T, number) for number in range(2, 2 + count)]
     refusal = plan.enough_held(begun(), observe(*servers), Request(EMERGENCY, accept_data_loss=accepted))
     assert (refusal is None) is enough
@@ -455,18 +457,18 @@ def test_enough_are_held_or_a_person_accepts_less_but_never_none(count: int, acc
         assert refusal.codes == ("too_few_frozen",)
 
 
-def test_who_is_not_held_is_named_with_the_reason() -> None:
+def test_replicas_that_were_not_stopped_are_listed_with_reasons() -> None:
     seen = observe(frozen(T, 2, channels=("", "audit")))
     refusal = plan.enough_held(begun(), seen, Request(EMERGENCY))
     assert refusal is not None
     assert refusal.reasons[0].evidence["not_held"] == {
         "db2": "it has further replication channels: audit",
-        "db3": "it does not answer",
+        "db3": "it is unreachable",
     }
 
 
 @pytest.mark.parametrize(("following", "k", "enough"), [((), 1, False), (("db3",), 1, True), (("db3",), 2, False)])
-def test_nobody_is_promoted_with_fewer_than_k_behind_it(following: tuple[str, ...], k: int, enough: bool) -> None:
+def test_no_promotion_with_fewer_than_k_replicas(following: tuple[str, ...], k: int, enough: bool) -> None:
     elected = plan.Elected("db2", uuid(2), gtids("1:1"), ())
     refusal = plan.enough_follow(elected, dataclasses.replace(T, k=k), following, {"db4": "access denied"})
     assert (refusal is None) is enough
@@ -479,11 +481,11 @@ def test_nobody_is_promoted_with_fewer_than_k_behind_it(following: tuple[str, ..
 def elect(*servers: ServerState, **options: Any) -> Elected | Refusal:
     request = Request(EMERGENCY, primary=options.pop("primary", plan.AUTO))
     members = options.pop("members", tuple(member(number) for number in range(1, 10)))
-    return plan.elect(request, begun(), servers, members, options.pop("errant", {}), **options)
+    return election.elect_new_primary(request, begun(), servers, members, options.pop("errant", {}), **options)
 
 
 def at(number: int, received: int, executed: int | None = None, **changes: Any) -> ServerState:
-    """A held server by how far it received and executed."""
+    """Return a stopped replica that received and executed up to these positions."""
     executed = received if executed is None else executed
     return frozen(
         T,
@@ -508,22 +510,22 @@ PRIORITIES = (member(2, priority=10), member(3, priority=200), member(4, priorit
         ("priority never beats transactions", [at(2, 101), at(3, 100)], {"members": PRIORITIES}, "db2"),
         ("equal priority: less to apply", [at(2, 100, 10), at(3, 100, 90)], {}, "db3"),
         ("all equal: the name", [at(4, 100), at(3, 100), at(2, 100)], {}, "db2"),
-        ("the one asked for", [at(2, 100), at(3, 100)], {"primary": "db3"}, "db3"),
+        ("the requested one", [at(2, 100), at(3, 100)], {"primary": "db3"}, "db3"),
         (
-            "the one asked for beats priority",
+            "the requested one beats priority",
             [at(2, 100), at(3, 100)],
             {"primary": "db2", "members": PRIORITIES},
             "db2",
         ),
         (
-            "one that is promoted half-way beats the one asked for",
+            "one that is promoted half-way beats the requested one",
             [at(2, 100), at(3, 100, **OPEN)],
             {"primary": "db2"},
             "db3",
         ),
         ("an errant server is left out", [at(2, 100), at(3, 100)], {"errant": {"db2": gtids("2:1")}}, "db3"),
         (
-            "an errant server's surplus is nobody's lack",
+            "errant GTIDs do not count as missing elsewhere",
             [at(2, 120), at(3, 100)],
             {"errant": {"db2": gtids("2:1")}},
             "db3",
@@ -533,7 +535,9 @@ PRIORITIES = (member(2, priority=10), member(3, priority=200), member(4, priorit
         ("an unknown priority is the lowest", [at(2, 100), at(3, 100)], {"members": PRIORITIES[1:]}, "db3"),
     ],
 )
-def test_who_is_elected(what: str, servers: list[ServerState], options: dict[str, Any], winner: str) -> None:
+def test_election_chooses_the_new_primary(
+    what: str, servers: list[ServerState], options: dict[str, Any], winner: str
+) -> None:
     for order in (servers, servers[::-1]):
         elected = elect(*order, **options)
         assert isinstance(elected, Elected), elected
@@ -545,8 +549,8 @@ def test_who_is_elected(what: str, servers: list[ServerState], options: dict[str
     ("what", "servers", "options", "code"),
     [
         ("all are errant", [at(2, 100)], {"errant": {"db2": gtids("2:1")}}, "every_candidate_errant"),
-        ("none is held", [], {}, "every_candidate_errant"),
-        ("two went apart", [frozen(T, 2, executed=gtids("1:1-100,7:1")), at(3, 101)], {}, "diverged"),
+        ("none is stopped", [], {}, "every_candidate_errant"),
+        ("two have diverged", [frozen(T, 2, executed=gtids("1:1-100,7:1")), at(3, 101)], {}, "diverged"),
         ("the only complete one is delayed", [at(2, 101, **LATE), at(3, 100)], {}, "no_able_candidate"),
         (
             "the only complete one cannot apply",
@@ -555,15 +559,15 @@ def test_who_is_elected(what: str, servers: list[ServerState], options: dict[str
             "no_able_candidate",
         ),
         (
-            "the one asked for is behind",
+            "the requested one is behind",
             [at(2, 101), at(3, 100)],
             {"primary": "db3"},
             "named_server_lacks_transactions",
         ),
-        ("the one asked for was not held", [at(2, 101)], {"primary": "db3"}, "named_server_lacks_transactions"),
+        ("the requested one was not stopped", [at(2, 101)], {"primary": "db3"}, "named_server_lacks_transactions"),
     ],
 )
-def test_when_nobody_is_elected(what: str, servers: list[ServerState], options: dict[str, Any], code: str) -> None:
+def test_election_is_refused(what: str, servers: list[ServerState], options: dict[str, Any], code: str) -> None:
     refusal = elect(*servers, **options)
     assert isinstance(refusal, Refusal)
     assert refusal.codes == (code,)
@@ -608,7 +612,7 @@ sequences = st.integers(1, 30).flatmap(
     asked=st.sampled_from(["auto", "db2", "db3", "db9"]),
     priorities=st.lists(st.integers(0, 3), min_size=6, max_size=6),
 )
-def test_the_elected_server_received_everything_and_is_fit(
+def test_elected_server_received_everything_and_is_eligible(
     servers: list[ServerState], stray: set[int], excluded: set[int], asked: str, priorities: list[int]
 ) -> None:
     errant = {f"db{n}": gtids(f"{n}:1") for n in stray if f"db{n}" in {s.name for s in servers}}
@@ -634,7 +638,7 @@ def test_the_elected_server_received_everything_and_is_fit(
         assert winner.writable
 
 
-# --- the next term ---------------------------------------------------------------------------------------------------
+# --- the next membership record --------------------------------------------------------------------------------------
 def after(
     following: list[str], row: TermRow = T, *, elected: int = 2, answered: list[int] | None = None, **options: Any
 ) -> NextTerm | Refusal:
@@ -647,7 +651,7 @@ def after(
     )
 
 
-def test_the_next_term_names_the_new_primary_and_who_may_acknowledge() -> None:
+def test_next_record_names_the_new_primary_and_its_semi_sync_replicas() -> None:
     row = dataclasses.replace(term(4, 2), term=7, revision=12, acknowledgement="memory", no_tx_base=99)
     decided = after(["db3", "db4"], row)
     assert isinstance(decided, NextTerm)
@@ -659,8 +663,8 @@ def test_the_next_term_names_the_new_primary_and_who_may_acknowledge() -> None:
     assert decided.notes == ()
 
 
-def test_who_does_not_follow_may_not_acknowledge() -> None:
-    """Neither the dead primary nor a server that was not repointed: n is a fact, not a guess."""
+def test_next_record_counts_only_repointed_replicas() -> None:
+    """Neither the dead primary nor a server that was not re-pointed is counted: n must be exact."""
     decided = after(["db3"], term(4, 1))
     assert isinstance(decided, NextTerm)
     acknowledges = {m.name: m.acknowledges for m in decided.row.members}
@@ -668,7 +672,7 @@ def test_who_does_not_follow_may_not_acknowledge() -> None:
     assert decided.row.n == 1
 
 
-def test_who_is_out_of_service_is_to_be_brought_back_before_a_switchover_to_it() -> None:
+def test_switchover_to_an_out_of_service_member_is_refused() -> None:
     row = term(3, 1)
     out = tuple(dataclasses.replace(m, acknowledges=False, out="disk") if m.name == "db3" else m for m in row.members)
     row = dataclasses.replace(row, members=out)
@@ -679,7 +683,7 @@ def test_who_is_out_of_service_is_to_be_brought_back_before_a_switchover_to_it()
     assert "Bring it back into service" in decided.reasons[0].next_step
 
 
-def test_who_is_out_of_service_stays_out_over_a_failover() -> None:
+def test_out_of_service_member_stays_out_after_failover() -> None:
     row = term(4, 1)
     out = tuple(dataclasses.replace(m, acknowledges=False, out="disk") if m.name == "db4" else m for m in row.members)
     decided = after(["db3"], dataclasses.replace(row, members=out))
@@ -687,10 +691,10 @@ def test_who_is_out_of_service_stays_out_over_a_failover() -> None:
     assert decided.row.out_of_service == {uuid(4): "disk"}
     decided = after(["db3", "db4"], dataclasses.replace(row, members=out))
     assert isinstance(decided, NextTerm)
-    assert not decided.row.out_of_service, "who is let in is in service"
+    assert not decided.row.out_of_service, "a re-pointed member is in service"
 
 
-def test_a_registered_server_that_is_no_longer_a_member_is_kept_as_one_that_may_not_acknowledge() -> None:
+def test_former_member_stays_in_the_record_without_acknowledging() -> None:
     decided = after(["db3"], term(4, 1), members=(member(2), member(3)))
     assert isinstance(decided, NextTerm)
     assert {m.name: m.acknowledges for m in decided.row.members} == {
@@ -702,14 +706,14 @@ def test_a_registered_server_that_is_no_longer_a_member_is_kept_as_one_that_may_
     assert len({m.server_uuid for m in decided.row.members}) == 4
 
 
-def test_a_member_that_was_never_seen_has_no_place_in_a_term() -> None:
+def test_member_that_was_never_seen_is_not_in_the_record() -> None:
     decided = after(["db3"], members=tuple(member(i) for i in (1, 2, 3, 9)))
     assert isinstance(decided, NextTerm)
     assert {m.name for m in decided.row.members} == {"db1", "db2", "db3"}
     assert all(m.server_uuid for m in decided.row.members)
 
 
-def test_a_new_address_of_a_member_is_taken_into_the_term() -> None:
+def test_next_record_has_the_new_address_of_a_member() -> None:
     decided = after(["db3"], members=(member(1), member(2), member(3, host="10.9.9.9", zone="b")))
     assert isinstance(decided, NextTerm)
     (third,) = [m for m in decided.row.members if m.name == "db3"]
@@ -753,7 +757,7 @@ def test_a_rebuilt_server_of_the_same_name_is_another_server() -> None:
         (4, 2, 0, TO_REMAINING, None),
     ],
 )
-def test_k_is_lowered_by_policy_only_and_never_to_nothing(
+def test_k_is_lowered_only_by_policy_and_never_to_zero(
     size: int, k: int, following: int, lower: str, result: int | None
 ) -> None:
     decided = after([f"db{i}" for i in range(3, 3 + following)], term(size, k), lower_k=lower)
@@ -763,11 +767,11 @@ def test_k_is_lowered_by_policy_only_and_never_to_nothing(
         return
     assert isinstance(decided, NextTerm)
     assert decided.row.k == result <= decided.row.n
-    assert bool(decided.notes) is (result < k), "a lowered k is said"
+    assert bool(decided.notes) is (result < k), "a lowered k is reported"
 
 
 @given(size=st.integers(2, 6), data=st.data())
-def test_the_next_term_can_always_be_written_and_failed_over_from(size: int, data: st.DataObject) -> None:
+def test_next_record_can_always_be_written_and_allows_another_failover(size: int, data: st.DataObject) -> None:
     k = data.draw(st.integers(1, size - 1))
     elected = data.draw(st.integers(2, size))
     following = data.draw(st.sets(st.integers(2, size)))
@@ -791,11 +795,11 @@ def proof(*, holds: bool) -> proofs.Proof:
     return proofs.prove(T, servers[0], servers, testimony, proofs.gather(T, servers[0], servers, testimony, at=0.0))
 
 
-def test_a_proven_promotion_needs_no_name() -> None:
+def test_proven_promotion_needs_no_operator_name() -> None:
     assert plan.may_promote(proof(holds=True), Request(EMERGENCY)) is None
 
 
-def test_an_unproven_promotion_needs_one_and_says_everything_that_is_missing() -> None:
+def test_unproven_promotion_needs_an_operator_name_and_lists_missing_claims() -> None:
     refusal = plan.may_promote(proof(holds=False), Request(EMERGENCY))
     assert refusal is not None
     assert set(refusal.codes) == {"too_few_frozen", "unsafe_settings", "semi_sync_unobserved"}
@@ -827,22 +831,22 @@ def test_a_refusal_names_all_its_reasons() -> None:
         (dataclasses.replace(H, members=(member(1), member(2), member(3, priority=101))), "auto", "db3"),
     ],
 )
-def test_the_target_of_a_switchover(seen: Observation, asked: str, target: str) -> None:
-    start = ask(PLANNED, seen)
+def test_switchover_target_is_chosen(seen: Observation, asked: str, target: str) -> None:
+    start = check_start(PLANNED, seen)
     assert isinstance(start, Start)
-    assert plan.choose_target(Request(PLANNED, primary=asked), start, seen, diagnose(seen)) == target
+    assert election.choose_switchover_target(Request(PLANNED, primary=asked), start, seen, diagnose(seen)) == target
 
 
-def test_without_a_fit_target_there_is_none() -> None:
+def test_switchover_is_refused_without_an_eligible_target() -> None:
     seen = replaced(H, replica(T, 2, **LATE), replica(T, 3, **STOPPED))
-    refusal = plan.choose_target(Request(PLANNED), begun(PLANNED), seen, diagnose(seen))
+    refusal = election.choose_switchover_target(Request(PLANNED), begun(PLANNED), seen, diagnose(seen))
     assert isinstance(refusal, Refusal)
     assert refusal.codes == ("no_candidate",)
 
 
 @pytest.mark.parametrize("size", [2, 3, 4, 5, 6])
-def test_whoever_is_moved_ahead_k_that_acknowledge_stay_with_the_old_primary(size: int) -> None:
-    """Brute force over every k, every set of acknowledgers that are attached, and every target among them."""
+def test_k_semi_sync_replicas_stay_on_the_old_primary_until_writes_are_blocked(size: int) -> None:
+    """Try every k, every set of connected semi-sync replicas, and every target among them."""
     names = [f"db{i}" for i in range(2, size + 1)]
     for k in range(1, size):
         row = term(size, k)
@@ -854,14 +858,14 @@ def test_whoever_is_moved_ahead_k_that_acknowledge_stay_with_the_old_primary(siz
                 for target in attached:
                     ahead = plan.moved_ahead(start, seen, target)
                     assert target not in ahead
-                    assert set(ahead) <= set(attached), "one that acknowledges nothing is no help to move"
+                    assert set(ahead) <= set(attached), "a replica that does not acknowledge is not moved early"
                     staying = len(attached) - len(ahead)
                     assert staying >= min(k, len(attached))
                     if len(attached) >= k:
-                        assert staying == k, "whoever need not stay is moved while writes go on"
+                        assert staying == k, "all other replicas are moved while writes continue"
 
 
-def test_long_transactions_are_named_before_anything_is_touched() -> None:
+def test_long_transactions_are_listed_before_any_change() -> None:
     start = begun(PLANNED)
     assert plan.quick_enough(start, []) is None
     refusal = plan.quick_enough(start, [{"thread": 7, "seconds": 90}])
@@ -870,7 +874,7 @@ def test_long_transactions_are_named_before_anything_is_touched() -> None:
     assert refusal.reasons[0].evidence["transactions"] == [{"thread": 7, "seconds": 90}]
 
 
-# --- what somebody else has ended ------------------------------------------------------------------------------------
+# --- completed by another run ----------------------------------------------------------------------------------------
 def later(term: int) -> TermRow:
     return dataclasses.replace(T, term=term, revision=term + 10, run_id="other")
 
@@ -880,20 +884,20 @@ def later(term: int) -> TermRow:
     [
         ("promoted after it had begun", {}, (1,), {}, True),
         ("several runs, all overtaken", {}, (1, 2), {}, True),
-        ("nothing was taken up", {}, (), {}, False),
-        ("the run went by the term in force", {}, (3,), {}, False),
+        ("nothing was resumed", {}, (), {}, False),
+        ("the run started in the current term", {}, (3,), {}, False),
         ("one of the runs did", {}, (1, 3), {}, False),
-        ("a journal that does not say", {}, (0,), {}, False),
-        ("a certain server is wanted", {"primary": "db3"}, (1,), {}, False),
-        ("a switchover is wanted", {"mode": PLANNED}, (1,), {}, False),
+        ("a journal without a term", {}, (0,), {}, False),
+        ("a named target", {"primary": "db3"}, (1,), {}, False),
+        ("a switchover", {"mode": PLANNED}, (1,), {}, False),
         ("the new primary is dead", {}, (1,), {"server": "dead"}, False),
         ("the new primary takes no writes", {}, (1,), {"server": "primary_read_only"}, False),
-        ("its replication is cut", {}, (1,), {"whole": "blocked"}, False),
-        ("the old primary woke up", {}, (1,), {"whole": "several_writable"}, True),
-        ("no term row", {}, (1,), {"term": None}, False),
+        ("it is partitioned from its replicas", {}, (1,), {"whole": "blocked"}, False),
+        ("the old primary returned", {}, (1,), {"whole": "several_writable"}, True),
+        ("no membership record", {}, (1,), {"term": None}, False),
     ],
 )
-def test_when_nothing_is_left_to_do(
+def test_interrupted_runs_completed_elsewhere_leave_nothing_to_do(
     what: str, request_: dict[str, Any], begun_terms: tuple[int, ...], change: dict[str, Any], ended: bool
 ) -> None:
     row = change.get("term", later(3))

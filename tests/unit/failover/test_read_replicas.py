@@ -35,7 +35,7 @@ def crashed() -> Cluster:
 
 
 def only_received_by(cluster: Cluster, *names: str) -> None:
-    """The primary's last transaction reaches only these, then the primary dies."""
+    """Send the primary's last transaction to these replicas only, then kill the primary."""
     for server in cluster.followers("db1"):
         server.receiver = ON if server.name in names else CONNECTING
     cluster.commit("db1")
@@ -48,7 +48,7 @@ def ahead() -> Cluster:
     return cluster
 
 
-def assert_follow(cluster: Cluster, primary: str) -> None:
+def assert_repointed(cluster: Cluster, primary: str) -> None:
     check(cluster, primary)
     for name in ("db4", "db5"):
         server = cluster.servers[name]
@@ -59,7 +59,7 @@ def assert_follow(cluster: Cluster, primary: str) -> None:
     assert [(m.name, m.replication_delay) for m in row.read_replicas] == [("db4", 0), ("db5", 3600)]
 
 
-def assert_set_aside(cluster: Cluster, primary: str) -> None:
+def assert_stopped_as_errant(cluster: Cluster, primary: str) -> None:
     check(cluster, primary)
     assert [(cluster.servers[name].source, cluster.servers[name].receiver) for name in ("db4", "db5")] == [
         ("db1", OFF)
@@ -67,7 +67,7 @@ def assert_set_aside(cluster: Cluster, primary: str) -> None:
 
 
 @pytest.mark.parametrize(("make", "request_"), [(crashed, FAILOVER), (healthy, SWITCHOVER)])
-def test_they_are_repointed_after_the_new_primary_serves(
+def test_read_replicas_are_repointed_after_the_new_primary_serves(
     make: Callable[[], Cluster], request_: Request, tmp_path: Path
 ) -> None:
     def untouched_until_it_serves(cluster: Cluster) -> None:
@@ -78,14 +78,18 @@ def test_they_are_repointed_after_the_new_primary_serves(
     report = run(cluster, request_, tmp_path, adversary=untouched_until_it_serves)
     assert report.read_replicas == {"db4": "follows", "db5": "follows"}
     assert report.topology_after["db4"] == "replica"
-    assert_follow(cluster, "db2")
+    assert_repointed(cluster, "db2")
 
 
 @pytest.mark.parametrize(
     ("make", "request_", "ends"),
-    [(crashed, FAILOVER, assert_follow), (healthy, SWITCHOVER, assert_follow), (ahead, FAILOVER, assert_set_aside)],
+    [
+        (crashed, FAILOVER, assert_repointed),
+        (healthy, SWITCHOVER, assert_repointed),
+        (ahead, FAILOVER, assert_stopped_as_errant),
+    ],
 )
-def test_a_run_that_is_killed_anywhere_ends_the_same(
+def test_run_killed_anywhere_has_the_same_result(
     make: Callable[[], Cluster], request_: Request, ends: Any, tmp_path: Path
 ) -> None:
     for kill_at in range(boundaries(make, request_, tmp_path / "count")):
@@ -95,7 +99,7 @@ def test_a_run_that_is_killed_anywhere_ends_the_same(
         ends(cluster, run(cluster, request_, journal, adversary=everybody_commits).new_primary)
 
 
-def test_those_that_are_ahead_are_stopped_and_named(tmp_path: Path) -> None:
+def test_read_replicas_with_errant_gtids_are_stopped_and_reported(tmp_path: Path) -> None:
     cluster = ahead()
     surplus = str(cluster.servers["db1"].prepared[0])
     report = run(cluster, FAILOVER, tmp_path)
@@ -104,13 +108,13 @@ def test_those_that_are_ahead_are_stopped_and_named(tmp_path: Path) -> None:
         {"db4": "ahead", "db5": "ahead"},
         {"db4": surplus, "db5": surplus},
     )
-    assert_set_aside(cluster, "db2")
+    assert_stopped_as_errant(cluster, "db2")
     status = diagnose(cluster.observe())
     for name in ("db4", "db5"):
         assert f"mysql_ha_returning={name}" in status.servers[name].reasons[0]
 
 
-def test_a_hung_one_is_not_even_asked_before_the_new_primary_serves(tmp_path: Path) -> None:
+def test_hung_read_replica_is_not_polled_before_the_new_primary_serves(tmp_path: Path) -> None:
     cluster = crashed()
     cluster.servers["db4"].mysqld = "hung"
     observe = cluster.observe
@@ -125,7 +129,7 @@ def test_a_hung_one_is_not_even_asked_before_the_new_primary_serves(tmp_path: Pa
     check(cluster, "db2")
 
 
-def test_one_that_dies_while_it_is_repointed_fails_nothing(tmp_path: Path) -> None:
+def test_read_replica_dying_during_repoint_does_not_fail_the_run(tmp_path: Path) -> None:
     def dies_when_stopped(cluster: Cluster) -> None:
         if cluster.servers["db4"].receiver == OFF:
             cluster.servers["db4"].mysqld = "dead"
@@ -134,8 +138,8 @@ def test_one_that_dies_while_it_is_repointed_fails_nothing(tmp_path: Path) -> No
     assert report.read_replicas == {"db4": "failed", "db5": "follows"}
 
 
-@pytest.mark.parametrize("configured", [True, False], ids=["configured", "known by the term row only"])
-def test_one_that_still_hears_the_old_primary_does_not_veto(configured: bool, tmp_path: Path) -> None:
+@pytest.mark.parametrize("configured", [True, False], ids=["configured", "only in the membership record"])
+def test_read_replica_connected_to_the_old_primary_does_not_block_failover(configured: bool, tmp_path: Path) -> None:
     cluster = healthy()
     cluster.servers["db1"].reachable = False
     cluster.servers["db2"].receiver = cluster.servers["db3"].receiver = CONNECTING
@@ -143,10 +147,10 @@ def test_one_that_still_hears_the_old_primary_does_not_veto(configured: bool, tm
         cluster.members = tuple(dataclasses.replace(m, acknowledges=True) for m in cluster.members)
     report = run(cluster, FAILOVER, tmp_path, adversary=lambda cluster: cluster.heartbeat("db1"))
     assert report.zero_loss == "proven" and "silence" not in [phase["name"] for phase in report.phases]
-    assert_follow(cluster, "db2")
+    assert_repointed(cluster, "db2")
 
 
-def test_one_that_is_still_registered_is_frozen_whatever_the_inventory_says(tmp_path: Path) -> None:
+def test_registered_replica_is_stopped_whatever_the_inventory_says(tmp_path: Path) -> None:
     cluster = Cluster(3, 1)
     cluster.members = (*cluster.members[:2], dataclasses.replace(cluster.members[2], acknowledges=False))
     only_received_by(cluster, "db3")
@@ -154,7 +158,7 @@ def test_one_that_is_still_registered_is_frozen_whatever_the_inventory_says(tmp_
     check(cluster, "db3")
 
 
-def test_a_stopped_applier_is_left_alone(tmp_path: Path) -> None:
+def test_stopped_applier_of_a_read_replica_is_not_started(tmp_path: Path) -> None:
     cluster = crashed()
     cluster.servers["db5"].applier_error = "stopped"
     assert run(cluster, FAILOVER, tmp_path).read_replicas["db5"] == "stopped"
@@ -170,7 +174,7 @@ def test_a_read_replica_is_not_promoted_by_name(make: Any, mode: str, name: str,
 
 
 @pytest.mark.parametrize("mode", [EMERGENCY, PLANNED])
-def test_never_promote_holds_even_for_a_caller_that_does_not_know_of_it(mode: str, tmp_path: Path) -> None:
+def test_never_promote_in_the_record_applies_to_every_caller(mode: str, tmp_path: Path) -> None:
     cluster = Cluster(3, 1, db2={"never_promote": True, "priority": 200})
     cluster.members = tuple(dataclasses.replace(m, never_promote=False) for m in cluster.members)
     if mode == EMERGENCY:
@@ -180,7 +184,7 @@ def test_never_promote_holds_even_for_a_caller_that_does_not_know_of_it(mode: st
     assert row is not None and [m.name for m in row.members if m.never_promote] == ["db2"]
 
 
-def test_a_never_promoted_acknowledger_that_received_most_has_to_be_named(tmp_path: Path) -> None:
+def test_most_advanced_never_promote_replica_must_be_named(tmp_path: Path) -> None:
     cluster = Cluster(3, 1, db2={"never_promote": True})
     only_received_by(cluster, "db2")
     with pytest.raises(Refused) as refused:

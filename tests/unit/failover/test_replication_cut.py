@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The primary lives and can commit nothing: its replication alone is cut, or its disk is full."""
+"""A live primary that cannot commit: it is partitioned from its replicas only, or its disk is full."""
 
 from __future__ import annotations
 
@@ -14,19 +14,27 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import unio
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.journal import Journal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import CONNECTING, OFF, ON
 
-from .runs import CUT, after_full_disk, after_replication_cut, boundaries, check_cut, everybody_commits, run
+from .runs import (
+    CUT,
+    after_full_disk,
+    after_replication_cut,
+    boundaries,
+    check_cut,
+    everybody_commits,
+    run,
+)
 from .simulated import Cluster, Killed, LiveEffects
 
 
 class Unfenced(LiveEffects):
-    """Leaves the old primary as it is."""
+    """A mutant that does not fence the old primary."""
 
     def fence(self, name: str) -> list[str]:
         return []
 
 
 class Releasing(LiveEffects):
-    """Makes the old primary read-only, for which what waits has to be released."""
+    """A mutant that makes the old primary read-only, which releases its waiting commits."""
 
     def fence(self, name: str) -> list[str]:
         server = self.cluster.servers[name]
@@ -36,7 +44,7 @@ class Releasing(LiveEffects):
 
 
 @pytest.mark.parametrize("effects", [Unfenced, Releasing])
-def test_mutants_an_old_primary_that_stays_open_or_whose_commits_are_released_shows(
+def test_mutants_unfenced_old_primary_or_released_commits_are_detected(
     tmp_path: Path, effects: type[LiveEffects]
 ) -> None:
     cluster = after_replication_cut()
@@ -46,31 +54,33 @@ def test_mutants_an_old_primary_that_stays_open_or_whose_commits_are_released_sh
 
 
 @pytest.mark.parametrize(
-    ("left", "said"),
+    ("left", "expected"),
     [
         ([], ""),
-        (["root"], "db1 is fenced, and the sessions of root could not be ended there"),
-        (HaError("connect_refused", "gone"), "db1 is not fenced: gone"),
+        (["root"], "db1 is fenced, but the sessions of root could not be killed"),
+        (HaError("connect_refused", "gone"), "cannot fence db1: gone"),
     ],
 )
-def test_an_old_primary_that_can_not_be_fenced_is_said_and_stops_nothing(
-    tmp_path: Path, left: list[str] | HaError, said: str
+def test_failed_fencing_is_reported_and_does_not_stop_the_failover(
+    tmp_path: Path, left: list[str] | HaError, expected: str
 ) -> None:
-    class Hindered(LiveEffects):
+    class FenceFails(LiveEffects):
         def fence(self, name: str) -> list[str]:
             if isinstance(left, HaError):
                 raise left
             return left
 
     cluster = after_replication_cut()
-    report = Procedure(Hindered(cluster), cluster.members, CUT, Journal(str(tmp_path), "ledger", "run")).run()
+    report = Procedure(FenceFails(cluster), cluster.members, CUT, Journal(str(tmp_path), "ledger", "run")).run()
     assert report.zero_loss == "proven"
-    assert [note for note in report.notes if note.startswith("db1 is")] == ([said] if said else [])
+    assert [note for note in report.notes if note.startswith(("db1 is", "cannot fence"))] == (
+        [expected] if expected else []
+    )
 
 
 @pytest.mark.parametrize("receivers", [CONNECTING, ON])
 @pytest.mark.parametrize(("size", "k"), [(3, 1), (4, 2), (5, 2)])
-def test_a_cut_replication_is_failed_over_and_no_waiting_commit_is_released(
+def test_partitioned_primary_is_failed_over_without_releasing_commits(
     tmp_path: Path, size: int, k: int, receivers: str
 ) -> None:
     cluster = after_replication_cut(size, k, receivers)
@@ -79,40 +89,38 @@ def test_a_cut_replication_is_failed_over_and_no_waiting_commit_is_released(
     check_cut(cluster, report.new_primary)
 
 
-def test_without_being_asked_for_a_cut_is_no_reason(tmp_path: Path) -> None:
+def test_partition_failover_must_be_requested(tmp_path: Path) -> None:
     with pytest.raises(Refused) as refused:
         run(after_replication_cut(), Request(EMERGENCY), tmp_path)
     assert refused.value.code == "primary_alive"
 
 
 @pytest.mark.parametrize(("hear", "code"), [(1, ""), (2, "replication_not_cut")])
-def test_a_primary_that_k_acknowledgers_hear_is_not_deposed(tmp_path: Path, hear: int, code: str) -> None:
+def test_primary_with_k_connected_replicas_is_not_demoted(tmp_path: Path, hear: int, code: str) -> None:
     cluster = after_replication_cut(5, 2)
     names = ["db2", "db3"][:hear]
 
-    def some_hear(cluster: Cluster) -> None:
+    def some_receive(cluster: Cluster) -> None:
         for name in names:
             server = cluster.servers[name]
             if server.receiver in (CONNECTING, ON) and server.source == "db1":
                 server.receiver = ON
                 server.heartbeats += 1
 
-    some_hear(cluster)
+    some_receive(cluster)
     if code:
         with pytest.raises(Refused) as refused:
-            run(cluster, CUT, tmp_path, adversary=some_hear)
+            run(cluster, CUT, tmp_path, adversary=some_receive)
         assert refused.value.code == code
         assert all(cluster.servers[n].receiver != OFF for n in ("db2", "db3", "db4", "db5"))
     else:
-        report = run(cluster, CUT, tmp_path, adversary=some_hear)
+        report = run(cluster, CUT, tmp_path, adversary=some_receive)
         check_cut(cluster, report.new_primary)
 
 
 @pytest.mark.parametrize(("size", "k"), [(3, 1), (5, 2)])
-def test_a_cut_that_heals_or_a_run_that_is_killed_at_any_moment_loses_nothing(
-    tmp_path: Path, size: int, k: int
-) -> None:
-    """Killed at each boundary; the cut heals there, or stays; then the run is made again."""
+def test_partition_healing_or_run_killed_at_any_moment_loses_nothing(tmp_path: Path, size: int, k: int) -> None:
+    """The run is killed at each boundary, the partition heals there or stays, and the run is repeated."""
     count = boundaries(lambda: after_replication_cut(size, k), CUT, tmp_path / "count")
     assert count > 10
     for heals in (False, True):
@@ -130,7 +138,7 @@ def test_a_cut_that_heals_or_a_run_that_is_killed_at_any_moment_loses_nothing(
             except Refused as refused:
                 assert heals, refused
                 everybody_commits(cluster)
-                assert cluster.commit("db1"), "refused, and the old primary is left without acknowledgers"
+                assert cluster.commit("db1"), "the refusal left the old primary without semi-sync replicas"
                 continue
             moved += 1
             if not heals:
@@ -142,11 +150,11 @@ def test_a_cut_that_heals_or_a_run_that_is_killed_at_any_moment_loses_nothing(
 
 
 @pytest.mark.parametrize(("size", "k"), [(3, 1), (5, 2)])
-@pytest.mark.parametrize("room", [False, True])
-def test_a_primary_whose_disk_is_full_is_replaced_whenever_there_is_room_again(
-    tmp_path: Path, size: int, k: int, room: bool
+@pytest.mark.parametrize("space_freed", [False, True])
+def test_primary_with_a_full_disk_is_replaced_whenever_space_is_freed(
+    tmp_path: Path, size: int, k: int, space_freed: bool
 ) -> None:
-    """Killed at each boundary; there is room from then on, or not; then the run is made again."""
+    """The run is killed at each boundary, disk space is freed there or not, and the run is repeated."""
     count = boundaries(lambda: after_full_disk(size, k), CUT, tmp_path / "count")
     moved = 0
     for place in range(count):
@@ -154,26 +162,26 @@ def test_a_primary_whose_disk_is_full_is_replaced_whenever_there_is_room_again(
         directory = tmp_path / str(place)
         with pytest.raises(Killed):
             run(cluster, CUT, directory, kill_at=place, adversary=everybody_commits)
-        cluster.servers["db1"].disk_full = not room
+        cluster.servers["db1"].disk_full = not space_freed
         everybody_commits(cluster)
         try:
             report = run(cluster, CUT, directory, adversary=everybody_commits)
         except Refused as refused:
-            assert room, refused
+            assert space_freed, refused
             everybody_commits(cluster)
-            assert cluster.commit("db1"), "refused, and the old primary is left without acknowledgers"
+            assert cluster.commit("db1"), "the refusal left the old primary without semi-sync replicas"
             continue
         moved += 1
-        assert room or report.zero_loss == "proven"
+        assert space_freed or report.zero_loss == "proven"
         cluster.servers["db1"].disk_full = False
         everybody_commits(cluster)
         assert cluster.beside == [] and cluster.lost(report.new_primary) == []
         assert "db1" not in cluster.acknowledged_by[cluster.acknowledged_by.index(report.new_primary) :]
-    assert moved >= (5 if room else count)
+    assert moved >= (5 if space_freed else count)
 
 
-def test_mutant_a_half_promoted_server_beside_a_primary_that_k_follow_again(tmp_path: Path) -> None:
-    """Killed with the elected server open; its followers are taken back by hand: the run must not simply go on."""
+def test_mutant_partial_promotion_is_not_resumed_if_the_old_primary_has_k_replicas(tmp_path: Path) -> None:
+    """The run is killed with the elected server writable, and its replicas are manually re-pointed back."""
     count = boundaries(after_replication_cut, CUT, tmp_path / "count")
     seen = 0
     for place in range(count):
@@ -195,4 +203,4 @@ def test_mutant_a_half_promoted_server_beside_a_primary_that_k_follow_again(tmp_
         with pytest.raises(Refused) as refused:
             run(cluster, CUT, directory)
         assert refused.value.code == "topology_several_writable"
-    assert seen, "the run was never killed with the elected server open"
+    assert seen, "the run was never killed with the elected server writable"

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Runs interrupted at every boundary, and taken up by the next one, on this host or another."""
+"""Runs that are interrupted at every boundary and resumed by the next run, on this host or another."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def test_a_run_killed_anywhere_and_run_again_converges(tmp_path: Path, situation
         check(cluster, report.new_primary)
 
 
-def test_commits_of_a_server_that_an_interrupted_run_had_opened_stay_counted(tmp_path: Path) -> None:
+def test_commits_after_an_interrupted_run_allowed_writes_stay_counted(tmp_path: Path) -> None:
     effects = LiveEffects(after_crash())
     Procedure(
         effects, effects.cluster.members, Request(EMERGENCY), Journal(str(tmp_path / "first"), "ledger", "x")
@@ -67,7 +67,7 @@ def test_a_run_killed_twice_converges(tmp_path: Path, situation: str) -> None:
 
 
 def ended_by_another(directory: Path, place: int) -> Iterator[tuple[Cluster, Report]]:
-    """A run that was killed there, and one from another host that promoted after it; none when that one could not."""
+    """Yield the cluster after a killed run and a promotion from another host; nothing if that one was refused."""
     cluster = after_crash()
     with pytest.raises(Killed):
         run(cluster, Request(EMERGENCY), directory / "first", kill_at=place, adversary=everybody_commits)
@@ -76,10 +76,8 @@ def ended_by_another(directory: Path, place: int) -> Iterator[tuple[Cluster, Rep
 
 
 @pytest.mark.parametrize("woken", [False, True])
-def test_what_another_host_has_ended_leaves_nothing_to_do_wherever_it_was_interrupted(
-    tmp_path: Path, woken: bool
-) -> None:
-    """Also when the old primary is back and takes writes that nobody acknowledges."""
+def test_failover_completed_by_another_host_leaves_nothing_to_do(tmp_path: Path, woken: bool) -> None:
+    """This also holds if the old primary is back and accepts writes that are never acknowledged."""
     superseded = 0
     for place in range(boundaries(after_crash, Request(EMERGENCY), tmp_path / "count")):
         directory = tmp_path / str(place)
@@ -103,7 +101,7 @@ def test_what_another_host_has_ended_leaves_nothing_to_do_wherever_it_was_interr
     assert superseded > 5
 
 
-def test_mutant_who_does_not_look_at_the_term_refuses_what_another_host_has_ended(
+def test_mutant_ignoring_the_term_refuses_a_failover_completed_elsewhere(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(plan, "ended_elsewhere", lambda *_arguments: None)
@@ -117,7 +115,7 @@ def test_mutant_who_does_not_look_at_the_term_refuses_what_another_host_has_ende
     assert "primary_alive" in refusals
 
 
-def test_a_new_primary_that_has_died_since_is_failed_over_by_whoever_comes_back(tmp_path: Path) -> None:
+def test_resumed_run_fails_over_a_new_primary_that_has_died_since(tmp_path: Path) -> None:
     def make() -> Cluster:
         return after_crash(5, 2)
 
@@ -156,8 +154,8 @@ def test_an_elected_server_that_dies_at_any_moment_is_replaced(tmp_path: Path) -
     assert replaced > 20
 
 
-def old_primary_works_on(cluster: Cluster) -> None:
-    """What site.yml or a person may do between two runs: the old primary lives, whoever still follows it does so."""
+def old_primary_continues(cluster: Cluster) -> None:
+    """Do what site.yml or an operator may do between two runs: let the old primary and its replicas continue."""
     old = cluster.servers["db1"]
     old.mysqld, old.writable, old.source_enabled = "running", True, True
     for server in cluster.servers.values():
@@ -172,7 +170,7 @@ def old_primary_works_on(cluster: Cluster) -> None:
 
 @pytest.mark.parametrize("dies_again", [True, False])
 @pytest.mark.parametrize(("size", "k"), [(3, 1), (5, 2)])
-def test_a_killed_run_is_not_trusted_after_the_old_primary_worked_on(
+def test_proof_of_a_killed_run_is_not_reused_after_the_old_primary_continued(
     tmp_path: Path, size: int, k: int, dies_again: bool
 ) -> None:
     def make() -> Cluster:
@@ -185,7 +183,7 @@ def test_a_killed_run_is_not_trusted_after_the_old_primary_worked_on(
         directory = tmp_path / str(place)
         with pytest.raises(Killed):
             run(cluster, request, directory, kill_at=place)
-        old_primary_works_on(cluster)
+        old_primary_continues(cluster)
         if dies_again:
             cluster.kill("db1")
         try:
@@ -199,10 +197,10 @@ def test_a_killed_run_is_not_trusted_after_the_old_primary_worked_on(
 
 
 @pytest.mark.parametrize(("size", "k"), [(3, 1), (5, 2)])
-def test_a_killed_switchover_that_somebody_undid_leaves_no_replica_that_waits_like_a_primary(
+def test_manually_undone_switchover_leaves_no_replica_with_source_side_semi_sync(
     tmp_path: Path, size: int, k: int
 ) -> None:
-    """The target had been armed; the old primary was opened again by hand."""
+    """Semi-sync had been enabled on the target, and the old primary was manually made writable again."""
     request, armed = Request(PLANNED, primary="db2"), 0
     for place in range(boundaries(lambda: Cluster(size, k), request, tmp_path / "count")):
         cluster = Cluster(size, k)
@@ -212,7 +210,7 @@ def test_a_killed_switchover_that_somebody_undid_leaves_no_replica_that_waits_li
         if cluster.servers["db2"].writable:
             break
         armed += cluster.servers["db2"].source_enabled
-        old_primary_works_on(cluster)
+        old_primary_continues(cluster)
         assert not run(cluster, Request(PLANNED, primary="db1"), directory).changed
         replicas = [s for s in cluster.servers.values() if s.name != "db1"]
         assert [s.name for s in replicas if s.source_enabled or s.source != "db1"] == [], f"killed at {place}"
@@ -220,15 +218,15 @@ def test_a_killed_switchover_that_somebody_undid_leaves_no_replica_that_waits_li
     assert armed
 
 
-def forgetful(cluster: Cluster, name: str) -> None:
-    """A server that has restarted: it knows no more when it last heard anybody."""
+def restart_and_forget(cluster: Cluster, name: str) -> None:
+    """Simulate a restart, after which the server does not know when it last received anything."""
     server = cluster.servers[name]
     server.mysqld, server.writable = "running", False
     server.last_queued_at = server.last_queued_committed_at = server.last_heartbeat_at = 0.0
 
 
 def after_elected_died(directory: Path) -> Cluster:
-    """Killed when db2 was about to be opened; then db2 dies as well, twice nothing can be done, and it comes back."""
+    """Kill the run just before db2 becomes writable. Then db2 dies too, two runs are refused, and it returns."""
     cluster = after_crash()
     effects = LiveEffects(after_crash())
     Procedure(effects, cluster.members, Request(EMERGENCY), Journal(str(directory / "x"), "ledger", "run")).run()
@@ -239,18 +237,20 @@ def after_elected_died(directory: Path) -> Cluster:
         with pytest.raises(Refused) as refused:
             run(cluster, Request(EMERGENCY), directory)
         assert "too_few_acknowledgers" in [reason.code for reason in refused.value.refusal.reasons]
-    forgetful(cluster, "db2")
+    restart_and_forget(cluster, "db2")
     return cluster
 
 
-def test_what_the_dead_primary_testified_outlives_refused_runs(tmp_path: Path) -> None:
+def test_last_reported_semi_sync_state_survives_refused_runs(tmp_path: Path) -> None:
     cluster = after_elected_died(tmp_path)
     report = run(cluster, Request(EMERGENCY), tmp_path)
     assert report.zero_loss == "proven"
     check(cluster, report.new_primary)
 
 
-def test_mutant_a_run_that_does_not_remember_can_not_prove_it(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_mutant_without_the_carried_semi_sync_state_has_no_proof(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     cluster = after_elected_died(tmp_path)
     monkeypatch.setattr(Journal, "testimony", lambda _self: None)
     with pytest.raises(Refused) as refused:
@@ -258,7 +258,7 @@ def test_mutant_a_run_that_does_not_remember_can_not_prove_it(tmp_path: Path, mo
     assert refused.value.code == "semi_sync_unobserved"
 
 
-def test_an_old_primary_that_came_back_with_a_surplus_does_not_keep_a_half_promoted_server_from_its_end(
+def test_old_primary_with_unacknowledged_transactions_does_not_block_a_partial_promotion(
     tmp_path: Path,
 ) -> None:
     def crashed() -> Cluster:
@@ -283,7 +283,7 @@ def test_an_old_primary_that_came_back_with_a_surplus_does_not_keep_a_half_promo
                 continue
             seen += 1
             old = cluster.servers["db1"]
-            # Crash recovery commits what nobody acknowledged; it starts read-only, with semi-sync off.
+            # Crash recovery commits unacknowledged transactions. The server starts read-only, with semi-sync off.
             old.mysqld, old.writable, old.source_enabled = "running", False, False
             old.executed, old.prepared = old.executed | old.prepared[0], []
             if turned_back:
@@ -295,4 +295,4 @@ def test_an_old_primary_that_came_back_with_a_surplus_does_not_keep_a_half_promo
                 assert refused.value.code == "topology_several_writable"
             else:
                 check(cluster, run(cluster, Request(EMERGENCY), directory).new_primary)
-    assert seen, "the run was never killed with the elected server open"
+    assert seen, "the run was never killed with the elected server writable"

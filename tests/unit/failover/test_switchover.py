@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The planned switchover: nothing is lost, k stays, and what fails is undone."""
+"""Planned switchover: nothing is lost, k is kept, and a failure is rolled back."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import Ha
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.plan import PLANNED, Request
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.report import Refused
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.run import Procedure
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.switchover import LET_GO
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.switchover import VIP_RELEASE_SECONDS
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.journal import Journal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import ON
 
@@ -19,7 +19,7 @@ from .simulated import Cluster, LiveEffects
 
 
 @pytest.mark.parametrize("asked", ["auto", "db2"])
-def test_no_switchover_begins_where_a_replica_leaves_something_out(tmp_path: Path, asked: str) -> None:
+def test_switchover_is_refused_if_a_replica_has_filters(tmp_path: Path, asked: str) -> None:
     cluster = Cluster()
     cluster.servers["db2"].settings.update(FILTER)
     with pytest.raises(Refused) as refused:
@@ -28,7 +28,7 @@ def test_no_switchover_begins_where_a_replica_leaves_something_out(tmp_path: Pat
     assert "replicate_ignore_db is big" in str(refused.value)
 
 
-def test_a_planned_switchover_turns_the_old_primary_around(tmp_path: Path) -> None:
+def test_switchover_makes_the_old_primary_a_replica(tmp_path: Path) -> None:
     cluster = Cluster()
     report = run(cluster, Request(PLANNED, primary="db3"), tmp_path)
     assert (report.new_primary, report.zero_loss, report.n) == ("db3", "proven", 2)
@@ -37,18 +37,18 @@ def test_a_planned_switchover_turns_the_old_primary_around(tmp_path: Path) -> No
     check(cluster, "db3")
 
 
-def test_the_old_primarys_keeper_may_see_that_it_is_read_only_before_semi_sync_is_turned_off(tmp_path: Path) -> None:
+def test_keeper_gets_time_to_see_read_only_before_semi_sync_is_disabled(tmp_path: Path) -> None:
     began: dict[str, float] = {}
 
-    class Noting(LiveEffects):
+    class Recording(LiveEffects):
         def _boundary(self, what: str) -> None:
             began.setdefault(what.split()[0], self.cluster.now)
             super()._boundary(what)
 
     cluster = Cluster()
     journal = Journal(str(tmp_path), "ledger", f"run-{next(RUNS):09d}")
-    Procedure(Noting(cluster), cluster.members, Request(PLANNED), journal).run()
-    assert began["disarm"] - began["write_term"] >= LET_GO
+    Procedure(Recording(cluster), cluster.members, Request(PLANNED), journal).run()
+    assert began["disable_semi_sync"] - began["write_term"] >= VIP_RELEASE_SECONDS
 
 
 @pytest.mark.parametrize(("size", "k"), [(3, 1), (3, 2), (4, 2), (5, 3), (2, 1)])
@@ -59,7 +59,7 @@ def test_planned_switchovers_keep_k(tmp_path: Path, size: int, k: int) -> None:
     check(cluster, report.new_primary)
 
 
-def test_a_switchover_that_is_asked_for_twice_changes_nothing_the_second_time(tmp_path: Path) -> None:
+def test_repeated_switchover_changes_nothing(tmp_path: Path) -> None:
     cluster = Cluster()
     assert run(cluster, Request(PLANNED, primary="db2"), tmp_path).changed
     assert not run(cluster, Request(PLANNED, primary="db2"), tmp_path).changed
@@ -79,17 +79,17 @@ def test_a_switchover_that_can_not_block_writes_is_rolled_back(tmp_path: Path) -
     assert cluster.servers["db3"].source == "db1"
 
 
-def interrupted_switchover(cluster: Cluster, directory: Path, ill: type[LiveEffects]) -> HaError:
-    """A switchover that fails in its block, and whose undoing fails in part."""
+def interrupted_switchover(cluster: Cluster, directory: Path, faulty: type[LiveEffects]) -> HaError:
+    """Run a switchover that fails to block writes, and whose rollback partly fails."""
     journal = Journal(str(directory), "ledger", f"run-{next(RUNS):09d}")
     with pytest.raises(HaError) as error:
-        Procedure(ill(cluster), cluster.members, Request(PLANNED, primary="db2"), journal).run()
+        Procedure(faulty(cluster), cluster.members, Request(PLANNED, primary="db2"), journal).run()
     return error.value
 
 
-def test_what_can_not_be_undone_keeps_nothing_else_from_being_undone_and_the_next_run_undoes_it(tmp_path: Path) -> None:
+def test_failed_rollback_step_does_not_stop_the_others_and_the_next_run_retries_it(tmp_path: Path) -> None:
     class Stuck(LiveEffects):
-        """The block takes effect and has no answer; then the primary cannot be opened."""
+        """Blocking writes takes effect but times out, and then the primary cannot be made writable."""
 
         def close_writes(self, name: str, budget: float) -> None:
             super().close_writes(name, budget)
@@ -100,27 +100,27 @@ def test_what_can_not_be_undone_keeps_nothing_else_from_being_undone_and_the_nex
 
     cluster = Cluster()
     error = interrupted_switchover(cluster, tmp_path, Stuck)
-    assert error.code == "deadline_exceeded", "the reason is why it failed, not why it could not be undone"
+    assert error.code == "deadline_exceeded", "the code is that of the failure, not of the rollback"
     assert error.evidence["not_undone"] == ["db1: no connection"]
-    assert cluster.servers["db3"].source == "db1", "the other undoing was not tried"
+    assert cluster.servers["db3"].source == "db1", "the other rollback step was not tried"
     assert not cluster.servers["db1"].writable
     report = run(cluster, Request(PLANNED, primary="db2"), tmp_path)
     assert report.resumed
     check(cluster, "db2")
 
 
-def test_a_replica_that_does_not_turn_back_does_not_keep_the_primary_closed(tmp_path: Path) -> None:
-    class Stubborn(LiveEffects):
+def test_failed_repoint_in_rollback_does_not_keep_the_primary_read_only(tmp_path: Path) -> None:
+    class RepointBackFails(LiveEffects):
         def close_writes(self, name: str, budget: float) -> None:
             raise HaError("writes_not_blocked", "a commit waits")
 
-        def follow(self, states, target, *, acknowledge):  # type: ignore[no-untyped-def]
+        def repoint_replicas(self, states, target, *, acknowledge):  # type: ignore[no-untyped-def]
             if target.name == "db1":
                 return {s.name: HaError("deadline_exceeded", f"{s.name}: not done in time") for s in states}
-            return super().follow(states, target, acknowledge=acknowledge)
+            return super().repoint_replicas(states, target, acknowledge=acknowledge)
 
     cluster = Cluster()
-    error = interrupted_switchover(cluster, tmp_path, Stubborn)
+    error = interrupted_switchover(cluster, tmp_path, RepointBackFails)
     assert error.code == "writes_not_blocked" and error.evidence["not_undone"] == ["db3: not done in time"]
     assert cluster.servers["db1"].writable and cluster.servers["db3"].source == "db2"
     report = run(cluster, Request(PLANNED, primary="db2"), tmp_path)
@@ -129,7 +129,7 @@ def test_a_replica_that_does_not_turn_back_does_not_keep_the_primary_closed(tmp_
 
 
 class Busy(LiveEffects):
-    """The target is 20 s of work behind. In each second of it the primary writes ``share`` of a second more."""
+    """The target lags by 20 s of work. For each second that it applies, the primary writes ``share`` seconds more."""
 
     def __init__(self, cluster: Cluster, share: float) -> None:
         super().__init__(cluster)
@@ -143,13 +143,13 @@ class Busy(LiveEffects):
         return super().applied(name, gtids, wait)
 
 
-def test_what_was_written_while_the_target_caught_up_is_applied_before_writes_are_blocked(tmp_path: Path) -> None:
+def test_target_catches_up_in_rounds_before_writes_are_blocked(tmp_path: Path) -> None:
     cluster = Cluster()
     report = Procedure(Busy(cluster, 0.7), cluster.members, Request(PLANNED), Journal(str(tmp_path), "a", "b")).run()
     check(cluster, report.new_primary)
 
 
-def test_a_target_that_gains_nothing_is_not_waited_for_without_end(tmp_path: Path) -> None:
+def test_catch_up_ends_if_the_lag_does_not_shrink(tmp_path: Path) -> None:
     cluster = Cluster()
     with pytest.raises(HaError, match="target_behind"):
         Procedure(Busy(cluster, 1.0), cluster.members, Request(PLANNED), Journal(str(tmp_path), "a", "b")).run()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Waiting for an applier: as long as it works; a client that holds it up is ended where everybody waits for it."""
+"""Waiting for an applier while it makes progress. In an emergency, a client that blocks it is killed."""
 
 from __future__ import annotations
 
@@ -7,7 +7,10 @@ import dataclasses
 from collections.abc import Callable
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.wait_applied import LEAVE_ALONE, Applying
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.wait_applied import (
+    KILL_BLOCKER_AFTER,
+    ApplierWait,
+)
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import client_sessions
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.applier_progress import (
@@ -26,7 +29,7 @@ def held(*holders: Holder) -> Work:
 
 
 class Server:
-    """LiveEffects on one server whose applier is done at ``ends``, or once nobody holds it up."""
+    """LiveEffects for one server whose applier finishes at ``ends``, or once no client blocks it."""
 
     def __init__(self, ends: float, work: Callable[[float], Work], outcome: str = client_sessions.ENDED) -> None:
         self.now = 0.0
@@ -47,7 +50,7 @@ class Server:
         freed = self.outcome == client_sessions.ENDED and bool(self.ended)
         return self.now >= self.ends or freed, HAS, self.error
 
-    def work(self, name: str) -> Work:
+    def applier_activity(self, name: str) -> Work:
         return self.does(self.now)
 
     def end_session(self, name: str, session: int) -> str:
@@ -56,50 +59,50 @@ class Server:
 
 
 def wait(server: Server, *, urgent: bool = True) -> tuple[str, list[str]]:
-    said: list[str] = []
-    return Applying(server, 10.0, urgent, said.append).wait("db2", WANTED), said
+    notes: list[str] = []
+    return ApplierWait(server, 10.0, urgent, notes.append).wait("db2", WANTED), notes
 
 
-def test_an_hour_over_one_statement_is_waited_for() -> None:
+def test_statement_that_runs_for_an_hour_is_waited_for() -> None:
     server = Server(3600.0, lambda now: Work(HAS, (ApplierThread("altering table", f"{UUID}:8"),), int(now * 10)))
     assert wait(server) == ("", []) and server.now >= 3600.0
 
 
-def test_nothing_done_is_given_up_and_says_at_what() -> None:
+def test_stalled_applier_times_out_and_reports_its_position() -> None:
     server = Server(3600.0, lambda now: Work(HAS, (ApplierThread("altering table", f"{UUID}:8"),), 7))
     assert wait(server)[0] == f"nothing was done for 10 s: it is at {UUID}:8 (altering table)"
     assert server.now < 12.0
 
 
-def test_an_error_is_said_at_once() -> None:
+def test_applier_error_is_reported_immediately() -> None:
     server = Server(3600.0, lambda now: held())
     server.error = "duplicate key"
     assert wait(server)[0] == "its applier stopped: duplicate key" and server.now < 1.0
 
 
-def test_a_reader_that_everybody_waits_for_is_ended_after_a_moment() -> None:
+def test_blocking_client_is_killed_in_an_emergency() -> None:
     server = Server(3600.0, lambda now: held(READER))
-    failure, said = wait(server)
+    failure, notes = wait(server)
     assert failure == "" and [session for _at, session in server.ended] == [27]
-    assert LEAVE_ALONE <= server.ended[0][0] <= LEAVE_ALONE + 1.5
-    assert said == ["db2: ended session 27 of backup from 10.0.0.9: the applier was waiting for global read lock"]
+    assert KILL_BLOCKER_AFTER <= server.ended[0][0] <= KILL_BLOCKER_AFTER + 1.5
+    assert notes == ["db2: killed session 27 of backup from 10.0.0.9: the applier was waiting for global read lock"]
 
 
-def test_nobody_is_ended_for_a_switchover() -> None:
+def test_no_client_is_killed_in_a_switchover() -> None:
     server = Server(3600.0, lambda now: held(READER))
     failure, _said = wait(server, urgent=False)
     assert "held by session 27 of backup" in failure and not server.ended
 
 
-def test_who_may_not_be_ended_is_named_once() -> None:
+def test_client_that_cannot_be_killed_is_reported_once() -> None:
     root = dataclasses.replace(READER, user="root")
     server = Server(3600.0, lambda now: held(root), client_sessions.REFUSED)
-    failure, said = wait(server)
-    assert "held by session 27 of root" in failure and len(server.ended) == len(said) == 1
-    assert "may not be ended" in said[0]
+    failure, notes = wait(server)
+    assert "held by session 27 of root" in failure and len(server.ended) == len(notes) == 1
+    assert "not allowed to kill" in notes[0]
 
 
-def test_a_look_that_fails_says_nothing() -> None:
+def test_failed_poll_is_ignored() -> None:
     def fails(now: float) -> Work:
         if now < 9.0:
             raise HaError("deadline_exceeded", "too late")

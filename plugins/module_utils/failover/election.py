@@ -1,0 +1,156 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""Election: where the new primary is chosen, for an emergency failover and for a switchover. Pure."""
+
+from __future__ import annotations
+
+import dataclasses
+from types import MappingProxyType
+from typing import Mapping, Sequence, Union
+
+from ..gtid import GtidSet, union
+from ..refusal import Reason, Refusal
+from ..server.settings import unfit_to_serve
+from ..server.state import Member, Observation, ServerState
+from ..topology.diagnose import Diagnosis
+from .plan import (
+    AUTO,
+    Elected,
+    Request,
+    Start,
+    make_reason,
+    make_refusal,
+    marked_never_promote,
+    registered_names,
+    switchover_target_problems,
+)
+
+
+def elect_new_primary(
+    request: Request,
+    start: Start,
+    servers: Sequence[ServerState],
+    members: Sequence[Member],
+    errant: Mapping[str, GtidSet],
+    *,
+    excluded: Mapping[str, str] = MappingProxyType({}),
+) -> Union[Elected, Refusal]:
+    """Choose the new primary of an emergency failover: the most advanced replica, by *received* GTIDs.
+
+    A server with errant transactions is not a candidate, and what it received is ignored. Among the servers that
+    received everything, prefer in this order: one that is already partly promoted (writable), the requested one, one
+    whose settings keep everything it receives, the higher priority, the smaller apply backlog, the name.
+
+    :param servers: the semi-sync replicas whose receivers are stopped.
+    :param excluded: servers whose applier stalled earlier in this run, and why.
+    """
+    request = dataclasses.replace(request, never=(*request.never, *marked_never_promote(start.term, members)))
+    without_errant = [s for s in servers if not errant.get(s.name)]
+    if not without_errant:
+        return make_refusal(
+            make_reason(
+                "every_candidate_errant",
+                "every replica stopped for failover has errant GTIDs",
+                "Compare their GTID sets manually.",
+                errant={name: str(gtids) for name, gtids in errant.items()},
+            )
+        )
+    received = union(s.received for s in without_errant)
+    complete = [s for s in without_errant if received <= s.received]
+    if not complete:
+        return make_refusal(
+            make_reason(
+                "diverged",
+                "the replicas have diverged: none of them received everything that the others received",
+                "Compare the GTID sets in the evidence. Promoting any of them would lose another's transactions.",
+                lacks={s.name: str(received - s.received) for s in without_errant},
+            )
+        )
+    candidates = [
+        s
+        for s in complete
+        if s.name not in excluded and not (s.applier and s.applier.delay) and _promotable(request, s.name)
+    ]
+    if not candidates:
+        return make_refusal(_no_promotable_candidate(request, complete, excluded))
+    if request.primary not in (AUTO, *(s.name for s in candidates)):
+        return make_refusal(
+            make_reason(
+                "named_server_lacks_transactions",
+                f"cannot promote {request.primary}: it did not receive all transactions, is excluded, or its receiver"
+                " was not stopped",
+                "Set primary (mysql_ha_primary in a playbook) to auto.",
+                complete=[s.name for s in candidates],
+                lacks={s.name: str(received - s.received) for s in without_errant if s.name == request.primary},
+            )
+        )
+    priority = {m.name: m.priority for m in members}
+    best = min(
+        candidates,
+        key=lambda s: (
+            not s.writable,
+            s.name != request.primary,
+            bool(unfit_to_serve(s.settings)),
+            -priority.get(s.name, 0),
+            len(s.lacks_applied),
+            s.name,
+        ),
+    )
+    why = [f"received everything that the {len(without_errant)} stopped replicas received"]
+    if best.lacks_applied:
+        why.append(f"{len(best.lacks_applied)} transactions left to apply")
+    return Elected(best.name, best.server_uuid, received, tuple(why))
+
+
+def choose_switchover_target(
+    request: Request, start: Start, observation: Observation, diagnosis: Diagnosis
+) -> Union[str, Refusal]:
+    """Choose the new primary of a switchover.
+
+    That is the requested server; otherwise the eligible semi-sync replica with the highest priority, then the smallest
+    apply backlog, then the first name. The preconditions (``plan.py``) have checked that one is healthy.
+    """
+    if request.primary != AUTO:
+        return request.primary
+    reachable = registered_names(start.term, observation)
+    eligible = [
+        n
+        for n in start.acknowledgers
+        if not switchover_target_problems(n, observation, diagnosis, start.term, reachable) and _promotable(request, n)
+    ]
+    priority = {m.name: m.priority for m in observation.members}
+    if not eligible:
+        return make_refusal(
+            make_reason(
+                "no_candidate",
+                "no semi-sync replica is eligible for promotion",
+                "Run the playbook lossless.mysql_ha.site first.",
+            )
+        )
+    return min(eligible, key=lambda n: (-priority.get(n, 0), len(observation.states[n].lacks_applied), n))
+
+
+def _no_promotable_candidate(request: Request, complete: Sequence[ServerState], excluded: Mapping[str, str]) -> Reason:
+    """Explain why none of the servers that received everything can be promoted."""
+    why = {}
+    for state in complete:
+        if state.name in excluded:
+            why[state.name] = excluded[state.name]
+        elif state.applier and state.applier.delay:
+            why[state.name] = f"it is a delayed replica (SOURCE_DELAY is {state.applier.delay} s)"
+        else:
+            why[state.name] = "it is excluded from promotion"
+    return make_reason(
+        "no_able_candidate",
+        "no server that received everything can be promoted: " + "; ".join(f"{name}: {w}" for name, w in why.items()),
+        "Fix the cause on one of them, or name one in primary (mysql_ha_primary in a playbook), then run again. Nothing"
+        " was promoted, and no received transaction is lost.",
+        candidates=[s.name for s in complete],
+        errors={s.name: s.applier.error for s in complete if s.applier and s.applier.error},
+        stuck=dict(excluded),
+        never=[s.name for s in complete if not _promotable(request, s.name)],
+    )
+
+
+def _promotable(request: Request, name: str) -> bool:
+    """Return whether the server may be chosen. An exclusion does not apply to a server that the operator names."""
+    return name not in request.never or name == request.primary
