@@ -8,58 +8,59 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: mysql_member
-short_description: Take one member out of service and bring it back, re-point, start or stop its replication
+short_description: Take a member out of service, bring it back, or re-point, start or stop its replication
 version_added: 0.1.0
 description:
   - >-
-    Acts on one member of a cluster whose primary answers and is as the term row says. The other members, k and the
-    primary are left as they are.
+    Acts on one member of a cluster whose primary is reachable and matches the membership record. The other members,
+    the primary and k (the number of acknowledgements per commit) are left unchanged.
   - >-
-    Keeps n a fact. A member leaves the term row only when it cannot acknowledge any more and the acknowledgers that
-    stay have received everything that the primary committed; it enters the row before it acknowledges.
+    Keeps n, the number of semi-sync replicas, accurate. A member is removed from the membership record only when it
+    can no longer acknowledge and the remaining semi-sync replicas have received everything that the primary
+    committed. It is added to the record before it acknowledges.
   - >-
-    Says what the cluster survives then, and what it can no longer bear.
+    Reports which failures the cluster survives afterwards, and which it no longer tolerates.
   - >-
-    Skips nothing. There is no state that skips a transaction or throws away what was received.
-  - Runs once, on a control host, and speaks the MySQL protocol to the members; it needs no SSH to them.
-  - A run that was killed is taken up by the next one. It excludes every other run on the same cluster meanwhile.
+    No state skips a transaction or discards a received one.
+  - Runs once, on a control host, and connects to the members over the MySQL protocol. It needs no SSH access to them.
+  - The next run continues a run that was killed. A run locks out all other runs on the same cluster.
 options:
   name:
     description:
-      - The member, as it is called in O(members).
+      - The name of the member, as in O(members).
     type: str
     required: true
   state:
     description:
-      - V(out_of_service) takes it out for maintenance. It no longer acknowledges and is no candidate; n is smaller by
-        one. It need not answer. If it does, it follows on. A convergence, a failover and the manager leave it out
-        until it is brought back. Refused when fewer acknowledgers than k would remain.
-      - V(in_service) brings it back. It follows the primary, has caught up, is counted in the term row, and
-        acknowledges, in this order. Refused when it has transactions of its own.
-      - V(repointed) lets it follow the primary when it follows nobody or another server. Nothing that it received is
-        thrown away. Refused when it has transactions of its own.
-      - V(started) starts receiver and applier of a replica that follows the primary, and lets it acknowledge when the
-        term row counts it.
-      - V(stopped) stops both. Refused for an acknowledger when fewer than k others acknowledge, since writes would
-        wait.
+      - V(out_of_service) takes the member out for maintenance. It no longer acknowledges and is not a failover
+        candidate, and n drops by one. It need not be reachable; if it is, it keeps replicating. Convergence, failover
+        and the manager leave it out until it is brought back. Refused if fewer than k semi-sync replicas would remain.
+      - V(in_service) brings it back. In this order, it replicates from the primary, catches up, is counted in the
+        membership record, and acknowledges. Refused if it has errant transactions.
+      - V(repointed) re-points it to the primary if it has no source or the wrong one. Its relay logs are kept. Refused
+        if it has errant transactions.
+      - V(started) starts the receiver and the applier of a replica whose source is the primary, and enables semi-sync
+        on it if the membership record counts it.
+      - V(stopped) stops both threads. Refused for a semi-sync replica if fewer than k others acknowledge, because
+        writes would block.
     type: str
     choices: [in_service, out_of_service, repointed, started, stopped]
     required: true
   reason:
     description:
-      - Why it is taken out of service, for whoever reads the status. It stands in the term row until the member is
-        brought back; what a member was taken out for first is not replaced.
+      - Why the member is taken out of service. The status shows it, and the membership record keeps it until the member
+        is brought back. Taking the member out again does not replace the first reason.
       - Used with O(state=out_of_service) only.
     type: str
     default: maintenance
   connect_retry:
     description:
-      - Seconds after which a replica tries again to reach its source.
+      - Seconds between a replica's attempts to connect to its source.
     type: int
     default: 1
   receiver_timeout:
     description:
-      - Seconds for a replica to connect to its source, and for a thread to stop.
+      - Timeout in seconds for a replica to connect to its source, and for a replication thread to stop.
     type: float
     default: 10.0
 extends_documentation_fragment:
@@ -69,10 +70,10 @@ extends_documentation_fragment:
   - lossless.mysql_ha.replication
   - lossless.mysql_ha.patience
 notes:
-  - "Grants: those of the account C(lossless_admin); see M(lossless.mysql_ha.mysql_account)."
-  - In check mode it looks, decides, and returns the whole plan as it is expected to go.
-  - A member that cannot be brought back as it is (transactions of its own, binary logs that the primary no longer has)
-    is for M(lossless.mysql_ha.mysql_replication), which can clone it.
+  - "Requires the privileges of the account C(lossless_admin); see M(lossless.mysql_ha.mysql_account)."
+  - In check mode the module reads the servers and returns the complete predicted plan.
+  - If a member cannot be brought back as it is, because it has errant transactions or needs binlogs that the primary
+    has purged, use M(lossless.mysql_ha.mysql_replication), which can clone it.
 seealso:
   - module: lossless.mysql_ha.mysql_replication
   - module: lossless.mysql_ha.mysql_failover
@@ -82,7 +83,7 @@ author:
 """
 
 EXAMPLES = r"""
-- name: Take db3 out for a new disk
+- name: Take db3 out of service to replace a disk
   lossless.mysql_ha.mysql_member:
     name: db3
     state: out_of_service
@@ -94,7 +95,7 @@ EXAMPLES = r"""
     replication_password: "{{ mysql_ha_replication_password }}"
   run_once: true
 
-- name: Bring it back once it has caught up
+- name: Bring db3 back into service once it has caught up
   lossless.mysql_ha.mysql_member:
     name: db3
     state: in_service
@@ -108,31 +109,31 @@ EXAMPLES = r"""
 
 RETURN = r"""
 primary:
-  description: The primary.
+  description: The name of the primary.
   returned: success
   type: str
   sample: db1
 primary_uuid:
-  description: Its server_uuid, as the term row has it.
+  description: The primary's server_uuid, from the membership record.
   returned: success
   type: str
 term:
-  description: The number of the term in force.
+  description: The current term (the promotion counter).
   returned: success
   type: int
   sample: 1
 revision:
-  description: The revision of the term row in force.
+  description: The revision of the current membership record.
   returned: success
   type: int
   sample: 4
 n:
-  description: How many servers may acknowledge.
+  description: The number of registered semi-sync replicas.
   returned: success
   type: int
   sample: 1
 k:
-  description: How many acknowledgements the primary waits for.
+  description: The number of acknowledgements that the primary waits for.
   returned: success
   type: int
   sample: 1
@@ -142,7 +143,8 @@ out_of_service:
   type: dict
   sample: {db3: new disk}
 durability:
-  description: What may be lost with the primary, and for host, zone and city whether its loss is survived without loss.
+  description: How many servers may fail together with the primary, and whether the loss of its host, zone or city
+    (region) is survived without data loss.
   returned: success
   type: dict
   sample:
@@ -152,34 +154,34 @@ durability:
     acknowledgement: disk
     levels: [{level: host, survived: true, lost_acknowledgers: [], k_required: 1, possible: true, may_be_lost: 0}]
 survives:
-  description: The same in sentences, and what the cluster can no longer bear.
+  description: The same as text, and the failures that the cluster no longer tolerates.
   returned: success
   type: list
   elements: str
   sample: ["k=1 of n=1 acknowledgements, on disk", "loss of the primary's host: survived without loss"]
 plan:
-  description: What was, or in check mode would be, done, in sentences.
+  description: The steps that were executed, or would be in check mode, as text.
   returned: success
   type: list
   elements: str
   sample: ["lock lossless_repl_3 on db1, so that db3 cannot acknowledge"]
 steps:
-  description: The same for machines, with the seconds each took. On failure, the steps done are in C(evidence.steps).
+  description: The same steps as data, with their durations. On failure, the completed steps are in C(evidence.steps).
   returned: success
   type: list
   elements: dict
-  sample: [{step: StopAcknowledging, member: db3, sentence: "db3 stops acknowledging", seconds: 0.1}]
+  sample: [{step: StopAcknowledging, member: db3, sentence: "disable replica-side semi-sync on db3", seconds: 0.1}]
 code:
   description: On failure, a stable identifier of the first reason.
   returned: failure
   type: str
   sample: too_few_acknowledgers
 evidence:
-  description: On failure, what it rests on; on a refusal C(reasons) holds all reasons.
+  description: The facts behind the failure. For a refusal, C(reasons) lists all reasons.
   returned: failure
   type: dict
 next_step:
-  description: On failure, what to do now.
+  description: The recommended action after a failure.
   returned: failure
   type: str
 """
@@ -217,9 +219,9 @@ SPEC = dict(
 
 
 def work(params, check_mode, warn):
-    """One operation on one member; see ``replication/member.py``."""
+    """Run one operation on one member; see ``replication/member.py``."""
     members = glue.members(params)
-    wish = Wish(
+    desired = Wish(
         members,
         user_prefix=params["replication_user_prefix"],
         ca=params["replication_ca"] or "",
@@ -230,7 +232,7 @@ def work(params, check_mode, warn):
         members,
         glue.login(params),
         member.Request(OPERATIONS[params["state"]], params["name"], params["reason"]),
-        wish,
+        desired,
         Means.of(params),
         cluster=params["cluster"],
         connect_timeout=params["connect_timeout"],
@@ -241,8 +243,8 @@ def work(params, check_mode, warn):
     return glue.Outcome(
         report.changed,
         as_result(report),
-        before=text(report.before, wish),
-        after=text(report.after, wish),
+        before=text(report.before, desired),
+        after=text(report.after, desired),
     )
 
 

@@ -8,70 +8,72 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: mysql_replication
-short_description: Make the members one primary with replicas that acknowledge every commit
+short_description: Configure lossless semi-synchronous replication between a primary and its replicas
 version_added: 0.1.0
 description:
   - >-
-    Finds out who is primary by looking at the servers, seeds empty ones by CLONE, lets the replicas follow by GTID
-    auto-position, registers who may acknowledge in the term row, and switches each side of semi-synchronous
-    replication on exactly where it belongs.
+    Identifies the primary from the servers' state, seeds empty servers with CLONE, configures the replicas with GTID
+    auto-position, registers the semi-sync replicas in the membership record, and enables each side of
+    semi-synchronous replication only where it belongs.
   - >-
-    Converges from nothing, from a running asynchronous pair, from drift and from replicas that stopped; grows and
-    shrinks the cluster, and changes how many acknowledgements are waited for. Writes go on meanwhile.
+    Converges from new servers, from a running asynchronous pair, from configuration drift and from stopped replicas.
+    Adds and removes members, and changes the number of acknowledgements that a commit waits for. Writes continue
+    meanwhile.
   - >-
-    Says which disasters are survived without loss, and refuses when one that was asked for is not.
+    Reports which disasters are survived without data loss, and refuses if one that O(survive) requires is not.
   - >-
-    Throws no relay log away that was not applied, and no data but those of servers named in O(expendable).
+    Never discards an unapplied relay log, and overwrites data only on servers listed in O(expendable).
   - >-
-    Does not handle emergencies: when the primary of record does not answer, or several servers take writes, it refuses.
-    See M(lossless.mysql_ha.mysql_failover).
-  - Runs once, on a control host, and speaks the MySQL protocol to the members; it needs no SSH to them.
-  - A run that was killed is taken up by the next one. Two runs at once exclude each other.
+    Does not fail over. It refuses if the primary of record is unreachable, or if several servers are writable (split
+    brain). See M(lossless.mysql_ha.mysql_failover).
+  - Runs once, on a control host, and connects to the members over the MySQL protocol. It needs no SSH access to them.
+  - The next run continues a run that was killed. Concurrent runs lock each other out.
 options:
   primary:
     description:
-      - The server to be primary when nothing names one, that is, when all are new. By default the one with the highest
-        priority, then the first.
-      - It never moves a primary; M(lossless.mysql_ha.mysql_failover) does.
+      - The first primary, used only if nothing identifies one, that is, if all servers are new. The default is the
+        member with the highest priority, then the first.
+      - This option never moves the primary. Use M(lossless.mysql_ha.mysql_failover) for that.
     type: str
     default: ''
   acknowledgements:
     description:
-      - How many replicas must have a commit before it is acknowledged (k).
-      - The loss of the primary together with C(k - 1) acknowledgers is survived without losing anything acknowledged.
+      - The number of replicas that must receive a commit before it is acknowledged to the client (k).
+      - No acknowledged transaction is lost if the primary fails together with C(k - 1) semi-sync replicas.
     type: int
     default: 1
   acknowledgement:
     description:
-      - What an acknowledgement means. V(disk) survives the power loss of the replica too (C(sync_relay_log=1), which
-        the server role sets); V(memory) is faster.
+      - The durability of an acknowledgement. V(disk) also survives a power loss on the replica (C(sync_relay_log=1),
+        which the server role sets). V(memory) is faster.
     type: str
     choices: [disk, memory]
     default: disk
   survive:
     description:
-      - What must be survivable without loss. The loss of the primary's host, zone or city is survived when
-        O(acknowledgements) exceeds the number of acknowledgers inside it. Refused otherwise.
+      - The disaster levels that must be survived without data loss. The loss of the primary's host, zone or city
+        (region) is survived if O(acknowledgements) exceeds the number of semi-sync replicas inside it. Otherwise the
+        run is refused.
     type: list
     elements: str
     choices: [host, zone, city]
     default: [host]
   expendable:
     description:
-      - Names of members whose data may be wiped and replaced by a clone if they cannot follow as they are.
-      - For a deposed server with transactions of its own, once those were archived. Never implied; a named server that
-        can follow as it is, is left as it is.
+      - Names of members whose data may be overwritten with a clone if they cannot replicate as they are.
+      - Use it for an old primary with unacknowledged transactions, after they are archived. It is never implied. A
+        listed server that can replicate as it is keeps its data.
     type: list
     elements: str
     default: []
   connect_retry:
     description:
-      - Seconds after which a replica tries again to reach its source.
+      - Seconds between a replica's attempts to connect to its source.
     type: int
     default: 1
   receiver_timeout:
     description:
-      - Seconds for a replica to connect to its source.
+      - Timeout in seconds for a replica to connect to its source.
     type: float
     default: 10.0
 extends_documentation_fragment:
@@ -82,9 +84,9 @@ extends_documentation_fragment:
   - lossless.mysql_ha.patience
   - lossless.mysql_ha.clone
 notes:
-  - "Grants: those of the account C(lossless_admin); see M(lossless.mysql_ha.mysql_account)."
-  - In check mode it looks, decides, and returns the whole plan as it is expected to go.
-  - With C(k = n) no acknowledger can be replaced while it is away, because no change could be acknowledged by k.
+  - "Requires the privileges of the account C(lossless_admin); see M(lossless.mysql_ha.mysql_account)."
+  - In check mode the module reads the servers and returns the complete predicted plan.
+  - With C(k = n) an unreachable semi-sync replica cannot be replaced, because no change could get k acknowledgements.
 seealso:
   - module: lossless.mysql_ha.mysql_failover
   - module: lossless.mysql_ha.mysql_topology_info
@@ -94,7 +96,7 @@ author:
 """
 
 EXAMPLES = r"""
-- name: One primary, replicas that acknowledge, the loss of a zone survived
+- name: Configure semi-sync replication that survives the loss of a zone
   lossless.mysql_ha.mysql_replication:
     cluster: ledger
     members: "{{ query('lossless.mysql_ha.members') }}"
@@ -106,7 +108,7 @@ EXAMPLES = r"""
     survive: [host, zone]
   run_once: true
 
-- name: The deposed db1 had transactions of its own; they were archived, its data may go
+- name: Clone the old primary db1 again, after archiving its unacknowledged transactions
   lossless.mysql_ha.mysql_replication:
     cluster: ledger
     members: "{{ query('lossless.mysql_ha.members') }}"
@@ -120,36 +122,37 @@ EXAMPLES = r"""
 
 RETURN = r"""
 primary:
-  description: The primary.
+  description: The name of the primary.
   returned: success
   type: str
   sample: db1
 primary_uuid:
-  description: Its server_uuid, as the term row has it.
+  description: The primary's server_uuid, from the membership record.
   returned: success
   type: str
 term:
-  description: The number of the term in force.
+  description: The current term (the promotion counter).
   returned: success
   type: int
   sample: 1
 revision:
-  description: The revision of the term row in force.
+  description: The revision of the current membership record.
   returned: success
   type: int
   sample: 3
 n:
-  description: How many servers may acknowledge.
+  description: The number of registered semi-sync replicas.
   returned: success
   type: int
   sample: 2
 k:
-  description: How many acknowledgements the primary waits for.
+  description: The number of acknowledgements that the primary waits for.
   returned: success
   type: int
   sample: 1
 durability:
-  description: What may be lost with the primary, and for host, zone and city whether its loss is survived without loss.
+  description: How many servers may fail together with the primary, and whether the loss of its host, zone or city
+    (region) is survived without data loss.
   returned: success
   type: dict
   sample:
@@ -159,28 +162,28 @@ durability:
     acknowledgement: disk
     levels: [{level: host, survived: true, lost_acknowledgers: [], k_required: 1, possible: true, may_be_lost: 0}]
 plan:
-  description: What was, or in check mode would be, done, in sentences.
+  description: The steps that were executed, or would be in check mode, as text.
   returned: success
   type: list
   elements: str
-  sample: [db2 acknowledges]
+  sample: [enable replica-side semi-sync on db2]
 steps:
-  description: The same for machines, with the seconds each took. On failure, the steps done are in C(evidence.steps).
+  description: The same steps as data, with their durations. On failure, the completed steps are in C(evidence.steps).
   returned: success
   type: list
   elements: dict
-  sample: [{step: Acknowledge, member: db2, sentence: db2 acknowledges, seconds: 0.1}]
+  sample: [{step: Acknowledge, member: db2, sentence: enable replica-side semi-sync on db2, seconds: 0.1}]
 code:
   description: On failure, a stable identifier of the first reason.
   returned: failure
   type: str
   sample: tables_without_primary_key
 evidence:
-  description: On failure, what it rests on; on a refusal C(reasons) holds all reasons.
+  description: The facts behind the failure. For a refusal, C(reasons) lists all reasons.
   returned: failure
   type: dict
 next_step:
-  description: On failure, what to do now.
+  description: The recommended action after a failure.
   returned: failure
   type: str
 """
@@ -207,9 +210,9 @@ SPEC = dict(
 
 
 def work(params, check_mode, warn):
-    """One convergence; see ``replication/run.py``."""
+    """Run one convergence; see ``replication/run.py``."""
     members = glue.members(params)
-    wish = Wish(
+    desired = Wish(
         members,
         k=params["acknowledgements"],
         acknowledgement=params["acknowledgement"],
@@ -221,12 +224,12 @@ def work(params, check_mode, warn):
         connect_retry=params["connect_retry"],
         heartbeat_period=params["heartbeat_period"],
     )
-    means = Means.of(params, glue.clone_login(params))
+    options = Means.of(params, glue.clone_login(params))
     report = converge(
         members,
         glue.login(params),
-        wish,
-        means,
+        desired,
+        options,
         cluster=params["cluster"],
         connect_timeout=params["connect_timeout"],
         check_only=check_mode,
@@ -236,8 +239,8 @@ def work(params, check_mode, warn):
     return glue.Outcome(
         report.changed,
         report.as_result(),
-        before=text(report.before, wish),
-        after=text(report.after, wish),
+        before=text(report.before, desired),
+        after=text(report.after, desired),
     )
 
 

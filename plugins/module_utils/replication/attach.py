@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Letting one server follow the primary that nobody counts on yet: just cloned, not registered. Pure.
+"""The plan that starts replication on one freshly cloned, unregistered server. Pure.
 
-It neither acknowledges nor becomes a candidate by this: its replica side stays off, and no row names it. A convergence
-registers it, or ``mysql_member`` brings it back. The stages are those of a convergence (``plan.Look``).
+The server becomes neither a semi-sync replica nor a failover candidate: replica-side semi-sync stays disabled, and no
+membership record names it. A convergence registers it, or ``mysql_member`` brings it back. The stages are those of a
+convergence (``plan.Planner``).
 """
 
 from __future__ import annotations
@@ -14,36 +15,36 @@ from ..errors import defect
 from ..refusal import Refusal
 from ..server.state import ServerState
 from . import refusals
-from .plan import Decide, Decision, Look, Settled
+from .plan import Decide, Decision, Planner, Settled
 from .situation import Situation, Wish, find_primary
 
 
 def attaching(name: str) -> Decide:
-    """The plan that lets that member follow."""
+    """Return the planner function that makes this member replicate from the primary."""
     return functools.partial(next_step, name)
 
 
-def next_step(name: str, situation: Situation, wish: Wish) -> Decision:
-    """As ``plan.next_step``. Of ``wish`` count the members and how replicas log in."""
-    primary = find_primary(situation, wish)
-    reasons = list(refusals.of_primary(situation, wish, primary))
+def next_step(name: str, situation: Situation, desired: Wish) -> Decision:
+    """Return the next step, as ``plan.next_step`` does. Only the members and replication login of ``desired`` apply."""
+    primary = find_primary(situation, desired)
+    reasons = list(refusals.of_primary(situation, desired, primary))
     state = situation.state(name)
     if state is None:
-        raise defect("a member that was just cloned does not answer")
+        raise defect("a member that was just cloned is unreachable")
     if primary is None:
         return Refusal(tuple(reasons)) if reasons else Settled("")
     own = situation.state(primary.name)
     if not reasons and own is not None:
-        reasons += refusals.of_replica(situation, wish, state, own)
+        reasons += refusals.of_replica(situation, desired, state, own)
     if reasons:
         return Refusal(tuple(reasons))
-    return _AttachLook(situation, wish, primary).of(state)
+    return _AttachPlanner(situation, desired, primary).of(state)
 
 
-class _AttachLook(Look):
+class _AttachPlanner(Planner):
     def of(self, state: ServerState) -> Decision:
         decision = (
-            self._hygiene_of(state)
+            self._disable_misplaced_semi_sync_on(state)
             or self._attach([state], last=True)
             or self._connect([state], 1)
             or self._lift_fences([state])
@@ -51,6 +52,6 @@ class _AttachLook(Look):
         )
         return decision or Settled(self.primary.name)
 
-    def _to_be_cloned(self, state: ServerState) -> Optional[str]:
-        """It was; nobody's data are replaced here."""
+    def _data_to_overwrite(self, state: ServerState) -> Optional[str]:
+        """Never clone here: the server has just been cloned."""
         return None

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Doing one step of convergence: its guard again, on the connection that acts; the effect; and a look at it.
+"""The executor of convergence steps: recheck the precondition on the acting connection, execute, verify.
 
-What is decided is decided in ``plan.py``. A step whose guard fails raises; the next run looks and decides anew.
+Decisions are made in ``plan.py``. A step whose precondition fails raises an error, and the next run plans again.
 """
 
 from __future__ import annotations
@@ -32,10 +32,11 @@ _NO_SUCH_THREAD = 1094
 
 @dataclasses.dataclass(frozen=True)
 class Means:
-    """Passwords (secrets) and deadlines, in seconds.
+    """The passwords (secrets) and timeouts, in seconds, with which steps are executed.
 
-    ``statement``: one statement. ``connect``: a receiver to connect. ``stall``: receiver or applier without any work.
-    ``clone``: the copy itself. ``restart``: a cloned server to come back. ``receive_within``: receiving in all.
+    ``statement``: for one statement. ``connect``: for a receiver to connect. ``stall``: for a receiver or applier that
+    makes no progress. ``clone_within``: for the clone itself. ``restart``: for a cloned server to restart.
+    ``receive_within``: for the whole wait until a replica has received a GTID set.
     """
 
     replication_password: str = dataclasses.field(repr=False, default="")
@@ -49,7 +50,7 @@ class Means:
 
     @classmethod
     def of(cls, options: Mapping[str, Any], clone: Optional[CloneLogin] = None) -> Means:
-        """By the options that modules share. ``clone``: for those that may clone (``CLONE_SPEC``)."""
+        """Build it from the options that the modules share. Modules that may clone (``CLONE_SPEC``) pass ``clone``."""
         found = cls(
             options["replication_password"] or "",
             statement=options["statement_timeout"],
@@ -63,52 +64,51 @@ class Means:
         )
 
 
-class Procedure:
-    """The doer. ``before_restart`` is told the name of a server that is about to restart.
+class StepExecutor:
+    """The step executor. ``before_restart`` is called with the name of a server that is about to restart.
 
-    ``still_locked`` raises ``lock_lost``; it is asked after each wait that may have been long, before anything else is
-    changed.
+    ``still_locked`` raises ``lock_lost``. It is called after each potentially long wait, before any further change.
     """
 
     def __init__(
         self,
         pool: Members,
-        wish: Wish,
-        means: Means,
+        desired: Wish,
+        options: Means,
         *,
         run_id: str = "",
         before_restart: Callable[[str], None] = lambda name: None,
         still_locked: Callable[[], None] = lambda: None,
     ) -> None:
         self._pool = pool
-        self._wish = wish
-        self._means = means
+        self._desired = desired
+        self._options = options
         self._run_id = run_id
         self._before_restart = before_restart
         self._still_locked = still_locked
 
     def do(self, step: Step, situation: Situation) -> None:
-        """Do one step. ``situation`` is what it was decided on.
+        """Execute one step. ``situation`` is the state from which it was planned.
 
-        :raises HaError: its guard failed, or it did not have its effect.
+        :raises HaError: its precondition failed, or it had no effect.
         """
         session = self._pool.session(step.name)
         state = situation.observation.states[step.name]
-        self._same_server(session, step.server_uuid)
-        doer: Callable[[Any, Session, ServerState, Situation], None] = getattr(self, f"_do_{type(step).__name__}")
-        doer(step, session, state, situation)
+        self._require_same_server(session, step.server_uuid)
+        handler: Callable[[Any, Session, ServerState, Situation], None] = getattr(self, f"_do_{type(step).__name__}")
+        handler(step, session, state, situation)
 
-    # --- guards ------------------------------------------------------------------------------------------------------
-    def _same_server(self, session: Session, server_uuid: str) -> Row:
+    # --- preconditions -----------------------------------------------------------------------------------------------
+    def _require_same_server(self, session: Session, server_uuid: str) -> Row:
         seen = session.one(
             "SELECT @@GLOBAL.server_uuid AS server_uuid, @@GLOBAL.read_only AS read_only,"
             f" {SUPER_READ_ONLY} AS super_read_only",
-            within=self._means.statement,
+            within=self._options.statement,
         )
         if str(seen["server_uuid"]).lower() != server_uuid:
             raise HaError(
                 "another_server",
-                f"{session.name}: another server answers than the one that was observed",
+                f"{session.name}: the server_uuid has changed since the server was checked",
                 evidence={"member": session.name, "expected": server_uuid, "seen": seen["server_uuid"]},
                 next_step="Run again.",
             )
@@ -118,31 +118,31 @@ class Procedure:
         if not holds:
             raise HaError(
                 "situation_changed",
-                f"{session.name}: {what}, other than when it was looked at; nothing was done",
+                f"{session.name}: the state changed since the step was planned: {what}. The step was not executed",
                 evidence=dict(evidence, member=session.name),
-                next_step="Run again: it is decided anew.",
+                next_step="Run again; the next run plans from the current state.",
             )
 
-    def _primary_still(self, session: Session, state: ServerState) -> None:
-        """As writable as observed, and the term row in force as observed."""
-        seen = self._same_server(session, state.server_uuid)
+    def _require_primary_unchanged(self, session: Session, state: ServerState) -> None:
+        """Check that the read-only flags and the membership record are still as observed."""
+        seen = self._require_same_server(session, state.server_uuid)
         flags = (bool(int(seen["read_only"])), bool(int(seen["super_read_only"])))
         self._guard(flags == (state.read_only, state.super_read_only), session, "read_only changed", flags=list(flags))
         revision = self._revision(session)
         expected = state.term.revision if state.term else 0
-        self._guard(revision == expected, session, "the term row changed", seen=revision, expected=expected)
+        self._guard(revision == expected, session, "the membership record changed", seen=revision, expected=expected)
 
     def _revision(self, session: Session) -> int:
         if not self._own_schema(session):
             return 0
-        row = session.one(schema.SELECT_TERM, within=self._means.statement)
+        row = session.one(schema.SELECT_TERM, within=self._options.statement)
         return int(row["revision"]) if row else 0
 
     def _own_schema(self, session: Session) -> bool:
         row = session.one(
             "SELECT COUNT(*) AS tables FROM information_schema.TABLES WHERE TABLE_SCHEMA = %s AND TABLE_NAME = 'term'",
             (schema.SCHEMA,),
-            within=self._means.statement,
+            within=self._options.statement,
         )
         return bool(row["tables"])
 
@@ -150,76 +150,76 @@ class Procedure:
     def _do_OpenForAdministration(
         self, step: steps.OpenForAdministration, session: Session, state: ServerState, situation: Situation
     ) -> None:
-        self._primary_still(session, state)
-        threads = repoint.read_threads(session, within=self._means.statement)
-        self._guard(threads.receiver == OFF, session, "it follows a source")
-        session.execute("SET GLOBAL read_only = ON", within=self._means.statement)
-        session.execute("SET GLOBAL super_read_only = OFF", within=self._means.statement)
+        self._require_primary_unchanged(session, state)
+        threads = repoint.read_threads(session, within=self._options.statement)
+        self._guard(threads.receiver == OFF, session, "it replicates from a source")
+        session.execute("SET GLOBAL read_only = ON", within=self._options.statement)
+        session.execute("SET GLOBAL super_read_only = OFF", within=self._options.statement)
 
     def _do_CreateSchema(
         self, step: steps.CreateSchema, session: Session, state: ServerState, situation: Situation
     ) -> None:
-        self._primary_still(session, state)
-        schema.create(session, within=self._means.statement)
+        self._require_primary_unchanged(session, state)
+        schema.create(session, within=self._options.statement)
 
     def _do_Arm(self, step: steps.Arm, session: Session, state: ServerState, situation: Situation) -> None:
-        self._primary_still(session, state)
-        semi_sync.arm(session, step.k, active_within=self._means.connect, within=self._means.statement)
+        self._require_primary_unchanged(session, state)
+        semi_sync.enable_source(session, step.k, active_within=self._options.connect, within=self._options.statement)
 
     def _do_LockOut(self, step: steps.LockOut, session: Session, state: ServerState, situation: Situation) -> None:
-        self._primary_still(session, state)
-        self._acknowledged(session, situation)
+        self._require_primary_unchanged(session, state)
+        self._require_commit_acknowledged(session, situation)
         for account in step.accounts:
             self._lock(session, account, "LOCK")
-        prefix = self._wish.user_prefix
+        prefix = self._desired.user_prefix
 
         def ended() -> bool:
-            """None is left. One that had logged in before the lock may begin only now."""
-            rows = session.query(DUMP_THREADS, (prefix, prefix), within=self._means.statement)
+            """Kill the dump threads; return whether none was left. One that logged in earlier may start late."""
+            rows = session.query(DUMP_THREADS, (prefix, prefix), within=self._options.statement)
             left = [int(row["id"]) for row in rows if row["user"] in step.accounts]
             for number in left:
                 try:
-                    session.execute(f"KILL {number}", within=self._means.statement)
+                    session.execute(f"KILL {number}", within=self._options.statement)
                 except StatementFailed as error:
                     if error.errno != _NO_SUCH_THREAD:
                         raise
             return not left
 
-        self._until(session, ended, "dump_thread_left", "a dump thread that was ended is still there")
+        self._until(session, ended, "dump_thread_left", "a binlog dump thread is still running after KILL")
 
     def _do_Readmit(self, step: steps.Readmit, session: Session, state: ServerState, situation: Situation) -> None:
-        self._primary_still(session, state)
-        self._acknowledged(session, situation)
+        self._require_primary_unchanged(session, state)
+        self._require_commit_acknowledged(session, situation)
         self._lock(session, step.account, "UNLOCK")
 
-    def _acknowledged(self, session: Session, situation: Situation) -> None:
-        """A change of accounts that waits for its acknowledgement lets nobody log in: another commit goes first."""
+    def _require_commit_acknowledged(self, session: Session, situation: Situation) -> None:
+        """Commit a heartbeat first: an account change that waited for its acknowledgement would block all logins."""
         if situation.term is None:
             return
         try:
-            schema.write_heartbeat(session, situation.term.term, within=self._means.statement)
+            schema.write_heartbeat(session, situation.term.term, within=self._options.statement)
         except StatementFailed as error:
             if error.code != "deadline_exceeded":
                 raise
             raise HaError(
                 "not_lossless_blocked",
-                f"{session.name}: a commit was not acknowledged within {self._means.statement:g} s",
+                f"{session.name}: a commit was not acknowledged within {self._options.statement:g} s",
                 evidence=error.evidence,
-                next_step="Bring an acknowledger back, then run again.",
+                next_step="Bring a semi-sync replica back, then run again.",
             ) from error
 
     def _lock(self, session: Session, account: str, how: str) -> None:
         rows = session.query(
-            "SELECT Host AS host FROM mysql.user WHERE User = %s", (account,), within=self._means.statement
+            "SELECT Host AS host FROM mysql.user WHERE User = %s", (account,), within=self._options.statement
         )
         for row in rows:
             # IF EXISTS: it replicates, and a replica without that account must not stop over it.
             session.execute(
-                f"ALTER USER IF EXISTS %s@%s ACCOUNT {how}", (account, row["host"]), within=self._means.statement
+                f"ALTER USER IF EXISTS %s@%s ACCOUNT {how}", (account, row["host"]), within=self._options.statement
             )
 
     def _do_WriteTerm(self, step: steps.WriteTerm, session: Session, state: ServerState, situation: Situation) -> None:
-        self._primary_still(session, state)
+        self._require_primary_unchanged(session, state)
         counted = self._no_tx(session)
         executed = self._executed(session)
         self.wait_received(step.holders, executed)
@@ -227,46 +227,48 @@ class Procedure:
         again = self._no_tx(session)
         self._guard(counted == again, session, "commits went unacknowledged meanwhile", before=counted, after=again)
         row = dataclasses.replace(step.row, no_tx_base=again, run_id=self._run_id)
-        self._guard(self._revision(session) == row.revision - 1, session, "the term row changed")
-        schema.write_term(session, row, within=self._means.statement)
-        self._guard(self._revision(session) == row.revision, session, "another term row is in force")
+        self._guard(self._revision(session) == row.revision - 1, session, "the membership record changed")
+        schema.write_term(session, row, within=self._options.statement)
+        self._guard(self._revision(session) == row.revision, session, "another membership record is in force")
 
     def _do_AllowWrites(
         self, step: steps.AllowWrites, session: Session, state: ServerState, situation: Situation
     ) -> None:
-        self._primary_still(session, state)
+        self._require_primary_unchanged(session, state)
         term = situation.term
-        row = session.one(schema.SELECT_TERM, within=self._means.statement)
+        row = session.one(schema.SELECT_TERM, within=self._options.statement)
         in_force = bool(term and row and int(row["revision"]) == term.revision)
-        self._guard(in_force and row["primary_uuid"] == step.server_uuid, session, "the term names another primary")
-        armed = semi_sync.armed_for(session, within=self._means.statement) >= max(int(row["k"]), 1)
-        self._guard(armed, session, "it does not wait for its acknowledgements")
-        session.execute("SET GLOBAL super_read_only = OFF", within=self._means.statement)
-        session.execute("SET GLOBAL read_only = OFF", within=self._means.statement)
+        self._guard(
+            in_force and row["primary_uuid"] == step.server_uuid, session, "the membership record names another primary"
+        )
+        enabled = semi_sync.source_wait_count(session, within=self._options.statement) >= max(int(row["k"]), 1)
+        self._guard(enabled, session, "it does not wait for k semi-sync acknowledgements")
+        session.execute("SET GLOBAL super_read_only = OFF", within=self._options.statement)
+        session.execute("SET GLOBAL read_only = OFF", within=self._options.statement)
 
     # --- replicas ----------------------------------------------------------------------------------------------------
     def _do_Disarm(self, step: steps.Disarm, session: Session, state: ServerState, situation: Situation) -> None:
-        seen = self._same_server(session, step.server_uuid)
-        self._guard(bool(int(seen["super_read_only"])), session, "it takes writes")
-        semi_sync.disarm(session, applier_may_wait=True, within=self._means.statement)
+        seen = self._require_same_server(session, step.server_uuid)
+        self._guard(bool(int(seen["super_read_only"])), session, "it is writable")
+        semi_sync.disable_source(session, applier_may_wait=True, within=self._options.statement)
 
     def _do_StopAcknowledging(
         self, step: steps.StopAcknowledging, session: Session, state: ServerState, situation: Situation
     ) -> None:
-        semi_sync.set_acknowledge(session, False, within=self._means.statement)
-        threads = repoint.read_threads(session, within=self._means.statement)
+        semi_sync.set_acknowledge(session, False, within=self._options.statement)
+        threads = repoint.read_threads(session, within=self._options.statement)
         if not threads.configured or threads.receiver == OFF:
             return
-        repoint.stop_receiver(session, within=self._means.connect)
+        repoint.stop_receiver(session, within=self._options.connect)
         if step.restart:
-            repoint.start(session, within=self._means.statement)
+            repoint.start(session, within=self._options.statement)
 
     def _do_Clone(self, step: steps.Clone, session: Session, state: ServerState, situation: Situation) -> None:
         donor = self._pool.session(step.donor)
-        self._same_server(donor, step.donor_uuid)
+        self._require_same_server(donor, step.donor_uuid)
         if step.wipes == "":
             if situation.facts_of(step.name).wrecked:
-                close_wreck(session, within=self._means.statement)
+                close_wreck(session, within=self._options.statement)
             else:
                 executed = self._executed(session)
                 self._guard(not executed, session, "it is not empty", executed=str(executed))
@@ -276,18 +278,18 @@ class Procedure:
             step.server_uuid,
             donor,
             (step.donor_host, step.donor_port),
-            self._means.clone,
+            self._options.clone,
             reconnect=lambda: self._pool.session(step.name),
-            statement_within=self._means.statement,
-            clone_within=self._means.clone_within,
-            restart_within=self._means.restart,
+            statement_within=self._options.statement,
+            clone_within=self._options.clone_within,
+            restart_within=self._options.restart,
             progress=self._still_locked,
         )
         term = situation.term
         primary = situation.observation.by_uuid(term.primary_uuid) if term else None
         if primary is not None and step.server_uuid in situation.facts_of(primary.name).returns:
-            there = self._pool.session(primary.name)
-            schema.was_cloned(there, step.server_uuid, step.donor, within=self._means.statement)
+            primary_session = self._pool.session(primary.name)
+            schema.was_cloned(primary_session, step.server_uuid, step.donor, within=self._options.statement)
 
     def _do_Repoint(self, step: steps.Repoint, session: Session, state: ServerState, situation: Situation) -> None:
         primary = situation.observation.states[step.primary]
@@ -297,60 +299,60 @@ class Procedure:
             state,
             situation.observation.member(step.primary),
             step.user,
-            self._means.replication_password,
-            ca=self._wish.ca,
-            connect_retry=self._wish.connect_retry,
-            heartbeat_period=self._wish.heartbeat_period,
+            self._options.replication_password,
+            ca=self._desired.ca,
+            connect_retry=self._desired.connect_retry,
+            heartbeat_period=self._desired.heartbeat_period,
             acknowledge=step.acknowledge,
             still_locked=self._still_locked,
             errant=lambda received: lineage.ahead(received, primary, promotions),
-            within=self._means.stall,
-            stall=self._means.stall,
+            within=self._options.stall,
+            stall=self._options.stall,
         )
         if step.wait:
             self._connected(session, situation)
 
     def _do_SetDelay(self, step: steps.SetDelay, session: Session, state: ServerState, situation: Situation) -> None:
-        repoint.guard(session, step.server_uuid, within=self._means.statement)
-        repoint.set_delay(session, step.seconds, within=self._means.stall)
+        repoint.guard(session, step.server_uuid, within=self._options.statement)
+        repoint.set_delay(session, step.seconds, within=self._options.stall)
 
     def _do_SetAside(self, step: steps.SetAside, session: Session, state: ServerState, situation: Situation) -> None:
-        repoint.set_aside(session, state, within=self._means.connect)
+        repoint.set_aside(session, state, within=self._options.connect)
 
     def _do_GoOnline(self, step: steps.GoOnline, session: Session, state: ServerState, situation: Situation) -> None:
-        seen = self._same_server(session, step.server_uuid)
+        seen = self._require_same_server(session, step.server_uuid)
         if step.name == step.primary:
-            self._primary_still(session, state)
-            self._guard(bool(int(seen["read_only"])), session, "it takes writes")
+            self._require_primary_unchanged(session, state)
+            self._guard(bool(int(seen["read_only"])), session, "it is writable")
         else:
-            repoint.guard(session, step.server_uuid, within=self._means.statement)
-            threads = repoint.read_threads(session, within=self._means.statement)
+            repoint.guard(session, step.server_uuid, within=self._options.statement)
+            threads = repoint.read_threads(session, within=self._options.statement)
             follows = (
                 threads.connected and threads.source_uuid == situation.observation.states[step.primary].server_uuid
             )
-            self._guard(follows, session, f"it does not follow {step.primary}")
-        session.execute("SET GLOBAL offline_mode = OFF", within=self._means.statement)
+            self._guard(follows, session, f"it does not replicate from {step.primary}")
+        session.execute("SET GLOBAL offline_mode = OFF", within=self._options.statement)
 
     def _do_StartThreads(
         self, step: steps.StartThreads, session: Session, state: ServerState, situation: Situation
     ) -> None:
-        repoint.guard(session, step.server_uuid, within=self._means.statement)
-        repoint.start_applier(session, within=self._means.statement)
-        repoint.start(session, within=self._means.statement)
+        repoint.guard(session, step.server_uuid, within=self._options.statement)
+        repoint.start_applier(session, within=self._options.statement)
+        repoint.start(session, within=self._options.statement)
         self._connected(session, situation)
 
     def _do_StopThreads(
         self, step: steps.StopThreads, session: Session, state: ServerState, situation: Situation
     ) -> None:
-        repoint.guard(session, step.server_uuid, within=self._means.statement)
+        repoint.guard(session, step.server_uuid, within=self._options.statement)
         if step.clients:
             primary = self._pool.session(step.primary)
-            self._primary_still(primary, situation.observation.states[step.primary])
+            self._require_primary_unchanged(primary, situation.observation.states[step.primary])
             attached = int(self._status(primary, "rpl_semi_sync_source_clients"))
-            self._guard(attached >= step.clients, session, "too few others acknowledge", attached=attached)
-        # The applier first, as STOP REPLICA does it: without a receiver it may wait for the rest of a transaction.
-        repoint.stop_applier(session, within=self._means.connect)
-        repoint.stop_receiver(session, within=self._means.connect)
+            self._guard(attached >= step.clients, session, "too few other replicas acknowledge", attached=attached)
+        # Stop the applier first, as STOP REPLICA does: without a receiver it may wait for the rest of a transaction.
+        repoint.stop_applier(session, within=self._options.connect)
+        repoint.stop_receiver(session, within=self._options.connect)
 
     def _do_WaitConnected(
         self, step: steps.WaitConnected, session: Session, state: ServerState, situation: Situation
@@ -365,12 +367,14 @@ class Procedure:
     def _do_WaitVerified(
         self, step: steps.WaitVerified, session: Session, state: ServerState, situation: Situation
     ) -> None:
-        there = self._pool.session(step.primary)
+        primary_session = self._pool.session(step.primary)
         self._until(
             session,
-            lambda: schema.read_returns(there, within=self._means.statement).get(step.server_uuid) != PENDING,
+            lambda: (
+                schema.read_returns(primary_session, within=self._options.statement).get(step.server_uuid) != PENDING
+            ),
             "not_verified",
-            "it was rewound, and nobody has compared it with the primary yet (lossless-mysql-ha-rejoin)",
+            "it was rewound, and its consistency check against the primary is pending (lossless-mysql-ha-rejoin)",
         )
 
     def _do_Acknowledge(
@@ -380,30 +384,30 @@ class Procedure:
         if term is not None:
             registered = {m.server_uuid for m in term.acknowledgers}
             self._guard(step.server_uuid in registered, session, "it is not registered")
-        repoint.guard(session, step.server_uuid, within=self._means.statement)
-        semi_sync.set_acknowledge(session, True, within=self._means.statement)
-        repoint.stop_receiver(session, within=self._means.connect)
-        repoint.start(session, within=self._means.statement)
+        repoint.guard(session, step.server_uuid, within=self._options.statement)
+        semi_sync.set_acknowledge(session, True, within=self._options.statement)
+        repoint.stop_receiver(session, within=self._options.connect)
+        repoint.start(session, within=self._options.statement)
         self._connected(session, situation)
         self._until(
             session,
             lambda: self._status(session, "rpl_semi_sync_replica_status") == "ON",
             "does_not_acknowledge",
-            "the receiver runs and does not acknowledge",
+            "the receiver is running, but semi-sync is not active on it",
         )
 
     def _connected(self, session: Session, situation: Situation) -> None:
-        primary = find_primary(situation, self._wish)
-        repoint.wait_connected(session, primary.server_uuid if primary else "", within=self._means.connect)
+        primary = find_primary(situation, self._desired)
+        repoint.wait_connected(session, primary.server_uuid if primary else "", within=self._options.connect)
 
     # --- waiting -----------------------------------------------------------------------------------------------------
     def wait_received(self, names: tuple[str, ...], gtids: GtidSet, *, applied: bool = False) -> None:
-        """Wait until each of these servers holds the set, or has applied it; as long as it makes progress.
+        """Wait until each of these servers has received the GTIDs, or applied them, for as long as it makes progress.
 
         :raises HaError: ``not_received``, ``not_applied``.
         """
 
-        def late(name: str, what: str, next_step: str, **evidence: Any) -> HaError:
+        def timeout_error(name: str, what: str, next_step: str, **evidence: Any) -> HaError:
             return HaError(
                 "not_applied" if applied else "not_received",
                 f"{name} has not {'applied' if applied else 'received'} {what}",
@@ -412,29 +416,29 @@ class Procedure:
             )
 
         def wait(session: Session) -> bool:
-            applier = Pace(self._means.stall, time.monotonic())
+            applier = Pace(self._options.stall, time.monotonic())
             best: Optional[int] = None
-            ends = time.monotonic() + self._means.stall
+            ends = time.monotonic() + self._options.stall
             while True:
-                threads = repoint.read_threads(session, within=self._means.statement)
+                threads = repoint.read_threads(session, within=self._options.statement)
                 lacking = gtids - (threads.executed if applied else threads.retrieved | threads.executed)
                 if not lacking:
                     return True
                 if applied:
-                    applier.note(applying.look(session, within=self._means.statement), time.monotonic())
+                    applier.note(applying.look(session, within=self._options.statement), time.monotonic())
                     stuck = applier.stuck(time.monotonic())
                 else:
-                    # One large transaction counts when all of it is here. A source that has fallen silent meanwhile is
-                    # given up by the receiver itself.
+                    # A large transaction counts only once it is fully received, so receiving one is progress. The
+                    # receiver itself times out a source that has stopped sending.
                     receiving = threads.receiver == ON and threads.queueing
                     if best is None or len(lacking) < best or receiving:
-                        best, ends = len(lacking), time.monotonic() + self._means.stall
-                    stuck = f"nothing came for {self._means.stall:g} s" if time.monotonic() > ends else ""
+                        best, ends = len(lacking), time.monotonic() + self._options.stall
+                    stuck = f"nothing was received for {self._options.stall:g} s" if time.monotonic() > ends else ""
                 if stuck:
-                    raise late(
+                    raise timeout_error(
                         session.name,
-                        f"{lacking}, and makes no progress: {stuck}",
-                        f"See why its {'applier' if applied else 'receiver'} does not go on; then run again.",
+                        f"{lacking}, and is making no progress: {stuck}",
+                        f"Check its {'applier' if applied else 'receiver'} with SHOW REPLICA STATUS, then run again.",
                         lacks=str(lacking),
                         receiver=threads.receiver,
                         applier=threads.applier,
@@ -443,32 +447,32 @@ class Procedure:
                 time.sleep(repoint.LOOK_EVERY if applied else repoint.POLL_EVERY)
 
         work = {name: (lambda n=name: wait(self._pool.session(n))) for name in names}
-        for name, outcome in in_parallel(work, within=self._means.receive_within).items():
+        for name, outcome in in_parallel(work, within=self._options.receive_within).items():
             if isinstance(outcome, HaError):
                 raise outcome
             if outcome is None:
-                whole = f"everything within {self._means.receive_within:g} s, and goes on"
-                raise late(name, whole, "Run again a little later.")
+                what = f"everything within {self._options.receive_within:g} s, but is still making progress"
+                raise timeout_error(name, what, "Run again a little later.")
 
     def _until(self, session: Session, holds: Callable[[], bool], code: str, what: str) -> None:
-        ends = time.monotonic() + self._means.connect
+        ends = time.monotonic() + self._options.connect
         while not holds():
             if time.monotonic() > ends:
                 raise HaError(
                     code,
                     f"{session.name}: {what}",
                     evidence={"member": session.name},
-                    next_step="Look at that server, then run again.",
+                    next_step="Check that server's error log, then run again.",
                 )
             time.sleep(repoint.POLL_EVERY)
 
     # --- reading and setting -----------------------------------------------------------------------------------------
     def _status(self, session: Session, name: str) -> str:
-        return semi_sync.status(session, name, within=self._means.statement)
+        return semi_sync.status(session, name, within=self._options.statement)
 
     def _no_tx(self, session: Session) -> int:
         return int(self._status(session, "rpl_semi_sync_source_no_tx"))
 
     def _executed(self, session: Session) -> GtidSet:
-        row = session.one("SELECT @@GLOBAL.gtid_executed AS gtids", within=self._means.statement)
+        row = session.one("SELECT @@GLOBAL.gtid_executed AS gtids", within=self._options.statement)
         return GtidSet.parse(str(row["gtids"]))

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Reading what convergence needs to know besides the state. Changes nothing.
+"""Read-only queries for the facts that convergence needs in addition to the server state.
 
-The list of tables is read on servers that hold data and could become primary; everything is one statement a question.
+The table list is read on servers that hold data and could become the primary. Each fact takes one statement.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ _COUNTS = f"""SELECT
 _ACCOUNTS = """SELECT User AS user, MIN(account_locked) AS locked FROM mysql.user
     WHERE LEFT(User, CHAR_LENGTH(%s)) = %s GROUP BY User"""
 
-# Accounts of the replicas attached here, by their dump threads.
+# The accounts of the connected replicas, from their binlog dump threads.
 DUMP_THREADS = """SELECT PROCESSLIST_ID AS id, PROCESSLIST_USER AS user FROM performance_schema.threads
     WHERE PROCESSLIST_COMMAND LIKE 'Binlog Dump%%' AND LEFT(PROCESSLIST_USER, CHAR_LENGTH(%s)) = %s"""
 
@@ -44,17 +44,17 @@ _WORKER = """SELECT LAST_ERROR_MESSAGE AS message FROM performance_schema.replic
     WHERE CHANNEL_NAME = '' AND LAST_ERROR_NUMBER <> 0 ORDER BY LAST_ERROR_TIMESTAMP DESC LIMIT 1"""
 
 
-# MySQL keeps it in clear text there.
+# MySQL stores the replication password in clear text in this table.
 _ANOTHER_PASSWORD = """SELECT COUNT(*) AS n FROM mysql.slave_master_info
     WHERE Channel_name = '' AND CAST(User_password AS BINARY) <> CAST(%s AS BINARY)"""
 
 
 def read_facts(session: Session, prefix: str, password: str = "", *, within: float, tables: bool = True) -> ServerFacts:
-    """What one server says.
+    """Read the facts of one server.
 
-    :param prefix: of the replication accounts' names.
-    :param password: theirs; empty: not asked for, which takes an account that may read it.
-    :param tables: also those that are not fit for lossless replication; of many, that takes its time.
+    :param prefix: the name prefix of the replication accounts.
+    :param password: their password. If empty it is not compared, which would need an account that may read it.
+    :param tables: also list the tables that are unsuitable for lossless replication. This is slow with many tables.
     :raises StatementFailed: see ``Session.query``.
     """
     deadline = Deadline(within)
@@ -85,11 +85,11 @@ def read_facts(session: Session, prefix: str, password: str = "", *, within: flo
 
 
 def _binlog_filters(session: Session, within: float) -> tuple[str, ...]:
-    """Databases that the server does not write into its binary log."""
+    """Return the server's binlog filters, which keep databases out of its binlog."""
     try:
         _name, rules = read_log(session, within=within)
     except StatementFailed as error:
-        if error.errno == 1381:  # no binary log: that is drift, and refused as such
+        if error.errno == 1381:  # the binlog is disabled, which is refused as configuration drift
             return ()
         raise
     return tuple(f"{rule.rpartition('.')[2]}={databases}" for rule, databases in rules.items())

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""One operation on one member from the outside. What the module and the manager call."""
+"""The entry point for an operation on one member, called by the module ``mysql_member`` and the manager."""
 
 from __future__ import annotations
 
@@ -20,25 +20,24 @@ def maintain(
     members: Sequence[Member],
     login: Login,
     request: Request,
-    wish: Wish,
-    means: Means,
+    desired: Wish,
+    options: Means,
     *,
     cluster: str,
     connect_timeout: float = 2.0,
     check_only: bool = False,
 ) -> Report:
-    """Do it, under the cluster's lock, one step after the other, each decided on a fresh look.
+    """Run the operation under the cluster lock, polling the servers again before each step.
 
     :param request: an operation on a member, or ``reopen.REOPEN``.
-
-    :param wish: how replicas log in at their source; see ``member.next_step``.
+    :param desired: supplies the replication login; see ``member.next_step``.
     :raises HaError: as ``run.converge``.
     """
     return converge(
         members,
         login,
-        wish,
-        means,
+        desired,
+        options,
         cluster=cluster,
         connect_timeout=connect_timeout,
         check_only=check_only,
@@ -47,14 +46,14 @@ def maintain(
 
 
 def survives(report: Report) -> list[str]:
-    """What the cluster survives after it, and what it can no longer bear, in sentences."""
+    """Describe which failures the cluster survives after the operation, and which it no longer tolerates."""
     term, statement = report.after.term, report.durability
     found = durability.sentences(statement) if statement else []
     return found + (list(durability.consequences(term)) if term else [])
 
 
 def as_result(report: Report) -> dict[str, Any]:
-    """The return values of ``mysql_member``."""
+    """Build the return values of ``mysql_member``."""
     term = report.after.term
     out = {m.name: m.out for m in term.members if m.server_uuid in term.out_of_service} if term else {}
     return {**report.as_result(), "out_of_service": out, "survives": survives(report)}

@@ -1,14 +1,16 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Operations on one member: taken out of service, brought back, re-pointed, started, stopped. Pure.
+"""Plans for operations on one member: take out of service, bring back, re-point, start and stop. Pure.
 
-Five plans that are made of the stages of convergence (``plan.py``) and keep its rules of order; the other members are
-left as they are. The primary must answer and be as the term row says: what a cluster lacks besides is for convergence.
+The five plans consist of the stages of convergence (``plan.py``) and keep its ordering rules. Other members are left
+unchanged. The primary must be reachable and match the membership record; any other repair is left to convergence.
 
-* *Taken out*: locked out on the primary, its dump thread gone, everything committed received by the acknowledgers that
-  stay, then the row. So it need not answer. If it does, it stops acknowledging and may follow again.
-* *Brought back*: it follows, has nothing that the primary has not, has caught up; the row counts it; it acknowledges.
-* *Follow*: what a manager does by itself for a read replica that missed a change of primary. It is re-pointed, or set
-  aside if it has errant transactions. Nothing is waited for, because a failover cannot begin meanwhile.
+* *Take out*: lock its account on the primary, kill its dump thread, wait until the remaining semi-sync replicas have
+  received everything committed, then write the record. The member therefore need not be reachable. If it is, it stops
+  acknowledging and may replicate again.
+* *Bring back*: it replicates, has no errant transactions and has caught up; then the record counts it; then it
+  acknowledges.
+* *Follow*: what the manager does automatically for a read replica that missed a change of primary. The replica is
+  re-pointed, or stopped if it has errant transactions. Nothing is waited for, because no failover can start meanwhile.
 
 No operation skips a transaction.
 """
@@ -24,7 +26,7 @@ from ..server.state import OFF, Member, ServerState, TermRow
 from ..topology.diagnose import lag
 from ..topology.durability import consequences
 from . import refusals, steps
-from .plan import LAG_ALLOWED, Decision, Look, Settled
+from .plan import LAG_ALLOWED, Decision, Planner, Settled
 from .situation import Primary, Situation, Wish, account_of, find_primary
 
 TAKE_OUT, BRING_BACK, REPOINT, START, STOP = "take_out", "bring_back", "repoint", "start", "stop"
@@ -32,19 +34,19 @@ OPERATIONS = (TAKE_OUT, BRING_BACK, REPOINT, START, STOP)
 FOLLOW = "follow"
 
 CAUGHT_UP = 5.0
-"""Seconds. A member that has applied all but these counts as caught up, whatever the number of transactions."""
+"""Replication lag in seconds up to which a member counts as caught up, whatever the number of transactions."""
 
 _REASON = 180
-"""Characters of a reason that the term row keeps."""
+"""The maximum number of characters of a reason that the membership record stores."""
 
 _CONVERGE = (
-    "Run mysql_replication (playbook lossless.mysql_ha.site) first: it makes the cluster what its term row says."
+    "Run mysql_replication (playbook lossless.mysql_ha.site) first, to make the cluster match its membership record."
 )
 
 
 @dataclasses.dataclass(frozen=True)
 class Request:
-    """``operation``: one of ``OPERATIONS``. ``reason``: why it is taken out; a person reads it in the status."""
+    """An operation on a member. ``operation`` is one of ``OPERATIONS``; ``reason`` is shown in the status."""
 
     operation: str
     member: str
@@ -55,25 +57,28 @@ class Request:
         return self.reason[:_REASON] or "maintenance"
 
 
-def next_step(request: Request, situation: Situation, wish: Wish) -> Decision:
-    """As ``plan.next_step``. Of ``wish`` count the members and how replicas log in; the rest is as the row says."""
-    known = _as_registered(request, situation, wish)
-    primary = find_primary(situation, known)
-    reasons = tuple(_unready(request, situation, known, primary))
+def next_step(request: Request, situation: Situation, desired: Wish) -> Decision:
+    """Return the next step, as ``plan.next_step`` does.
+
+    Only the members and the replication login of ``desired`` apply. The membership record supplies the rest.
+    """
+    registered_state = _as_registered(request, situation, desired)
+    primary = find_primary(situation, registered_state)
+    reasons = tuple(_common_problems(request, situation, registered_state, primary))
     if reasons:
         return Refusal(reasons)
     if primary is None or situation.term is None:
         raise defect("an operation without a primary")
-    look = _MemberLook(request, situation, known, primary)
-    reasons = tuple(look.reasons())
-    return Refusal(reasons) if reasons else look.decide()
+    planner = _MemberPlanner(request, situation, registered_state, primary)
+    reasons = tuple(planner.reasons())
+    return Refusal(reasons) if reasons else planner.decide()
 
 
-def _as_registered(request: Request, situation: Situation, wish: Wish) -> Wish:
-    """Every member that was looked at is wanted as the row has it; the one to be brought back as it is configured."""
+def _as_registered(request: Request, situation: Situation, desired: Wish) -> Wish:
+    """Derive the desired state from the membership record. A member being brought back keeps its configured role."""
     term = situation.term
     if term is None:
-        return wish
+        return desired
     names = {m.name for m in term.acknowledgers}
     uuids = {m.server_uuid for m in term.acknowledgers}
 
@@ -89,7 +94,7 @@ def _as_registered(request: Request, situation: Situation, wish: Wish) -> Wish:
         for m in situation.observation.members
     )
     return dataclasses.replace(
-        wish, members=members, k=term.k, acknowledgement=term.acknowledgement, primary="", expendable=frozenset()
+        desired, members=members, k=term.k, acknowledgement=term.acknowledgement, primary="", expendable=frozenset()
     )
 
 
@@ -97,26 +102,33 @@ def _reason(code: str, message: str, next_step: str, **evidence: Any) -> Reason:
     return Reason(code, message, evidence, next_step)
 
 
-def _unready(request: Request, situation: Situation, wish: Wish, primary: Optional[Primary]) -> Iterator[Reason]:
-    """What speaks against any operation, before the situation can be taken apart."""
-    if request.member not in wish.names:
+def _common_problems(
+    request: Request, situation: Situation, desired: Wish, primary: Optional[Primary]
+) -> Iterator[Reason]:
+    """Yield the reasons against any operation, which must be ruled out before a planner can be built."""
+    if request.member not in desired.names:
         yield _reason(
-            "unknown_member", f"there is no member {request.member!r}", "Name a member.", members=sorted(wish.names)
+            "unknown_member",
+            f"there is no member {request.member!r}",
+            "Name one of the members.",
+            members=sorted(desired.names),
         )
     if situation.term is None and situation.observation.states:
-        yield _reason("acknowledgers_unknown", "there is no term row: nobody is registered to acknowledge", _CONVERGE)
-    yield from refusals.of_primary(situation, wish, primary)
+        yield _reason(
+            "acknowledgers_unknown", "there is no membership record: no semi-sync replica is registered", _CONVERGE
+        )
+    yield from refusals.of_primary(situation, desired, primary)
 
 
-class _MemberLook(Look):
-    """One situation, and one member of it. ``target``: its state; None while it does not answer."""
+class _MemberPlanner(Planner):
+    """The planner for an operation on one member. ``target`` is that member's state, or None if it is unreachable."""
 
-    def __init__(self, request: Request, situation: Situation, wish: Wish, primary: Primary) -> None:
-        super().__init__(situation, wish, primary)
+    def __init__(self, request: Request, situation: Situation, desired: Wish, primary: Primary) -> None:
+        super().__init__(situation, desired, primary)
         self.request = request
         self.target = situation.state(request.member)
         if self.term is None:
-            raise defect("no term row")
+            raise defect("no membership record")
         self.row: TermRow = self.term
         self.entry: Optional[Member] = next((m for m in self.row.members if self._is_target(m)), None)
 
@@ -128,25 +140,25 @@ class _MemberLook(Look):
     @property
     def _entry(self) -> Member:
         if self.entry is None:
-            raise defect("a member that is not in the row")
+            raise defect("the member is not in the membership record")
         return self.entry
 
     @property
     def _state(self) -> ServerState:
         if self.target is None:
-            raise defect("a member without an answer")
+            raise defect("the member is unreachable")
         return self.target
 
-    # --- what speaks against it --------------------------------------------------------------------------------------
+    # --- reasons to refuse -------------------------------------------------------------------------------------------
     def reasons(self) -> Iterator[Reason]:
-        """Every reason against this operation now; too few acknowledgers are found by the stages."""
+        """Yield every reason against this operation. A shortage of semi-sync replicas is detected by the stages."""
         name, operation = self.request.member, self.request.operation
-        yield from self._drifted()
+        yield from self._drift_problems()
         if name == self.primary.name:
             if operation != BRING_BACK:
                 yield _reason(
                     "member_is_primary",
-                    f"{name} is the primary: it cannot be a replica at the same time",
+                    f"{name} is the primary, and this operation applies only to replicas",
                     "Switch over first (mysql_failover, mode planned).",
                     member=name,
                 )
@@ -154,7 +166,7 @@ class _MemberLook(Look):
         if self.entry is None:
             yield _reason(
                 "member_not_registered",
-                f"{name} is not in the term row: nothing counts on it",
+                f"{name} is not in the membership record",
                 "Run mysql_replication (playbook lossless.mysql_ha.site): it seeds and registers new members.",
                 member=name,
                 registered=[m.name for m in self.row.members],
@@ -171,60 +183,63 @@ class _MemberLook(Look):
                     kind=silent.kind,
                 )
             return
-        yield from self._unfit(self.target)
+        yield from self._member_problems(self.target)
 
-    def _drifted(self) -> Iterator[Reason]:
+    def _drift_problems(self) -> Iterator[Reason]:
         own = self.primary
         found = []
-        # One that was restarted is closed, and may wait for the very receiver that is to be started.
+        # A restarted primary is read-only, and may be waiting for the very receiver that is to be started.
         if own.writable or self.request.operation != START:
             if not own.writable:
                 found.append(f"{own.name} is read-only")
-            if not self._is_armed() or own.semi_sync.wait_count < self._k:
-                wanted = f"{self._k} acknowledgements, AFTER_SYNC and without time-out"
+            if not self._is_lossless_source() or own.semi_sync.wait_count < self._k:
+                wanted = f"{self._k} acknowledgements (AFTER_SYNC, no timeout)"
                 found.append(f"{own.name} does not wait for {wanted}")
         found += [
-            f"{s.name} acknowledges and is not registered"
+            f"{s.name} acknowledges but is not registered"
             for s in self.others
             if s.name != self.request.member and self._acknowledging(s) and not self._may_acknowledge(s)
         ]
         if found:
             yield _reason("not_as_registered", "; ".join(found), _CONVERGE, primary=own.name, k=self._k)
 
-    def _unfit(self, state: ServerState) -> Iterator[Reason]:
+    def _member_problems(self, state: ServerState) -> Iterator[Reason]:
         operation = self.request.operation
         if operation == TAKE_OUT:
-            seen, account = state.receiver, account_of(self.wish, state)
-            if seen is not None and self._follows(state) and seen.user != account:
+            seen, account = state.receiver, account_of(self.desired, state)
+            if seen is not None and self._replicates_from_primary(state) and seen.user != account:
                 yield _reason(
                     "login_not_its_own",
-                    f"{state.name} follows as {seen.user}, not as {account}: it cannot be locked out alone",
-                    "Repoint it first: it then logs in as itself.",
+                    f"{state.name} replicates as {seen.user} instead of {account}, so it cannot be locked out alone",
+                    "Re-point it first (mysql_member, state repointed), so that it uses its own account.",
                     member=state.name,
                     user=seen.user,
                 )
-        if operation in (TAKE_OUT, STOP) or (operation == FOLLOW and self._set_aside()):
+        if operation in (TAKE_OUT, STOP) or (operation == FOLLOW and self._stop_if_errant()):
             return
         if operation == FOLLOW and self._is_stopped_on_purpose(state):
             yield _reason(
                 "replica_stopped",
                 f"{state.name} is out of service or its applier is stopped, so it is not re-pointed automatically",
-                "Repoint it when it is to replicate again.",
+                "To resume replication, re-point it (mysql_member, state repointed).",
                 member=state.name,
             )
-        found = list(refusals.of_replica(self.situation, self.wish, state, self.primary))
+        found = list(refusals.of_replica(self.situation, self.desired, state, self.primary))
         if operation == START:
-            # Whoever mended what had stopped the applier starts it; it says so if it stops again.
+            # An operator who fixed the applier's error may start it. If it stops again, that is reported.
             found = [reason for reason in found if reason.code != "applier_broken"]
-            astray = self._astray(state)
-            if astray:
+            wrong_source = self._wrong_source(state)
+            if wrong_source:
                 yield _reason(
-                    "not_following_primary", f"{state.name}: {astray}", "Repoint it: that starts it, too.", why=astray
+                    "not_following_primary",
+                    f"{state.name}: {wrong_source}",
+                    "Re-point it (mysql_member, state repointed), which also starts it.",
+                    why=wrong_source,
                 )
         else:
-            member = self.wish.member(state.name)
+            member = self.desired.member(state.name)
             if member is not None:
-                yield from refusals.of_server(self.situation, self.wish, member, state)
+                yield from refusals.of_server(self.situation, self.desired, member, state)
         yield from found
         empty = not state.executed and not (state.receiver and state.receiver.source_host)
         if empty or self.situation.facts_of(state.name).wrecked:
@@ -242,12 +257,12 @@ class _MemberLook(Look):
     # --- the plans ---------------------------------------------------------------------------------------------------
     def decide(self) -> Decision:
         stages = {
-            TAKE_OUT: (self._leave, self._quieten),
-            BRING_BACK: (self._follow, self._catch_up_applied, self._enter, self._acknowledge_if_registered),
-            REPOINT: (self._follow, self._acknowledge_if_registered),
-            START: (self._run_again, self._acknowledge_if_registered),
+            TAKE_OUT: (self._deregister, self._stop_acknowledging),
+            BRING_BACK: (self._replicate, self._catch_up_applied, self._register, self._acknowledge_if_registered),
+            REPOINT: (self._replicate, self._acknowledge_if_registered),
+            START: (self._start, self._acknowledge_if_registered),
             STOP: (self._stop,),
-            FOLLOW: (self._follow_without_waiting,),
+            FOLLOW: (self._replicate_without_waiting,),
         }
         for stage in stages[self.request.operation]:
             decision = stage()
@@ -255,81 +270,89 @@ class _MemberLook(Look):
                 return decision
         return Settled(self.primary.name, tuple(self._warnings()))
 
-    def _leave(self) -> Optional[Decision]:
+    def _deregister(self) -> Optional[Decision]:
         what = f"{self.request.member} out of service: {self.request.why}"
         stay = set(self.registered) - {self._entry.server_uuid}
-        decision = self._without(stay, what)
+        decision = self._record_without(stay, what)
         if decision is not None or self._entry.out:
             return decision
-        return self._row(stay, self._k, what)
+        return self._write_record(stay, self._k, what)
 
-    def _quieten(self) -> Optional[Decision]:
-        """It may follow again, once it is known that it does not acknowledge."""
+    def _stop_acknowledging(self) -> Optional[Decision]:
+        """Disable replica-side semi-sync, and only then let the member replicate again."""
         state = self.target
         if state is None:
             return None
         if state.semi_sync.replica_enabled or state.semi_sync.replica_active:
             return steps.StopAcknowledging(state.name, state.server_uuid, "it is out of service")
-        account = account_of(self.wish, state)
+        account = account_of(self.desired, state)
         if self._is_locked(account):
             return self._readmit(state, account)
         receiver, applier = state.receiver, state.applier
-        # Half of a restart of the receiver: who was stopped on purpose has its applier off, too.
-        halfway = receiver and applier and receiver.state == OFF != applier.state and not self._astray(state)
-        return self._started(state) if halfway else None
+        # Finish an interrupted receiver restart. A replica that was stopped on purpose has its applier stopped too.
+        halfway = receiver and applier and receiver.state == OFF != applier.state and not self._wrong_source(state)
+        return self._start_stopped_threads(state) if halfway else None
 
-    def _follow(self) -> Optional[Decision]:
+    def _replicate(self) -> Optional[Decision]:
         if self.request.member == self.primary.name:
             return None
         state = self._state
         return (
-            self._hygiene_of(state)
+            self._disable_misplaced_semi_sync_on(state)
             or self._attach([state], last=True)
             or self._connect([state], 1)
             or self._lift_fences([state])
         )
 
-    def _set_aside(self) -> Optional[Decision]:
+    def _stop_if_errant(self) -> Optional[Decision]:
         state = self._state
-        surplus = refusals.errant(self.situation, state, self.primary)
+        errant_gtids = refusals.errant(self.situation, state, self.primary)
         receives = state.receiver is not None and state.receiver.state != OFF
         will_apply = state.applier is not None and state.applier.state != OFF and state.applier.delay > 0
-        if surplus and (receives or will_apply) and state.server_uuid not in self.registered:
-            return steps.SetAside(state.name, state.server_uuid, surplus)
+        if errant_gtids and (receives or will_apply) and state.server_uuid not in self.registered:
+            return steps.SetAside(state.name, state.server_uuid, errant_gtids)
         return None
 
-    def _follow_without_waiting(self) -> Optional[Decision]:
+    def _replicate_without_waiting(self) -> Optional[Decision]:
         state = self._state
-        decision = self._set_aside() or self._hygiene_of(state) or self._attach([state], last=True)
+        decision = (
+            self._stop_if_errant() or self._disable_misplaced_semi_sync_on(state) or self._attach([state], last=True)
+        )
         if isinstance(decision, steps.StartThreads):
-            account, registered = account_of(self.wish, state), state.server_uuid in self.registered
-            why = "its receiver had ended"
+            account, registered = account_of(self.desired, state), state.server_uuid in self.registered
+            why = "its receiver had stopped"
             decision = steps.Repoint(state.name, state.server_uuid, self.primary.name, account, registered, why)
         return dataclasses.replace(decision, wait=False) if isinstance(decision, steps.Repoint) else decision
 
-    def _run_again(self) -> Optional[Decision]:
-        state, account = self._state, account_of(self.wish, self._state)
+    def _start(self) -> Optional[Decision]:
+        state, account = self._state, account_of(self.desired, self._state)
         if self._is_locked(account):
-            return self._hygiene_of(state) or self._readmit(state, account)
-        return self._hygiene_of(state) or self._started(state) or self._connect([state], 1)
+            return self._disable_misplaced_semi_sync_on(state) or self._readmit(state, account)
+        return (
+            self._disable_misplaced_semi_sync_on(state)
+            or self._start_stopped_threads(state)
+            or self._connect([state], 1)
+        )
 
     def _catch_up_applied(self) -> Optional[Decision]:
-        """Applied, too: an acknowledger that lags makes a failover to it as long."""
+        """Wait until the member has also applied its backlog: replication lag would prolong a failover to it."""
         if self.request.member == self.primary.name or self._entry.server_uuid in self.registered:
             return None
         state = self._state
         if state.applier and state.applier.delay:
             return None
-        behind = lag(state, self.primary, self.primary.server_uuid)
-        if len(self.primary.executed - state.executed) <= LAG_ALLOWED or (behind is not None and behind <= CAUGHT_UP):
+        lag_seconds = lag(state, self.primary, self.primary.server_uuid)
+        if len(self.primary.executed - state.executed) <= LAG_ALLOWED or (
+            lag_seconds is not None and lag_seconds <= CAUGHT_UP
+        ):
             return None
         return steps.WaitReceived(state.name, state.server_uuid, self.primary.name, self.primary.executed, applied=True)
 
-    def _enter(self) -> Optional[Decision]:
+    def _register(self) -> Optional[Decision]:
         what = f"{self.request.member} in service"
         if self.target in self.acknowledgers and self._entry.server_uuid not in self.registered:
-            return self._with([self._state], what)
-        return self._row(set(self.registered), self._k, what) if self._entry.out else None
+            return self._record_with([self._state], what)
+        return self._write_record(set(self.registered), self._k, what) if self._entry.out else None
 
     def _acknowledge_if_registered(self) -> Optional[Decision]:
         state = self.target
@@ -344,28 +367,29 @@ class _MemberLook(Look):
         if self._may_acknowledge(state) and receiver.state != OFF:
             needed = max(self._k, self.primary.semi_sync.wait_count)
             if len([s for s in self._active() if s is not state]) < needed:
-                return self._too_few(
-                    f"without {state.name} the primary, which waits for {needed}, would hold every commit",
-                    "Bring another acknowledger back; then take this one out of service instead of stopping it.",
+                return self._too_few_replicas(
+                    f"cannot stop {state.name}: the primary waits for {needed} acknowledgements and would block every"
+                    " commit",
+                    "Bring another semi-sync replica back. Then take this one out of service instead of stopping it.",
                 )
             clients = needed + self._acknowledging(state)
         return steps.StopThreads(state.name, state.server_uuid, self.primary.name, clients)
 
     # --- overridden --------------------------------------------------------------------------------------------------
-    def _to_be_cloned(self, state: ServerState) -> Optional[str]:
-        """Nobody's data are replaced here."""
+    def _data_to_overwrite(self, state: ServerState) -> Optional[str]:
+        """Never clone in a member operation."""
         return None
 
-    def _unclaimed(self, stay: set[str]) -> tuple[str, ...]:
-        """Whoever answers is locked out by its own account alone."""
-        accounts = super()._unclaimed(stay)
+    def _unclaimed_accounts(self, stay: set[str]) -> tuple[str, ...]:
+        """Return the accounts to lock. A reachable member is locked out by its own account only."""
+        accounts = super()._unclaimed_accounts(stay)
         if self.target is None:
             return accounts
-        own = account_of(self.wish, self.target)
+        own = account_of(self.desired, self.target)
         return tuple(account for account in accounts if account == own)
 
     def _members(self, uuids: set[str]) -> tuple[Member, ...]:
-        """The row as it is, but for this member."""
+        """Return the members of the current record, with only this member changed."""
         own = self._entry.server_uuid == self.primary.server_uuid
         changed = dataclasses.replace(
             self._entry,
@@ -384,6 +408,6 @@ class _MemberLook(Look):
         silent = sorted(m.name for m in self.row.acknowledgers if m.name in self.situation.observation.silent)
         if silent and any(facts.replication_accounts.values()):
             yield (
-                f"{', '.join(silent)} did not answer either, so nobody knows which account is whose: it may be locked"
-                " out, too, until it is repointed"
+                f"{', '.join(silent)} was also unreachable, so the replication accounts could not be told apart. It may"
+                " be locked out too, until it is re-pointed"
             )

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What a step would lead to. Pure: check mode decides on one predicted situation after the other.
+"""Prediction of each step's result, so that check mode can plan a whole run without executing it. Pure.
 
-Nothing else rests on a prediction: a run that acts looks at the servers again after every step.
+Nothing else relies on a prediction: a real run polls the servers again after every step.
 """
 
 from __future__ import annotations
@@ -19,26 +19,26 @@ from .plan import Decide, Settled, next_step
 from .situation import ServerFacts, Situation, Wish
 from .steps import Step
 
-MANY = 1000
-"""More steps than any cluster needs: a planner that does not end is a defect."""
+MAX_STEPS = 1000
+"""More steps than any cluster needs. A planner that exceeds this has a defect."""
 
 
 def plan(
-    situation: Situation, wish: Wish, decide: Decide = next_step
+    situation: Situation, desired: Wish, decide: Decide = next_step
 ) -> tuple[tuple[Step, ...], Union[Settled, Refusal], Situation]:
-    """All steps from here to the end, how it ends, and what it looks like then."""
+    """Return all predicted steps, the final decision, and the resulting situation."""
     taken: list[Step] = []
-    for _turn in range(MANY):
-        decision = decide(situation, wish)
+    for _turn in range(MAX_STEPS):
+        decision = decide(situation, desired)
         if isinstance(decision, (Settled, Refusal)):
             return tuple(taken), decision, situation
         taken.append(decision)
-        situation = after(situation, wish, decision)
-    raise AssertionError(f"no end after {MANY} steps; the last ones: {taken[-3:]}")
+        situation = after(situation, desired, decision)
+    raise AssertionError(f"no end after {MAX_STEPS} steps; the last ones: {taken[-3:]}")
 
 
-def after(situation: Situation, wish: Wish, step: Step) -> Situation:
-    """The situation that the step is expected to leave."""
+def after(situation: Situation, desired: Wish, step: Step) -> Situation:
+    """Return the situation that the step is expected to produce."""
     state = situation.observation.states[step.name]
     facts = dict(situation.facts)
     if isinstance(step, steps.CreateSchema):
@@ -54,7 +54,7 @@ def after(situation: Situation, wish: Wish, step: Step) -> Situation:
     elif isinstance(step, steps.Clone):
         facts = {name: _verified(each, step.server_uuid) for name, each in facts.items()}
         facts[step.name] = dataclasses.replace(facts.get(step.name, ServerFacts()), wrecked=False)
-    changed = _state(situation, wish, step, state)
+    changed = _state(situation, desired, step, state)
     answers: dict[str, Answer] = dict(situation.observation.answers)
     answers[step.name] = changed
     observation = dataclasses.replace(situation.observation, answers=answers)
@@ -77,7 +77,7 @@ def _semi(state: ServerState, **changes: Any) -> SemiSync:
     return dataclasses.replace(state.semi_sync, **changes)
 
 
-def _state(situation: Situation, wish: Wish, step: Step, state: ServerState) -> ServerState:
+def _state(situation: Situation, desired: Wish, step: Step, state: ServerState) -> ServerState:
     change = dataclasses.replace
     if isinstance(step, steps.OpenForAdministration):
         return change(state, super_read_only=False, read_only=True)
@@ -125,7 +125,7 @@ def _state(situation: Situation, wish: Wish, step: Step, state: ServerState) -> 
             semi_sync=_semi(state, replica_enabled=False, replica_active=False),
         )
     if isinstance(step, steps.Repoint):
-        return _following(situation, wish, step, state)
+        return _repointed(situation, desired, step, state)
     if isinstance(step, (steps.SetDelay, steps.SetAside)):
         if state.receiver is None or state.applier is None:
             raise AssertionError("a replica without a channel")
@@ -135,7 +135,7 @@ def _state(situation: Situation, wish: Wish, step: Step, state: ServerState) -> 
         return change(state, receiver=change(state.receiver, state=OFF), applier=applier)
     if isinstance(step, steps.StopThreads):
         if state.receiver is None or state.applier is None:
-            raise AssertionError("threads are stopped where a channel is")
+            raise AssertionError("cannot stop threads without a replication channel")
         return change(
             state,
             receiver=change(state.receiver, state=OFF),
@@ -144,7 +144,7 @@ def _state(situation: Situation, wish: Wish, step: Step, state: ServerState) -> 
         )
     if isinstance(step, (steps.StartThreads, steps.WaitConnected)):
         if state.receiver is None or state.applier is None:
-            raise AssertionError("threads are started where a channel is")
+            raise AssertionError("cannot start threads without a replication channel")
         receiver = change(
             state.receiver, state=ON, error_number=0, error="", source_uuid=_source_uuid(situation, state.receiver)
         )
@@ -157,7 +157,7 @@ def _state(situation: Situation, wish: Wish, step: Step, state: ServerState) -> 
         )
     if isinstance(step, steps.WaitReceived):
         if state.receiver is None:
-            raise AssertionError("who waits to receive has a receiver")
+            raise AssertionError("cannot wait to receive without a receiver")
         executed = state.executed | step.gtids if step.applied else state.executed
         receiver = change(state.receiver, retrieved=state.receiver.retrieved | step.gtids)
         return change(state, receiver=receiver, executed=executed)
@@ -172,7 +172,7 @@ def _source_uuid(situation: Situation, receiver: Receiver) -> str:
     return receiver.source_uuid
 
 
-def _following(situation: Situation, wish: Wish, step: steps.Repoint, state: ServerState) -> ServerState:
+def _repointed(situation: Situation, desired: Wish, step: steps.Repoint, state: ServerState) -> ServerState:
     primary = situation.observation.states[step.primary]
     member = situation.observation.member(step.primary)
     receiver = dataclasses.replace(
@@ -184,10 +184,10 @@ def _following(situation: Situation, wish: Wish, step: steps.Repoint, state: Ser
         user=step.user,
         auto_position=True,
         ssl=True,
-        ssl_verify=bool(wish.ca),
-        connect_retry=wish.connect_retry,
+        ssl_verify=bool(desired.ca),
+        connect_retry=desired.connect_retry,
         retry_count=RETRY_FOREVER,
-        heartbeat_period=wish.heartbeat_period,
+        heartbeat_period=desired.heartbeat_period,
         error_number=0,
         error="",
         retrieved=(state.receiver.retrieved if state.receiver else primary.executed - state.executed)

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Why convergence would be refused: every reason at once, each with evidence and a next step. Pure.
+"""The reasons to refuse a convergence, all reported at once, each with evidence and a next step. Pure.
 
-Looked at before every step, so a reason that appears on the way stops the run where it is.
+They are checked before every step, so a reason that arises during a run stops it at that point.
 """
 
 from __future__ import annotations
@@ -18,116 +18,124 @@ from ..topology import diagnose, durability, lineage
 from .situation import Primary, Situation, Wish, account_of
 
 LISTED = 50
-"""Tables named in a reason; the rest is counted."""
+"""The maximum number of tables that a reason names. The rest are counted."""
 
 LONGEST_DELAY = 2**31 - 1
-"""Seconds: the range of SOURCE_DELAY."""
+"""The maximum of SOURCE_DELAY, in seconds."""
 
 
 def _reason(code: str, message: str, next_step: str, **evidence: Any) -> Reason:
     return Reason(code, message, evidence, next_step)
 
 
-def find(situation: Situation, wish: Wish, primary: Optional[Primary]) -> tuple[Reason, ...]:
-    """Every reason against converging now."""
-    reasons = [*_wishes(situation, wish), *_unusable(situation, wish), *_identities(situation, wish)]
-    found = list(of_primary(situation, wish, primary))
+def find(situation: Situation, desired: Wish, primary: Optional[Primary]) -> tuple[Reason, ...]:
+    """Return every reason against converging now."""
+    reasons = [*_invalid_options(situation, desired), *_unusable(situation, desired), *_identities(situation, desired)]
+    found = list(of_primary(situation, desired, primary))
     reasons += found
     if primary and not found:
         state = situation.state(primary.name)
         if state is None:
             raise AssertionError("the primary was found among the states")
-        reasons += _candidates(situation, wish, primary)
-        reasons += _levels(situation, wish, primary)
-        reasons += _data(situation, wish, primary)
-        for member in wish.members:
+        reasons += _candidates(situation, desired, primary)
+        reasons += _disaster_levels(situation, desired, primary)
+        reasons += _data(situation, desired, primary)
+        for member in desired.members:
             seen = situation.state(member.name)
-            if seen is not None and not member.out and member.name not in wish.untouched:
-                reasons += of_server(situation, wish, member, seen)
+            if seen is not None and not member.out and member.name not in desired.untouched:
+                reasons += of_server(situation, desired, member, seen)
                 if seen.server_uuid != primary.server_uuid:
-                    reasons += of_replica(situation, wish, seen, state)
+                    reasons += of_replica(situation, desired, seen, state)
     return tuple(reasons)
 
 
-def _wishes(situation: Situation, wish: Wish) -> Iterator[Reason]:
-    names = sorted(wish.names)
-    if wish.primary and wish.primary not in wish.names:
-        yield _reason("unknown_primary", f"{wish.primary!r} is not a member", "Name one of the members.", members=names)
-    strangers = sorted(wish.expendable - wish.names)
-    if strangers:
-        yield _reason("unknown_expendable", f"not members: {', '.join(strangers)}", "Name members only.", members=names)
-    yield from _delays(wish)
-    possible = sum(m.acknowledges for m in wish.members) - 1
-    if not 1 <= wish.k <= max(possible, 0):
+def _invalid_options(situation: Situation, desired: Wish) -> Iterator[Reason]:
+    names = sorted(desired.names)
+    if desired.primary and desired.primary not in desired.names:
+        yield _reason(
+            "unknown_primary", f"{desired.primary!r} is not a member", "Name one of the members.", members=names
+        )
+    unknown = sorted(desired.expendable - desired.names)
+    if unknown:
+        yield _reason(
+            "unknown_expendable",
+            f"expendable names servers that are not members: {', '.join(unknown)}",
+            "List only members in expendable.",
+            members=names,
+        )
+    yield from _delays(desired)
+    possible = sum(m.acknowledges for m in desired.members) - 1
+    if not 1 <= desired.k <= max(possible, 0):
         yield _reason(
             "acknowledgements_impossible",
-            f"k={wish.k} of {max(possible, 0)} acknowledgers: a commit could never be acknowledged",
-            "Choose k between 1 and the number of replicas that acknowledge, or add replicas.",
-            k=wish.k,
+            f"k={desired.k} with {max(possible, 0)} semi-sync replicas: no commit could ever be acknowledged",
+            "Set acknowledgements (mysql_ha_wait_for_replica_count) between 1 and the number of semi-sync replicas, or"
+            " add replicas.",
+            k=desired.k,
             n=max(possible, 0),
         )
 
 
-def _delays(wish: Wish) -> Iterator[Reason]:
-    for member in wish.members:
+def _delays(desired: Wish) -> Iterator[Reason]:
+    for member in desired.members:
         if not 0 <= member.replication_delay <= LONGEST_DELAY:
             yield _reason(
                 "replication_delay_invalid",
                 f"{member.name}: a replication delay of {member.replication_delay} s is out of range",
-                f"Give 0 to {LONGEST_DELAY} seconds.",
+                f"Set replication_delay (mysql_ha_replication_delay) to 0 to {LONGEST_DELAY} seconds.",
                 member=member.name,
             )
         elif member.replication_delay and not member.read_replica:
             yield _reason(
                 "delayed_replica_acknowledges",
-                f"{member.name} is delayed and acknowledges: it could be the only server with an acknowledged"
+                f"{member.name} is a delayed semi-sync replica: it could be the only server with an acknowledged"
                 " transaction, and a failover would have to wait for its delay",
                 "Set acknowledges (mysql_ha_acknowledges) to false for it, or remove the delay.",
                 member=member.name,
             )
 
 
-def _candidates(situation: Situation, wish: Wish, primary: Primary) -> Iterator[Reason]:
-    """A member that is out of service counts: this is about the inventory."""
-    others = [m for m in wish.members if m.name != primary.name and not m.read_replica]
+def _candidates(situation: Situation, desired: Wish, primary: Primary) -> Iterator[Reason]:
+    """Check that a server can be promoted. This is about the inventory, so members out of service count."""
+    others = [m for m in desired.members if m.name != primary.name and not m.read_replica]
     if others and all(m.never_promote for m in others):
         yield _reason(
             "nothing_promotable",
-            f"no replica could replace {primary.name}: every acknowledger is marked never_promote",
+            f"no replica could replace {primary.name}: every semi-sync replica is marked never_promote",
             "Remove mysql_ha_never_promote from one of them, or add a replica.",
             never=[m.name for m in others],
         )
-    first = wish.member(wish.primary)
+    first = desired.member(desired.primary)
     if situation.term is None and first is not None and (first.never_promote or first.replication_delay):
         yield _reason(
             "never_promoted",
-            f"{first.name} is named as the first primary, and is delayed or marked never_promote",
+            f"{first.name} is named as the first primary, but is delayed or marked never_promote",
             "Name another server, or remove the setting.",
             member=first.name,
         )
 
 
-def _unusable(situation: Situation, wish: Wish) -> Iterator[Reason]:
-    """Members that answer and cannot become one: left as they are, they would stay outside without an end.
+def _unusable(situation: Situation, desired: Wish) -> Iterator[Reason]:
+    """Refuse servers that respond but cannot become members. If skipped, they would never join the cluster.
 
-    One that is registered and does not let us in is like one that is away: the others go on meanwhile.
+    A registered member that refuses the login is treated as unreachable, and the others are converged without it.
     """
     if situation.term is None:
-        return  # then every member has to answer in any case
+        return  # without a membership record, every member must be reachable anyway
     registered = {m.name for m in situation.term.members}
     for name, silent in situation.observation.silent.items():
-        if name in wish.names and silent.alive and (silent.kind == NOT_SUPPORTED or name not in registered):
+        if name in desired.names and silent.alive and (silent.kind == NOT_SUPPORTED or name not in registered):
             yield _reason(
                 f"connect_{silent.kind}",
                 silent.message,
-                f"{silent.next_step} Or take it out of the members.",
+                f"{silent.next_step} Or remove it from the members.",
                 member=name,
                 errno=silent.errno,
             )
 
 
-def _identities(situation: Situation, wish: Wish) -> Iterator[Reason]:
-    states = [situation.state(m.name) for m in wish.members]
+def _identities(situation: Situation, desired: Wish) -> Iterator[Reason]:
+    states = [situation.state(m.name) for m in desired.members]
     for what in ("server_uuid", "server_id"):
         groups: dict[str, list[str]] = collections.defaultdict(list)
         for state in states:
@@ -136,56 +144,58 @@ def _identities(situation: Situation, wish: Wish) -> Iterator[Reason]:
         for value, names in groups.items():
             if len(names) > 1:
                 fix = (
-                    "Two names for one server, or a copied data directory: on a copy, remove auto.cnf and restart it."
+                    "Either one server has two names, or a data directory was copied. On a copy, remove auto.cnf and"
+                    " restart mysqld."
                     if what == "server_uuid"
-                    else "Give each server a server_id of its own."
+                    else "Give each server a unique server_id."
                 )
                 yield _reason(
                     f"duplicate_{what}", f"{', '.join(names)} share {what} {value}", fix, members=names, value=value
                 )
 
 
-def of_primary(situation: Situation, wish: Wish, primary: Optional[Primary]) -> Iterator[Reason]:
+def of_primary(situation: Situation, desired: Wish, primary: Optional[Primary]) -> Iterator[Reason]:
     observation = situation.observation
     yield from diagnose.in_a_group(observation)
-    # Offline, a server takes no writes of applications: whether that can be lifted is judged server by server.
+    # An offline server accepts no application writes. Whether it may be brought online is checked per server.
     writable = sorted(s.name for s in observation.states.values() if s.writable and not s.fenced)
     if len(writable) > 1:
         yield _reason(
             "several_writable",
-            f"writable at the same time: {', '.join(writable)}",
-            "Find out which one the applications used; restart mysqld on the others, so that they start read-only.",
+            f"several servers are writable (split brain): {', '.join(writable)}",
+            "Find out which one the applications used. Restart mysqld on the others, so that they start read-only.",
             writable=writable,
         )
         return
     if situation.term is None:
-        yield from _unregistered_silence(situation, wish)
+        yield from _unreachable_before_registration(situation, desired)
     if primary is None and observation.states:
         yield _reason(
             "primary_not_determined",
-            "nothing names one server as primary, and no server holds all that the others hold",
-            "Look at the servers with mysql_topology_info; name a deposed server's data expendable once archived.",
+            "cannot determine the primary: nothing identifies one, and no server has all transactions of the others",
+            "Inspect the servers with mysql_topology_info. Archive a demoted server's transactions, then list it in"
+            " expendable (mysql_ha_expendable).",
             executed={name: str(s.executed) for name, s in observation.states.items()},
         )
     if primary is None:
         return
-    if situation.state(primary.name) is None or primary.name not in wish.names:
+    if situation.state(primary.name) is None or primary.name not in desired.names:
         silent = observation.silent.get(primary.name)
         yield _reason(
-            "primary_does_not_answer" if primary.name in wish.names else "primary_not_a_member",
+            "primary_does_not_answer" if primary.name in desired.names else "primary_not_a_member",
             f"{primary.name} is the primary of record ({primary.why})"
-            + (f" and does not answer: {silent.message}" if silent else " and is not among the members"),
-            _without_primary(silent),
+            + (f" but is unreachable: {silent.message}" if silent else " but is not among the members"),
+            _hint_for_missing_primary(silent),
             primary=primary.name,
             server_uuid=primary.server_uuid,
         )
         return
-    strangers = [name for name in writable if name != primary.name]
-    if strangers:
+    other_writable = [name for name in writable if name != primary.name]
+    if other_writable:
         yield _reason(
             "writable_stranger",
-            f"{', '.join(strangers)} takes writes and is not the primary ({primary.name}: {primary.why})",
-            "Find out what was written there, fence it (super_read_only=ON), then run again.",
+            f"{', '.join(other_writable)} is writable but is not the primary ({primary.name}: {primary.why})",
+            "Find out what was written there, fence it (SET GLOBAL super_read_only=ON), then run again.",
             writable=writable,
             primary=primary.name,
         )
@@ -195,74 +205,75 @@ def of_primary(situation: Situation, wish: Wish, primary: Optional[Primary]) -> 
     if state.fenced and state.writable:
         yield _reason(
             "primary_offline",
-            f"{primary.name} is the primary ({primary.why}), and offline: nobody gets in, and no replica can follow it",
-            "Find out who set offline_mode. Restart mysqld there: it starts read-only and online; then run again.",
+            f"{primary.name} is the primary ({primary.why}) but is offline: neither clients nor replicas can connect",
+            "Find out who set offline_mode. Restart mysqld on it, so that it starts read-only and online, then run"
+            " again.",
             primary=primary.name,
             server_uuid=primary.server_uuid,
         )
     if state.receiver and state.receiver.state != OFF:
         yield _reason(
             "primary_follows",
-            f"{primary.name} is the primary and follows {state.receiver.source_host}",
-            "Stop its replication by hand once you know what it fetches.",
+            f"{primary.name} is the primary but replicates from {state.receiver.source_host}",
+            "Find out what it replicates, then run STOP REPLICA on it.",
             source=state.receiver.source_host,
         )
-    yield from _silence(situation, wish, primary, state)
+    yield from _primary_quorum(situation, desired, primary, state)
 
 
-def _without_primary(silent: Optional[NoAnswer]) -> str:
+def _hint_for_missing_primary(silent: Optional[NoAnswer]) -> str:
     if silent is None:
-        return "Fail over to a member that stays, then remove this one."
+        return "Fail over to a remaining member, then remove this one."
     if silent.alive:
-        return f"{silent.next_step} It is not dead: there is no case for a failover."
-    return "An emergency is not converged: run mysql_failover (mode emergency), or bring the primary back."
+        return f"{silent.next_step} The primary is running, so do not fail over."
+    return "Convergence does not fail over. Run mysql_failover (mode emergency), or bring the primary back."
 
 
-def _unregistered_silence(situation: Situation, wish: Wish) -> Iterator[Reason]:
+def _unreachable_before_registration(situation: Situation, desired: Wish) -> Iterator[Reason]:
     observation = situation.observation
-    evidence = {m.name: observation.silent[m.name].message for m in wish.members if m.name in observation.silent}
+    evidence = {m.name: observation.silent[m.name].message for m in desired.members if m.name in observation.silent}
     if evidence and not observation.states:
         yield _reason(
             "member_does_not_answer",
-            f"no member answers: {'; '.join(evidence.values())}",
+            f"no member is reachable: {'; '.join(evidence.values())}",
             observation.next_step,
             silent=evidence,
         )
     elif evidence:
         yield _reason(
             "member_does_not_answer",
-            f"nobody is registered yet, so every member must answer: {'; '.join(evidence.values())}",
-            f"{observation.next_step} Or take it out of the members, once you know that it holds no data and takes no"
+            f"there is no membership record yet, so every member must be reachable: {'; '.join(evidence.values())}",
+            f"{observation.next_step} Or remove it from the members, once you know that it has no data and accepts no"
             " writes.",
             silent=evidence,
         )
 
 
-def _silence(situation: Situation, wish: Wish, primary: Primary, state: ServerState) -> Iterator[Reason]:
-    """Who must answer before this server may be treated as the primary."""
+def _primary_quorum(situation: Situation, desired: Wish, primary: Primary, state: ServerState) -> Iterator[Reason]:
+    """Check that enough semi-sync replicas confirm a read-only server before it is treated as the primary."""
     observation, term = situation.observation, situation.term
-    silent = sorted(m.name for m in wish.members if m.name in observation.silent)
+    silent = sorted(m.name for m in desired.members if m.name in observation.silent)
     evidence = {name: observation.silent[name].message for name in silent}
     if term is None or (state.writable and not state.fenced):
         return
-    answering = [m for m in term.acknowledgers if observation.by_uuid(m.server_uuid)]
-    # Who was made to follow somebody else does not say that nobody was promoted, unless so many answer that a failover
-    # cannot have been completed without one that would know.
-    witnesses = [m for m in answering if not _follows_another(observation.by_uuid(m.server_uuid), primary)]
+    reachable = [m for m in term.acknowledgers if observation.by_uuid(m.server_uuid)]
+    # A replica that was re-pointed to another server is no evidence against a promotion, unless so many replicas are
+    # reachable that a completed failover must be known to one of them.
+    witnesses = [m for m in reachable if not _follows_another(observation.by_uuid(m.server_uuid), primary)]
     required = durability.witnesses_required(term.n, term.k) if term.n else 0
     enough = durability.freeze_required(term.n, term.k) if term.n else 0
-    if len(witnesses) < required and len(answering) < enough:
+    if len(witnesses) < required and len(reachable) < enough:
         yield _reason(
             "quorum_not_reached",
-            f"{primary.name} is read-only; {len(witnesses)} of {term.n} acknowledgers answer and follow nobody else,"
-            f" {required} must, to know that none was promoted",
-            "Bring an acknowledger back; or fail over if the primary is not to be used again.",
-            answering=[m.name for m in answering],
+            f"{primary.name} is read-only and has no quorum: {len(witnesses)} of {term.n} semi-sync replicas are"
+            f" reachable and have no other source; {required} are required to rule out a promotion",
+            "Bring a semi-sync replica back, or fail over if this primary is not to be used again.",
+            answering=[m.name for m in reachable],
             required=required,
             silent=evidence,
         )
     ahead: dict[str, str] = {}
-    for member in answering:
+    for member in reachable:
         seen = observation.by_uuid(member.server_uuid)
         lacking = seen.received.of([primary.server_uuid]) - state.executed if seen else EMPTY
         if lacking:
@@ -271,7 +282,7 @@ def _silence(situation: Situation, wish: Wish, primary: Primary, state: ServerSt
         yield _reason(
             "primary_lacks_transactions",
             f"{primary.name} lost transactions that it had sent to {', '.join(sorted(ahead))}",
-            "It lost what it had committed: fail over to an acknowledger (mysql_failover, mode emergency).",
+            "It lost committed transactions. Fail over to a semi-sync replica (mysql_failover, mode emergency).",
             lacks=ahead,
         )
 
@@ -281,56 +292,57 @@ def _follows_another(state: Optional[ServerState], primary: Primary) -> bool:
     return bool(receiver and receiver.source_uuid and receiver.source_uuid != primary.server_uuid)
 
 
-def _levels(situation: Situation, wish: Wish, primary: Primary) -> Iterator[Reason]:
-    own = wish.member(primary.name)
+def _disaster_levels(situation: Situation, desired: Wish, primary: Primary) -> Iterator[Reason]:
+    own = desired.member(primary.name)
     if own is None:
-        raise AssertionError("the primary was found among the wishes")
-    others = [m for m in wish.members if m.name != primary.name and m.acknowledges]
-    statement = durability.state(own, others, wish.k, wish.acknowledgement)
-    for level in wish.survive:
+        raise AssertionError("the primary was found among the desired members")
+    others = [m for m in desired.members if m.name != primary.name and m.acknowledges]
+    statement = durability.state(own, others, desired.k, desired.acknowledgement)
+    for level in desired.survive:
         answer = statement.level(level)
         if not answer.survived:
             how = (
-                f"Ask for acknowledgements: {answer.k_required}"
+                f"Set acknowledgements (mysql_ha_wait_for_replica_count) to {answer.k_required}"
                 if answer.possible
-                else f"It needs k={answer.k_required} of at least as many acknowledgers: add replicas outside it"
+                else f"It needs k={answer.k_required} and at least as many semi-sync replicas: add replicas outside it"
             )
             yield _reason(
                 "disaster_level_not_survived",
-                f"the loss of {primary.name}'s {level} would not be survived without loss with k={wish.k}:"
-                f" {len(answer.lost_acknowledgers)} of {statement.n} acknowledgers are inside it",
-                f"{how}, or do not ask to survive the loss of a {level}.",
+                f"losing the {level} of {primary.name} could lose acknowledged transactions with k={desired.k}:"
+                f" {len(answer.lost_acknowledgers)} of {statement.n} semi-sync replicas are inside it",
+                f"{how}, or remove {level} from survive (mysql_ha_survive).",
                 level=level,
-                k=wish.k,
+                k=desired.k,
                 k_required=answer.k_required,
                 possible=answer.possible,
                 inside=list(answer.lost_acknowledgers),
             )
 
 
-def _data(situation: Situation, wish: Wish, primary: Primary) -> Iterator[Reason]:
+def _data(situation: Situation, desired: Wish, primary: Primary) -> Iterator[Reason]:
     facts = situation.facts_of(primary.name)
     for code, tables, message, fix in (
         (
             "tables_without_primary_key",
             facts.without_primary_key,
             "tables without a primary key",
-            "Give each a primary key: without one replicas scan the table for every row, and rows cannot be compared.",
+            "Add a primary key to each. Without one, replicas scan the table for every row, and rows cannot be"
+            " compared.",
         ),
         (
             "tables_not_innodb",
             facts.not_innodb,
             "tables that are not InnoDB",
-            "Convert them (ALTER TABLE ... ENGINE=InnoDB): others do not take part in two-phase commit.",
+            "Convert them (ALTER TABLE ... ENGINE=InnoDB). Other engines do not take part in two-phase commit.",
         ),
     ):
         if tables:
             shown = ", ".join(tables[:LISTED]) + (f" and {len(tables) - LISTED} more" if len(tables) > LISTED else "")
             yield _reason(code, f"{message}: {shown}", fix, tables=list(tables), count=len(tables))
     lacking = sorted(
-        account_of(wish, s)
-        for s in (situation.state(m.name) for m in wish.members)
-        if s and account_of(wish, s) not in facts.replication_accounts
+        account_of(desired, s)
+        for s in (situation.state(m.name) for m in desired.members)
+        if s and account_of(desired, s) not in facts.replication_accounts
     )
     if lacking:
         yield _reason(
@@ -341,23 +353,23 @@ def _data(situation: Situation, wish: Wish, primary: Primary) -> Iterator[Reason
         )
 
 
-def _where_settings_belong(names: Sequence[str]) -> str:
+def _hint_for_drift(names: Sequence[str]) -> str:
     persisted = [name.partition(" ")[2] for name in names if name.startswith("persisted ")]
     if persisted:
         return f"On that server: {' '.join(f'RESET PERSIST {name};' for name in persisted)} Then run again."
-    return "Run the server role on that host: these settings belong into its configuration file."
+    return "Run the server role on that host: these settings belong in its configuration file."
 
 
-def of_server(situation: Situation, wish: Wish, member: Member, state: ServerState) -> Iterator[Reason]:
-    apart = settings.filters(state.settings)  # refused below, by a code of their own
-    found = settings.drift(state.settings, wish.acknowledgement)
-    drifted = [d for d in found if d.safety and d.spoils != settings.LATER and d not in apart]
+def of_server(situation: Situation, desired: Wish, member: Member, state: ServerState) -> Iterator[Reason]:
+    filter_drift = settings.filters(state.settings)  # refused below with their own code
+    found = settings.drift(state.settings, desired.acknowledgement)
+    drifted = [d for d in found if d.safety and d.spoils != settings.LATER and d not in filter_drift]
     if drifted:
         what = ", ".join(f"{d.name}={d.actual} (must be {d.expected})" for d in drifted)
         yield _reason(
             "settings_drift",
             f"{state.name}: {what}",
-            _where_settings_belong([d.name for d in drifted]),
+            _hint_for_drift([d.name for d in drifted]),
             member=state.name,
             drift=[{"name": d.name, "expected": d.expected, "actual": d.actual, "why": d.why} for d in drifted],
         )
@@ -370,13 +382,15 @@ def of_server(situation: Situation, wish: Wish, member: Member, state: ServerSta
             source=state.semi_sync.source_installed,
             replica=state.semi_sync.replica_installed,
         )
-    filters = {f"{d.name}={d.actual}": None for d in apart} | dict.fromkeys(situation.facts_of(state.name).filters)
+    filters = {f"{d.name}={d.actual}": None for d in filter_drift} | dict.fromkeys(
+        situation.facts_of(state.name).filters
+    )
     if filters:
         yield _reason(
             "replication_filters",
-            f"{state.name} filters what it replicates: {', '.join(filters)}",
-            "Remove the filters: a filtered replica acknowledges what it does not keep. That does not bring back what"
-            " they left out: clone it (mysql_clone), or compare it with the primary (mysql_consistency).",
+            f"{state.name} has replication filters: {', '.join(filters)}",
+            "Remove the filters: a filtered replica acknowledges transactions that it discards. That does not restore"
+            " the filtered data, so clone it (mysql_clone) or compare it with the primary (mysql_consistency).",
             member=state.name,
             filters=list(filters),
         )
@@ -384,19 +398,19 @@ def of_server(situation: Situation, wish: Wish, member: Member, state: ServerSta
     if others:
         yield _reason(
             "other_channels",
-            f"{state.name} has further replication channels: {', '.join(others)}",
-            "Remove them (RESET REPLICA ALL FOR CHANNEL ...): the collection serves the default channel alone.",
+            f"{state.name} has additional replication channels: {', '.join(others)}",
+            "Remove them (RESET REPLICA ALL FOR CHANNEL ...). The collection supports only the default channel.",
             member=state.name,
             channels=others,
         )
 
 
-def of_replica(situation: Situation, wish: Wish, state: ServerState, primary: ServerState) -> Iterator[Reason]:
+def of_replica(situation: Situation, desired: Wish, state: ServerState, primary: ServerState) -> Iterator[Reason]:
     if version_tuple(state.version)[:2] < version_tuple(primary.version)[:2]:
         yield _reason(
             "replica_older_than_primary",
             f"{state.name} runs {state.version}, older than {primary.name} ({primary.version})",
-            "Upgrade replicas first: an older server may not understand what a newer one logs.",
+            "Upgrade the replicas first: an older server may not be able to read a newer server's binlog.",
             member=state.name,
             versions={state.name: state.version, primary.name: primary.version},
         )
@@ -405,15 +419,15 @@ def of_replica(situation: Situation, wish: Wish, state: ServerState, primary: Se
         yield _reason(
             "lower_case_table_names_differ",
             f"{state.name} and {primary.name} differ in {names}",
-            "It can only be chosen when a server is initialised: set it up anew.",
+            "It can only be set when a server is initialized. Initialize the replica again.",
             member=state.name,
         )
     if state.fenced and state.writable:
         yield _reason(
             "fenced_not_read_only",
-            f"{state.name} was deposed and is fenced (offline), and {state.semi_sync.wait_sessions} commits wait there",
-            "Restart mysqld on it (systemctl restart): it starts read-only and online. Its keeper could not set"
-            " super_read_only, for it waits for those commits; their clients are gone and read no OK.",
+            f"{state.name} is a fenced (offline) old primary with {state.semi_sync.wait_sessions} waiting commits",
+            "Restart mysqld on it (systemctl restart), so that it starts read-only and online. Its keeper could not set"
+            " super_read_only, which waits for those commits. Their clients are disconnected and received no OK.",
             member=state.name,
             wait_sessions=state.semi_sync.wait_sessions,
         )
@@ -421,8 +435,8 @@ def of_replica(situation: Situation, wish: Wish, state: ServerState, primary: Se
     if state.semi_sync.source_enabled and state.semi_sync.wait_sessions and not state.receiver:
         yield _reason(
             "commits_wait",
-            f"{state.name} is not the primary, and {state.semi_sync.wait_sessions} commits wait there",
-            "Switching semi-sync off would tell those clients OK: end their sessions first (fence it).",
+            f"{state.name} is not the primary, but has {state.semi_sync.wait_sessions} waiting commits",
+            "Kill those sessions first (fence it). Disabling semi-sync would return OK to their clients.",
             member=state.name,
             wait_sessions=state.semi_sync.wait_sessions,
         )
@@ -431,44 +445,45 @@ def of_replica(situation: Situation, wish: Wish, state: ServerState, primary: Se
         yield _reason(
             "clone_in_progress",
             f"{state.name} is being cloned from {source}",
-            "Wait for it (mysql_clone shows how far it is), then run again.",
+            "Wait for the clone to finish (mysql_clone shows its progress), then run again.",
             member=state.name,
             source=source,
         )
         return
-    if state.name in wish.expendable or situation.facts_of(state.name).wrecked:
+    if state.name in desired.expendable or situation.facts_of(state.name).wrecked:
         return
-    surplus = errant(situation, state, primary)
-    if surplus:
+    errant_gtids = errant(situation, state, primary)
+    if errant_gtids:
         yield _reason(
             "errant_transactions",
-            f"only {state.name} has {surplus}",
-            f"Archive them and bring it back: {lineage.rejoin_command(state.name)}"
+            f"{state.name} has errant transactions: {errant_gtids}",
+            f"Archive them and rejoin it: {lineage.rejoin_command(state.name)}"
             if situation.term and state.server_uuid in {m.server_uuid for m in situation.term.read_replicas}
-            else f"Archive them from its binary logs and decide about the rows; then name {state.name} expendable.",
+            else f"Archive them from its binlogs and decide what to do with the rows. Then list {state.name} in"
+            " expendable (mysql_ha_expendable).",
             member=state.name,
-            gtids=str(surplus),
+            gtids=str(errant_gtids),
         )
         return
     tables = unlogged_tables(situation, state)
     if tables:
         yield _reason(
             "data_without_transactions",
-            f"{state.name} has {tables} tables, and knows of no transaction that made them",
-            "They cannot be told from the primary's: to become a replica it has to be cloned, which throws them away."
-            f" If they may go, name {state.name} expendable.",
+            f"{state.name} has {tables} tables but no GTIDs",
+            "Their data cannot be verified against the primary. To become a replica it must be cloned, which overwrites"
+            f" them. If that is acceptable, list {state.name} in expendable (mysql_ha_expendable).",
             member=state.name,
             tables=tables,
         )
         return
     returned = situation.facts_of(primary.name).returns.get(state.server_uuid)
     if returned in (DIFFERENT, TO_BE_CLONED):
-        found = "its rows are not those of" if returned == DIFFERENT else "it cannot be known to be the same as"
+        found = "its rows differ from those of" if returned == DIFFERENT else "it cannot be verified against"
         yield _reason(
             "rewound_and_different" if returned == DIFFERENT else "has_to_be_cloned",
-            f"{state.name} came back after a failover, and {found} {primary.name}",
-            f"See lossless_ha.rejoin and the journal of lossless-mysql-ha-rejoin on {state.name}; then name it"
-            " expendable: its data is then replaced by a clone.",
+            f"{state.name} returned after a failover, and {found} {primary.name}",
+            f"See lossless_ha.rejoin and journalctl -u lossless-mysql-ha-rejoin on {state.name}. Then list it in"
+            " expendable (mysql_ha_expendable) to replace its data with a clone.",
             member=state.name,
         )
         return
@@ -476,8 +491,8 @@ def of_replica(situation: Situation, wish: Wish, state: ServerState, primary: Se
     if gap and state.executed:
         yield _reason(
             "purged_transactions_needed",
-            f"{state.name} lacks {gap}, which {primary.name} no longer has in its binary logs",
-            f"Name {state.name} expendable: its data is then replaced by a clone.",
+            f"{state.name} lacks {gap}, which {primary.name} has purged from its binlogs",
+            f"List {state.name} in expendable (mysql_ha_expendable) to replace its data with a clone.",
             member=state.name,
             gtids=str(gap),
         )
@@ -487,7 +502,8 @@ def of_replica(situation: Situation, wish: Wish, state: ServerState, primary: Se
         yield _reason(
             "applier_broken",
             f"{state.name}: the applier stopped: {error} ({broken.error_number})",
-            f"Find out why its data differ; nothing is skipped. If they may go, name {state.name} expendable.",
+            "Find out why its data differs; no transaction is skipped. If its data may be overwritten, list"
+            f" {state.name} in expendable (mysql_ha_expendable).",
             member=state.name,
             errno=broken.error_number,
             error=error,
@@ -495,12 +511,12 @@ def of_replica(situation: Situation, wish: Wish, state: ServerState, primary: Se
 
 
 def unlogged_tables(situation: Situation, state: ServerState) -> int:
-    """How many tables a server has that follows nobody and has no GTID: made while GTIDs were off."""
+    """Count the tables of a server that has no source and no GTID. They were created while GTIDs were off."""
     if state.received or (state.receiver and state.receiver.source_host):
         return 0
     return situation.facts_of(state.name).user_tables
 
 
 def errant(situation: Situation, state: ServerState, primary: ServerState) -> GtidSet:
-    """What only this server has, received and not executed included."""
+    """Return the server's errant GTIDs, including those that it received but has not executed."""
     return lineage.ahead(state.received, primary, situation.facts_of(primary.name).promotions)

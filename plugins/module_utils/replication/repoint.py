@@ -1,18 +1,18 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Attaching a replica to a source without ever throwing away what it received and has not applied.
+"""Re-pointing a replica to a source without discarding transactions that it received but has not applied.
 
-An acknowledgement means "in the relay log", so a relay log that is deleted before it was applied is a lost transaction.
-CHANGE REPLICATION SOURCE TO deletes the relay logs when *both* threads are stopped; with the applier running, and with
-options of the receiver only (no SOURCE_AUTO_POSITION, no RELAY_LOG_*, no SOURCE_DELAY), it keeps them (reference
-manual, "CHANGE REPLICATION SOURCE TO"; tried on 9.7.4). So:
+An acknowledgement means "in the relay log", so a relay log that is deleted before it is applied is a lost transaction.
+CHANGE REPLICATION SOURCE TO deletes the relay logs when *both* threads are stopped. It keeps them if the applier is
+running and only receiver options are given: no SOURCE_AUTO_POSITION, RELAY_LOG_* or SOURCE_DELAY (reference manual,
+"CHANGE REPLICATION SOURCE TO"; tested on 9.7.4). Therefore:
 
-* a channel that uses auto-position already is changed with the receiver stopped, the applier running, receiver options
-  only;
-* SOURCE_AUTO_POSITION=1 is given only to a server that has no channel yet, or after everything it received is executed;
-* SOURCE_DELAY is changed the other way round: the applier stopped, the receiver running;
-* RESET REPLICA is nowhere, and only ``discard_relay_logs`` deletes relay logs on purpose.
+* A channel that already uses auto-position is changed with the receiver stopped, the applier running, and receiver
+  options only.
+* SOURCE_AUTO_POSITION=1 is set only on a server that has no channel yet, or has executed everything it received.
+* SOURCE_DELAY is changed the other way round: with the applier stopped and the receiver running.
+* RESET REPLICA is never used here, and only ``discard_relay_logs`` deletes relay logs on purpose.
 
-Everything that attaches a replica (convergence, failover, rejoin) comes through here. Default channel only.
+Convergence, failover and rejoin all attach replicas through this module. It handles the default channel only.
 """
 
 from __future__ import annotations
@@ -35,17 +35,17 @@ from . import semi_sync
 DEFAULT_CA = "/etc/lossless-mysql-ha/tls/ca.pem"
 POLL_EVERY = 0.05
 LOOK_EVERY = 0.25
-"""Seconds between two looks at what an applier does, which cost more than one at how far it is."""
+"""Seconds between reads of the applier's activity, which cost more than reads of its position."""
 _STOP_TIMED_OUT = frozenset({1875, 1876})
-"""STOP REPLICA gave up waiting (rpl_stop_replica_timeout); the thread still goes down by itself."""
+"""Errors of a STOP REPLICA that timed out (rpl_stop_replica_timeout). The thread still stops by itself."""
 
 
 @dataclasses.dataclass(frozen=True)
 class Threads:
-    """Both threads of the default channel, and what they hold. ``configured`` is false when there is no channel.
+    """The state of the default channel's receiver and applier. ``configured`` is false if there is no channel.
 
-    ``source_uuid``: of the last source that the receiver was connected to. ``queueing``: the transaction that it is
-    receiving. ``begun``: the one that the applier has begun, and whose end it has not read yet.
+    ``source_uuid``: the last source that the receiver was connected to. ``queueing``: the transaction being received.
+    ``begun``: the transaction that the applier has begun and not yet read to its end.
     """
 
     server_uuid: str
@@ -69,7 +69,7 @@ class Threads:
 
     @property
     def connected(self) -> bool:
-        """It reads ON a moment before it knows whom it reached."""
+        """Return whether the receiver is connected. Its state is ON a moment before it knows the source's UUID."""
         return self.receiver == ON and bool(self.source_uuid)
 
 
@@ -90,7 +90,7 @@ _THREADS = """SELECT @@GLOBAL.server_uuid AS server_uuid, c.HOST AS host, c.AUTO
 
 
 def read_threads(session: Session, *, within: float) -> Threads:
-    """Both threads now. What was received is read before what was executed, so the difference is never too small."""
+    """Read both threads. The received set is read before the executed set, so the backlog is never understated."""
     deadline = Deadline(within)
     row = session.one(_THREADS, within=deadline.left)
     after = session.one(
@@ -116,12 +116,12 @@ def read_threads(session: Session, *, within: float) -> Threads:
 
 
 def read_to_an_end(session: Session, *, within: float) -> Threads:
-    """The threads as soon as the applier is in the middle of no transaction, or as they are after so many seconds."""
+    """Wait until the applier is not inside a transaction, or until the timeout. Return the threads' state."""
     return _wait(session, lambda threads: not threads.begun, Deadline(within))
 
 
 def _wait(session: Session, holds: Callable[[Threads], bool], deadline: Deadline) -> Threads:
-    """The threads as soon as something holds, or as they are in the end."""
+    """Poll the threads until the condition holds or the deadline passes. Return their last state."""
     while True:
         threads = read_threads(session, within=deadline.for_a_look)
         if holds(threads) or deadline.over:
@@ -132,17 +132,17 @@ def _wait(session: Session, holds: Callable[[Threads], bool], deadline: Deadline
 def _until(
     session: Session, holds: Callable[[Threads], bool], deadline: Deadline, code: str, message: str, next_step: str
 ) -> Threads:
-    """Read the threads until something holds.
+    """Poll the threads until the condition holds.
 
-    :raises HaError: ``code``, when the deadline passes before.
+    :raises HaError: ``code``, if the deadline passes first.
     """
     threads = _wait(session, holds, deadline)
     if holds(threads):
         return threads
-    raise _not_so(session, threads, code, f"{message} within {deadline.within:g} s", next_step)
+    raise _threads_error(session, threads, code, f"{message} within {deadline.within:g} s", next_step)
 
 
-def _not_so(session: Session, threads: Threads, code: str, message: str, next_step: str) -> HaError:
+def _threads_error(session: Session, threads: Threads, code: str, message: str, next_step: str) -> HaError:
     return HaError(
         code,
         f"{session.name}: {message}",
@@ -159,16 +159,16 @@ def _not_so(session: Session, threads: Threads, code: str, message: str, next_st
 
 
 def stop_receiver(session: Session, *, within: float) -> Threads:
-    """Freeze: stop the receiver, also one that only tries to connect, and see that it is off.
+    """Stop the receiver, even one that is only connecting, and verify that it is off.
 
-    :returns: the threads as read after the receiver was seen OFF: from then on ``retrieved`` cannot grow.
+    :returns: the threads as read after the receiver was seen OFF. From then on ``retrieved`` cannot grow.
     :raises HaError: ``receiver_still_on``.
     """
     deadline = Deadline(within)
     threads = read_threads(session, within=deadline.left)
     if not threads.configured:
         return threads
-    # Also when it reads OFF: a receiver that has just ended with an error, or is about to start, is stopped for sure.
+    # Even if it reads OFF: this also stops a receiver that has just failed or is about to start.
     try:
         session.execute("STOP REPLICA IO_THREAD FOR CHANNEL ''", within=deadline.left)
     except StatementFailed as error:
@@ -180,14 +180,14 @@ def stop_receiver(session: Session, *, within: float) -> Threads:
         deadline,
         "receiver_still_on",
         "the receiver did not stop",
-        "Look at the receiver thread of that server; it may still acknowledge.",
+        "Check the receiver with SHOW REPLICA STATUS on that server. It may still be acknowledging.",
     )
 
 
 def start_applier(session: Session, *, within: float) -> Threads:
-    """Start the applier if it is off. What was received needs no receiver to be applied.
+    """Start the applier if it is stopped. It can apply the relay log without a receiver.
 
-    :raises HaError: ``applier_broken`` when it does not run, or stops again at once.
+    :raises HaError: ``applier_broken`` if it does not start, or stops again at once.
     """
     deadline = Deadline(within)
     threads = read_threads(session, within=deadline.left)
@@ -200,7 +200,7 @@ def start_applier(session: Session, *, within: float) -> Threads:
 
 
 def stop_applier(session: Session, *, within: float) -> Threads:
-    """Stop the applier, and see that it is off. What was received stays.
+    """Stop the applier, and verify that it is off. The relay logs are kept.
 
     :raises HaError: ``applier_still_on``.
     """
@@ -219,7 +219,7 @@ def stop_applier(session: Session, *, within: float) -> Threads:
         deadline,
         "applier_still_on",
         "the applier did not stop",
-        "It ends with the transaction it is at; run again.",
+        "It stops after its current transaction. Run again.",
     )
 
 
@@ -228,18 +228,18 @@ def applier_broken(name: str, number: int, message: str) -> HaError:
         "applier_broken",
         f"{name}: the applier stopped: {message or 'without a message'} ({number})",
         evidence={"member": name, "errno": number, "error": message},
-        next_step="Find out why the replica's data differ; nothing is skipped here. If the server's data may be thrown"
-        " away, name it in expendable: it is then cloned again.",
+        next_step="Find out why the replica's data differs; no transaction is skipped. If its data may be overwritten,"
+        " list it in expendable (mysql_ha_expendable) to clone it again.",
     )
 
 
 def wait_executed(
     session: Session, wanted: Optional[GtidSet] = None, *, within: float, stall: Optional[float] = None
 ) -> Threads:
-    """Wait until ``wanted``, or everything received, is executed.
+    """Wait until ``wanted``, or by default everything received, is executed.
 
-    :param within: seconds in all; for one look, when there is a ``stall``.
-    :param stall: seconds without any work; then there is no limit on how long it takes while it works.
+    :param within: the total timeout in seconds; with ``stall``, the timeout of one poll.
+    :param stall: the timeout in seconds without progress. There is then no limit while the applier makes progress.
     :raises HaError: ``not_applied``, ``applier_broken``.
     """
 
@@ -256,7 +256,7 @@ def wait_executed(
             done,
             Deadline(within),
             "not_applied",
-            "the applier was not done",
+            "the applier did not finish",
             "Wait until the replica has caught up, then run again.",
         )
     pace = Pace(stall, time.monotonic())
@@ -267,14 +267,14 @@ def wait_executed(
         pace.note(applying.look(session, within=within), time.monotonic())
         stuck = pace.stuck(time.monotonic())
         if stuck:
-            raise _not_so(session, threads, "not_applied", stuck, "Mend what is in the way, then run again.")
+            raise _threads_error(session, threads, "not_applied", stuck, "Fix what blocks the applier, then run again.")
         time.sleep(LOOK_EVERY)
 
 
 def wait_connected(session: Session, source_uuid: str = "", *, within: float) -> Threads:
     """Wait until the receiver is connected.
 
-    :param source_uuid: to that very server.
+    :param source_uuid: if given, the server that it must be connected to.
     :raises HaError: ``receiver_not_connected`` with the receiver's own error.
     """
     return _until(
@@ -288,13 +288,13 @@ def wait_connected(session: Session, source_uuid: str = "", *, within: float) ->
 
 
 def require_connected(session: Session, *, within: float) -> Threads:
-    """Look once whether the receiver is connected.
+    """Check once that the receiver is connected.
 
     :raises HaError: ``receiver_not_connected`` with the receiver's own error.
     """
     threads = read_threads(session, within=within)
     if not threads.connected:
-        raise _not_so(session, threads, "receiver_not_connected", "the receiver is not connected", _SEE_RECEIVER)
+        raise _threads_error(session, threads, "receiver_not_connected", "the receiver is not connected", _SEE_RECEIVER)
     return threads
 
 
@@ -308,7 +308,7 @@ def _clause(options: dict[str, Any]) -> tuple[str, tuple[Any, ...]]:
 def receiver_options(
     target: Member, user: str, password: str, *, ca: str, connect_retry: int, heartbeat_period: float
 ) -> dict[str, Any]:
-    """The options that concern the receiver alone. Without a CA the connection is encrypted and not verified."""
+    """Return the receiver-only options. Without a CA the connection is encrypted but not verified."""
     return {
         "SOURCE_HOST": target.host,
         "SOURCE_PORT": target.replication_port,
@@ -339,28 +339,28 @@ def repoint(
     within: float,
     stall: Optional[float] = None,
 ) -> Threads:
-    """Make this replica follow ``target`` and start both threads. Does not wait for the connection: ``wait_connected``.
+    """Re-point the replica to ``target`` and start both threads. Use ``wait_connected`` to wait for the connection.
 
-    :param state: what was observed; the server must still be the same one, and must still be read-only.
-    :param acknowledge: switch the replica side of semi-sync while the receiver is stopped, so that it takes effect at
-        the start; ``None`` leaves it as it is.
-    :param still_locked: asked after a wait that may have been long; raises when the run is not to go on.
-    :param errant: which of the replica's transactions are not the target's. Asked once the receiver is stopped, because
-        the old source may send more until then. A replica that has any is set aside.
-    :param stall: as in ``wait_executed``, where everything has to be applied first; then ``within`` begins anew.
+    :param state: the observed state. The server must still be the same one, and still be read-only.
+    :param acknowledge: enable or disable replica-side semi-sync while the receiver is stopped, so that it takes effect
+        at the start. ``None`` leaves it unchanged.
+    :param still_locked: called after a potentially long wait; raises if the run must stop.
+    :param errant: returns the replica's GTIDs that the target lacks. It is called once the receiver is stopped, because
+        the old source may send more until then. A replica that has any is stopped.
+    :param stall: as in ``wait_executed``, if everything must be applied first. ``within`` restarts after that wait.
     :raises HaError: ``another_server``, ``server_is_writable``, ``receiver_still_on``, ``applier_broken``,
         ``not_applied``, ``relay_log_lost``, ``errant_transactions``.
     """
     deadline = Deadline(within)
     guard(session, state.server_uuid, within=deadline.left)
     before = stop_receiver(session, within=deadline.left)
-    surplus = errant(before.retrieved | before.executed)
-    if surplus:
+    errant_gtids = errant(before.retrieved | before.executed)
+    if errant_gtids:
         set_aside(session, state, within=deadline.left)
         raise HaError(
             "errant_transactions",
-            f"{session.name} has {surplus}, which {target.name} lacks: replication is stopped there",
-            evidence={"member": session.name, "gtids": str(surplus)},
+            f"replication stopped on {session.name}: it has errant GTIDs {errant_gtids}, which {target.name} lacks",
+            evidence={"member": session.name, "gtids": str(errant_gtids)},
             next_step=f"Run: {rejoin_command(session.name)}",
         )
     options = receiver_options(
@@ -371,7 +371,7 @@ def repoint(
         start_applier(session, within=deadline.left)
     else:
         if before.configured:
-            # A channel by file and position: apply all of it first. Only then may the relay logs go.
+            # The channel uses file and position: apply everything first. Only then may the relay logs be deleted.
             start_applier(session, within=deadline.left)
             before = wait_executed(session, within=deadline.left, stall=stall)
             deadline = deadline if stall is None else Deadline(within)
@@ -379,14 +379,15 @@ def repoint(
             session.execute("STOP REPLICA SQL_THREAD FOR CHANNEL ''", within=deadline.left)
             before = read_threads(session, within=deadline.left)
             if before.unapplied or before.applier != OFF:
-                raise _relay_log_lost(session.name, before, "would be thrown away")
+                raise _relay_log_lost(session.name, before, "would be discarded")
         options["SOURCE_AUTO_POSITION"] = 1
     clause, values = _clause(options)
     session.execute(f"CHANGE REPLICATION SOURCE TO {clause} FOR CHANNEL ''", values, within=deadline.left, secret=True)
     after = read_threads(session, within=deadline.left)
     if before.retrieved - (after.retrieved | after.executed):
-        # The applier ended by itself between the check and the change. The primary still has it all; say so loudly.
-        raise _relay_log_lost(session.name, before, "was thrown away")
+        # The applier stopped by itself between the check and the change. The primary still has everything, but this
+        # must be reported.
+        raise _relay_log_lost(session.name, before, "was discarded")
     if acknowledge is not None:
         semi_sync.set_acknowledge(session, acknowledge, within=deadline.left)
     start(session, within=deadline.left)
@@ -394,7 +395,7 @@ def repoint(
 
 
 def set_aside(session: Session, state: ServerState, *, within: float) -> None:
-    """Stop a replica that has errant transactions. A delayed one must not apply them: then it needs no clone."""
+    """Stop a replica that has errant transactions. A delayed one must not apply them, so that it needs no clone."""
     deadline = Deadline(within)
     stop_receiver(session, within=deadline.left)
     if state.applier and state.applier.delay:
@@ -402,7 +403,7 @@ def set_aside(session: Session, state: ServerState, *, within: float) -> None:
 
 
 def set_delay(session: Session, seconds: int, *, within: float) -> None:
-    """Change the replication delay. Only for a server that does not acknowledge, or to remove the delay.
+    """Change SOURCE_DELAY. Use it only on a server that does not acknowledge, or to remove the delay.
 
     :raises HaError: ``applier_still_on``, ``receiver_not_connected``, ``relay_log_lost``, ``applier_broken``.
     """
@@ -411,29 +412,29 @@ def set_delay(session: Session, seconds: int, *, within: float) -> None:
     if before.receiver == OFF:
         start_applier(session, within=deadline.left)
         why = "the receiver is stopped, so changing the delay would delete the relay logs"
-        raise _not_so(session, before, "receiver_not_connected", why, _SEE_RECEIVER)
+        raise _threads_error(session, before, "receiver_not_connected", why, _SEE_RECEIVER)
     session.execute("CHANGE REPLICATION SOURCE TO SOURCE_DELAY = %s FOR CHANNEL ''", (seconds,), within=deadline.left)
     after = start_applier(session, within=deadline.left)
     if before.retrieved - (after.retrieved | after.executed):
-        raise _relay_log_lost(session.name, before, "was thrown away")
+        raise _relay_log_lost(session.name, before, "was discarded")
 
 
 def discard_relay_logs(session: Session, *, within: float) -> None:
-    """Delete what a stopped replica received and has not applied; its source and its delay stay.
+    """Delete the unapplied relay logs of a stopped replica, keeping its source and its delay.
 
-    Only for a server that is not a registered acknowledger, and once its errant transactions are archived.
+    Use it only on a server that is not a registered semi-sync replica, after its errant transactions are archived.
 
-    :raises HaError: ``situation_changed`` when a thread runs, because MySQL then keeps the relay logs.
+    :raises HaError: ``situation_changed`` if a thread is running, because MySQL then keeps the relay logs.
     """
     deadline = Deadline(within)
     session.execute("CHANGE REPLICATION SOURCE TO SOURCE_AUTO_POSITION = 1 FOR CHANNEL ''", within=deadline.left)
     after = read_threads(session, within=deadline.left)
     if after.unapplied:
-        raise _not_so(session, after, "situation_changed", "the relay logs were not deleted", "Run again.")
+        raise _threads_error(session, after, "situation_changed", "the relay logs were not deleted", "Run again.")
 
 
 def guard(session: Session, server_uuid: str, *, within: float) -> None:
-    """The same server as observed, and read-only: a server that takes writes is nobody's replica.
+    """Check that the server is the observed one and is read-only. A writable server must not become a replica.
 
     :raises HaError: ``another_server``, ``server_is_writable``.
     """
@@ -443,28 +444,28 @@ def guard(session: Session, server_uuid: str, *, within: float) -> None:
     if str(seen["server_uuid"]).lower() != server_uuid:
         raise HaError(
             "another_server",
-            f"{session.name}: another server answers than the one that was observed",
+            f"{session.name}: the server_uuid has changed since the server was checked",
             evidence={"member": session.name, "expected": server_uuid, "seen": seen["server_uuid"]},
             next_step="Run again.",
         )
     if not int(seen["super_read_only"]):
         raise HaError(
             "server_is_writable",
-            f"{session.name} is writable and will not be made a replica",
+            f"cannot make {session.name} a replica: it is writable",
             evidence={"member": session.name, "super_read_only": "OFF"},
-            next_step="Fence it (super_read_only=ON) once you know that it is not the primary, then run again.",
+            next_step="Confirm that it is not the primary, fence it (SET GLOBAL super_read_only=ON), then run again.",
         )
 
 
 def start(session: Session, *, within: float) -> None:
-    """Start both threads; those that run go on running."""
+    """Start both threads. A thread that is already running is unaffected."""
     session.execute("START REPLICA FOR CHANNEL ''", within=within)
 
 
 def _relay_log_lost(name: str, threads: Threads, what: str) -> HaError:
     return HaError(
         "relay_log_lost",
-        f"{name}: a relay log that was not applied {what}: {threads.unapplied}",
+        f"{name}: an unapplied relay log {what}: {threads.unapplied}",
         evidence={"member": name, "unapplied": str(threads.unapplied), "applier_error": threads.applier_message},
-        next_step="Mend the applier's error and let it apply what was received; the source still holds it.",
+        next_step="Fix the applier's error and let it apply the transactions. The source still has them.",
     )

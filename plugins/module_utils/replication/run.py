@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""One convergence from the outside: members, login and a wish in, a report out. What the module calls.
+"""The entry point for convergence, called by the module ``mysql_replication``.
 
-Look, decide one step, do it, look again; until nothing is left, or it must not go on.
+It polls the servers, plans one step, executes it, and repeats until nothing is left to do or the run is refused.
 """
 
 from __future__ import annotations
@@ -23,36 +23,36 @@ from ..server.state import ON, Member, NoAnswer, Observation, ServerState
 from ..topology import durability
 from ..topology.observe import Members
 from . import predict
-from .effects import Means, Procedure
+from .effects import Means, StepExecutor
 from .facts import read_facts
 from .plan import Decide, Settled, next_step
 from .situation import ServerFacts, Situation, Wish, find_primary
 
 REPEATS = 3
-"""How often the very same step is tried: more often means that it has no effect."""
+"""How often the same step may be executed. Needing it more often means that it has no effect."""
 
 REGAIN_SECONDS = 5
-"""To wait for the lock on a server that has restarted."""
+"""Seconds to wait for the lock on a server that has restarted."""
 
 LOCK_WAIT = 10
-"""Seconds to wait for whoever holds a lock: a server that has just started takes its own while it attaches itself."""
+"""Seconds to wait for a lock. A server that has just started holds its own while it rejoins."""
 
 
 @dataclasses.dataclass(frozen=True)
 class Report:
-    """What was, or in check mode would be, done; and what it looks like then."""
+    """The steps that were executed, or would be in check mode, and the situation before and after them."""
 
     changed: bool
     primary: str
     steps: tuple[dict[str, Any], ...]
     before: Situation
     after: Situation
-    wish: Wish
+    desired: Wish
     warnings: tuple[str, ...] = ()
 
     @property
     def durability(self) -> Optional[durability.DurabilityStatement]:
-        """What the cluster survives then; None without a term row."""
+        """Return which failures the cluster survives after the run, or None without a membership record."""
         return _durability(self.after)
 
     def as_result(self) -> dict[str, Any]:
@@ -74,8 +74,8 @@ class Report:
 def converge(
     members: Sequence[Member],
     login: Login,
-    wish: Wish,
-    means: Means,
+    desired: Wish,
+    options: Means,
     *,
     cluster: str,
     connect_timeout: float = 2.0,
@@ -84,22 +84,26 @@ def converge(
     logins: Optional[Mapping[str, Login]] = None,
     silent: Optional[Mapping[str, NoAnswer]] = None,
 ) -> Report:
-    """Make replication what was wished for.
+    """Converge replication to the desired state.
 
-    :param decide: another plan than that of convergence; it knows nothing of tables, for they are not read then.
-    :param logins: of members that are reached in another way, by name.
-    :param silent: members that gave no answer a moment ago: each look of a short run would wait for them again.
-    :raises HaError: refused, with all reasons in its evidence; or a step failed: running again goes on from there.
+    :param decide: a planner function to use instead of the convergence planner. Tables are not listed for it.
+    :param logins: logins by name, for members that are reached differently.
+    :param silent: members that were unreachable a moment ago. They are skipped, so that a short run does not wait for
+        them on every poll.
+    :raises HaError: the run was refused, with all reasons in the evidence; or a step failed, and the next run continues
+        from there.
     """
-    looker = _Looker(members, login, wish, means, connect_timeout, tables=decide is None, logins=logins, silent=silent)
+    reader = _SituationReader(
+        members, login, desired, options, connect_timeout, tables=decide is None, logins=logins, silent=silent
+    )
     decide = decide or next_step
     try:
-        before = looker.look()
-        planned, end, predicted = predict.plan(before, wish, decide)
+        before = reader.read_situation()
+        planned, end, predicted = predict.plan(before, desired, decide)
         if not planned and isinstance(end, Refusal):
             raise end.as_error()
         if check_only:
-            # A refusal that is only met on the way would stop the real run there.
+            # A refusal that arises after some steps would stop the real run at that point.
             if isinstance(end, Refusal):
                 raise _with_steps(end.as_error(), [_as_dict(step, 0.0) for step in planned])
             return Report(
@@ -108,19 +112,24 @@ def converge(
                 tuple(_as_dict(step, 0.0) for step in planned),
                 before,
                 predicted,
-                wish,
-                (*end.warnings, *_advice(predicted)),
+                desired,
+                (*end.warnings, *_drift_warnings(predicted)),
             )
         if isinstance(end, Settled) and not planned:
-            return Report(False, end.primary, (), before, before, wish, (*end.warnings, *_advice(before)))
-        with _Locked(looker, cluster, before, login, connect_timeout, logins) as locked:
-            return _act(looker, wish, means, before, locked, decide)
+            return Report(False, end.primary, (), before, before, desired, (*end.warnings, *_drift_warnings(before)))
+        with _Locked(reader, cluster, before, login, connect_timeout, logins) as locked:
+            return _execute_steps(reader, desired, options, before, locked, decide)
     finally:
-        looker.close()
+        reader.close()
 
 
-def _act(
-    looker: _Looker, wish: Wish, means: Means, before: Situation, locked: _Locked, decide: Optional[Decide] = None
+def _execute_steps(
+    reader: _SituationReader,
+    desired: Wish,
+    options: Means,
+    before: Situation,
+    locked: _Locked,
+    decide: Optional[Decide] = None,
 ) -> Report:
     decide = decide or next_step
     done: list[dict[str, Any]] = []
@@ -129,8 +138,8 @@ def _act(
     try:
         while True:
             locked.regain()
-            situation = looker.look()
-            decision = decide(situation, wish)
+            situation = reader.read_situation()
+            decision = decide(situation, desired)
             if isinstance(decision, Refusal):
                 raise decision.as_error()
             if isinstance(decision, Settled):
@@ -140,21 +149,21 @@ def _act(
                     tuple(done),
                     before,
                     situation,
-                    wish,
-                    (*decision.warnings, *_advice(situation)),
+                    desired,
+                    (*decision.warnings, *_drift_warnings(situation)),
                 )
             seen[decision] += 1
             if seen[decision] > REPEATS:
                 raise HaError(
                     "no_progress",
-                    f"{decision.sentence}: done {REPEATS} times without effect",
+                    f"{decision.sentence}: executed {REPEATS} times without effect",
                     evidence={"step": type(decision).__name__, "member": decision.name},
-                    next_step="Look at that server: something undoes it.",
+                    next_step="Check that server: something is reverting this step.",
                 )
             locked.check()
             started = time.monotonic()
-            procedure = Procedure(
-                looker.pool, wish, means, run_id=run_id, before_restart=locked.forgo, still_locked=locked.check
+            procedure = StepExecutor(
+                reader.pool, desired, options, run_id=run_id, before_restart=locked.forgo, still_locked=locked.check
             )
             procedure.do(decision, situation)
             done.append(_as_dict(decision, time.monotonic() - started))
@@ -176,15 +185,15 @@ def _as_dict(step: Any, seconds: float) -> dict[str, Any]:
     }
 
 
-class _Looker:
-    """Looks at all members, and at registered servers that are not among them any more."""
+class _SituationReader:
+    """Reader of the state and facts of all members, and of registered servers that are no longer members."""
 
     def __init__(
         self,
         members: Sequence[Member],
         login: Login,
-        wish: Wish,
-        means: Means,
+        desired: Wish,
+        options: Means,
         connect_timeout: float,
         *,
         tables: bool = True,
@@ -195,8 +204,8 @@ class _Looker:
         self._logins = logins
         self._silent = dict(silent or {})
         self._tables = tables
-        self._wish = wish
-        self._means = means
+        self._desired = desired
+        self._options = options
         self._connect_timeout = connect_timeout
         self.pool = self._pool(members)
 
@@ -209,7 +218,7 @@ class _Looker:
             logins=self._logins,
         )
 
-    def look(self) -> Situation:
+    def read_situation(self) -> Situation:
         observation = self._observe()
         term = observation.term
         if term is not None:
@@ -220,16 +229,16 @@ class _Looker:
                 extra = [m if m.name not in names else dataclasses.replace(m, name=f"{m.name} (former)") for m in gone]
                 self.pool.close()
                 self.pool = self._pool((*self.pool.members, *extra))
-                return self.look()
+                return self.read_situation()
 
         def facts(session: Session) -> ServerFacts:
-            # Whoever converges without looking at tables may not read passwords either.
-            password = self._means.replication_password if self._tables else ""
+            # A caller that skips the tables may not be allowed to read passwords either.
+            password = self._options.replication_password if self._tables else ""
             return read_facts(
-                session, self._wish.user_prefix, password, within=self._means.statement, tables=self._tables
+                session, self._desired.user_prefix, password, within=self._options.statement, tables=self._tables
             )
 
-        outcome = self.pool.on_each(list(observation.states), facts, within=self._means.statement * 1.5)
+        outcome = self.pool.on_each(list(observation.states), facts, within=self._options.statement * 1.5)
         read: dict[str, ServerFacts] = {}
         for name, result in outcome.items():
             if isinstance(result, HaError):
@@ -237,21 +246,21 @@ class _Looker:
             if result is None:
                 raise HaError(
                     "deadline_exceeded",
-                    f"{name}: its tables could not be listed within {self._means.statement:g} s",
+                    f"{name}: listing its tables timed out after {self._options.statement:g} s",
                     evidence={"member": name},
-                    next_step="Raise statement_timeout, or look at what that server is busy with.",
+                    next_step="Raise statement_timeout, or check the load on that server.",
                 )
-            another = result.another_password and self._source_takes_it(observation.states[name])
+            another = result.another_password and self._source_accepts_password(observation.states[name])
             read[name] = dataclasses.replace(result, another_password=another)
         return Situation(observation, read)
 
-    def _source_takes_it(self, state: ServerState) -> bool:
-        """Whether a replica could log in with the password that it is to have. With a wrong one it would be lost."""
+    def _source_accepts_password(self, state: ServerState) -> bool:
+        """Return whether the replica's source accepts the new password. A wrong one would disconnect the replica."""
         seen = state.receiver
         if seen is None:
             return False
         source = [m for m in self.pool.members if (m.host, m.replication_port) == (seen.source_host, seen.source_port)]
-        login = Login(seen.user, self._means.replication_password, ca=self._login.ca)
+        login = Login(seen.user, self._options.replication_password, ca=self._login.ca)
         account = accounts.Account(seen.user, "%", accounts.REPLICATION)
         try:
             return any(
@@ -262,9 +271,9 @@ class _Looker:
 
     def _observe(self) -> Observation:
         asked = [m.name for m in self.pool.members if m.name not in self._silent]
-        seen = self.pool.observe(asked, within=self._means.statement)
+        seen = self.pool.observe(asked, within=self._options.statement)
         if not self._tables:
-            # An operation is short: each of its looks would wait for them again.
+            # A member operation is short: do not wait for unreachable members again on every poll.
             self._silent.update(seen.silent)
         return dataclasses.replace(seen, members=self.pool.members, answers={**seen.answers, **self._silent})
 
@@ -273,23 +282,23 @@ class _Looker:
 
 
 class _Locked:
-    """The cluster's lock for one run, on all members that answer: so no failover can hold enough of them meanwhile.
+    """The cluster lock for one run, on all reachable members, so that no failover can lock enough of them meanwhile.
 
-    On connections of its own. Those that act are replaced when a clone restarts a server, and closed when a look is not
-    answered in time; neither must cost the lock of a server that is well. What acts without the lock's connection asks
-    for the lock right before each step, and again after each long wait.
+    The locks use separate connections. The acting connections are replaced when a clone restarts a server and closed
+    when a poll times out, and neither may lose the lock on a healthy server. The run therefore checks the locks
+    immediately before each step, and again after each long wait.
     """
 
     def __init__(
         self,
-        looker: _Looker,
+        reader: _SituationReader,
         cluster: str,
         situation: Situation,
         login: Login,
         connect_timeout: float,
         logins: Optional[Mapping[str, Login]] = None,
     ) -> None:
-        members = [m for m in looker.pool.members if m.name in situation.observation.states]
+        members = [m for m in reader.pool.members if m.name in situation.observation.states]
         self._pool = Members(
             members,
             login,
@@ -310,21 +319,24 @@ class _Locked:
         return self
 
     def check(self) -> None:
-        """:raises HaError: ``lock_lost``."""
+        """Check that every lock is still held.
+
+        :raises HaError: ``lock_lost``.
+        """
         self._locks.check()
 
     def forgo(self, name: str) -> None:
-        """That server restarts, and its lock with it."""
+        """Give up the lock on a server that is about to restart."""
         self._locks.forgo(name)
         self._forgone.append(name)
 
     def regain(self) -> None:
-        """Lock the servers that have restarted, before the next look: the next step may make acknowledgers of them.
+        """Lock the restarted servers before the next poll: the next step may make them semi-sync replicas.
 
         :raises HaError: ``locked``.
         """
         if self._forgone:
-            # Another run that tries, and finds the other members locked, holds it for a moment.
+            # Another run may hold this lock for a moment, until it finds the other members locked.
             self._locks.take(self._forgone, len(self._forgone), wait=REGAIN_SECONDS)
         self._forgone = []
 
@@ -344,8 +356,8 @@ def _durability(situation: Situation) -> Optional[durability.DurabilityStatement
     return durability.state(own, term.acknowledgers, term.k, term.acknowledgement)
 
 
-def _advice(situation: Situation) -> list[str]:
-    """Drift that no safety rests on, or not yet."""
+def _drift_warnings(situation: Situation) -> list[str]:
+    """Describe configuration drift that does not affect safety, or not yet."""
     found = []
     for state in situation.observation.states.values():
         found += [
@@ -356,9 +368,9 @@ def _advice(situation: Situation) -> list[str]:
     return found
 
 
-def text(situation: Situation, wish: Wish) -> str:
-    """The topology in a few lines that change only when it does; for diffs."""
-    primary = find_primary(situation, wish)
+def text(situation: Situation, desired: Wish) -> str:
+    """Describe the topology for diffs, in a few lines that change only when it does."""
+    primary = find_primary(situation, desired)
     term = situation.term
     head = f"primary: {primary.name if primary else '(none)'}"
     if term:
@@ -378,7 +390,7 @@ def text(situation: Situation, wish: Wish) -> str:
 
 def _line(state: Optional[ServerState], primary_uuid: str, registered: set[str]) -> str:
     if state is None:
-        return "does not answer"
+        return "unreachable"
     parts = ["writable" if state.writable else "read-only"]
     if state.fenced:
         parts.append("offline (fenced)")
@@ -388,10 +400,12 @@ def _line(state: Optional[ServerState], primary_uuid: str, registered: set[str])
     seen = state.receiver
     if state.server_uuid != primary_uuid:
         if seen is None or not seen.source_host:
-            parts.append("follows nobody" + ("" if state.executed else ", empty"))
+            parts.append("no source" + ("" if state.executed else ", empty"))
         else:
             running = seen.state == ON and state.applier is not None and state.applier.state == ON
-            parts.append(f"follows {seen.source_host}:{seen.source_port}" + ("" if running else " (not running)"))
+            parts.append(
+                f"replicates from {seen.source_host}:{seen.source_port}" + ("" if running else " (not running)")
+            )
         if state.server_uuid in registered:
             parts.append("registered")
         if semi.replica_enabled:

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Seeding one member by CLONE from the outside: members, login and a request in, a report out. What the module calls.
+"""The entry point for seeding one member with CLONE, called by the module ``mysql_clone``.
 
-The cluster's lock is held while it is decided and the copy is started, and again while the server is attached; not
-during the copy, which may take hours: a failover must be possible meanwhile. What keeps others away from the recipient
-then is the clone itself: a convergence refuses while one is at work (``refusals.py``), and MySQL runs one at a time.
+The cluster lock is held while the clone is planned and started, and again while the server is attached. It is not held
+during the copy, which may take hours, because a failover must remain possible. The clone itself protects the recipient
+meanwhile: convergence refuses while one is running (``refusals.py``), and MySQL runs only one at a time.
 """
 
 from __future__ import annotations
@@ -31,17 +31,19 @@ from .run import Report, converge
 from .situation import Wish
 
 START_SECONDS = 5.0
-"""To see that the copy has begun, before the lock is let go."""
+"""Seconds to wait for the copy to begin before the lock is released."""
 
 
 @dataclasses.dataclass(frozen=True)
 class Request:
-    """``replicate``: let it follow the primary afterwards. ``free``: bytes left where its data lie, if that is known.
+    """The parameters of a clone.
 
-    ``restored``: where a restored backup is reached that is copied instead of a member; it counts as none.
-    ``foretold``: what that will be; to look before it is there.
-    ``pause_after``: seconds after which to return while the copy goes on; 0: at its end. ``under_way``: what such a
-    return said, to go on from there.
+    * ``replicate``: make the recipient replicate from the primary afterwards.
+    * ``free``: free bytes on its data volume, if known.
+    * ``restored``: the address of a restored backup to clone instead of a member. It does not count as a member.
+    * ``foretold``: the predicted state of that donor, for check mode before it exists.
+    * ``pause_after``: seconds after which to return while the copy continues; 0 waits for its end.
+    * ``under_way``: the value of such an early return, to continue from.
     """
 
     recipient: str
@@ -58,7 +60,7 @@ class Request:
 
 @dataclasses.dataclass(frozen=True)
 class SeedReport:
-    """What was, or in check mode would be, done. ``under_way``: the copy goes on; ``line`` says how far it is."""
+    """What was done, or would be in check mode. ``under_way``: the copy is still running; ``line`` is its progress."""
 
     changed: bool
     donor: str
@@ -89,7 +91,7 @@ class SeedReport:
 
 
 def _position(progress: Progress) -> dict[str, Any]:
-    """Where the recipient's last clone ended."""
+    """Return the position at which the recipient's last clone ended."""
     return {
         "gtid_executed": progress.executed,
         "binlog_file": progress.binlog_file,
@@ -103,18 +105,19 @@ def seed(
     members: Sequence[Member],
     login: Login,
     request: Request,
-    wish: Wish,
-    means: Means,
+    desired: Wish,
+    options: Means,
     *,
     cluster: str,
     connect_timeout: float = 2.0,
     check_only: bool = False,
 ) -> SeedReport:
-    """Make the recipient a copy of a donor, unless it needs none; on request let it follow the primary.
+    """Clone the recipient from a donor if it needs it, and on request make it replicate from the primary.
 
-    :raises HaError: refused, with all reasons in its evidence; or it failed: running again decides anew.
+    :raises HaError: the clone was refused, with all reasons in the evidence; or it failed, and the next run plans
+        again.
     """
-    seeding = _Seeding(members, login, request, wish, means, cluster, connect_timeout)
+    seeding = _Seeding(members, login, request, desired, options, cluster, connect_timeout)
     try:
         return seeding.check() if check_only else seeding.run()
     finally:
@@ -127,16 +130,16 @@ class _Seeding:
         members: Sequence[Member],
         login: Login,
         request: Request,
-        wish: Wish,
-        means: Means,
+        desired: Wish,
+        options: Means,
         cluster: str,
         connect_timeout: float,
     ) -> None:
         self._members = tuple(members)
         self._login = login
         self._request = request
-        self._wish = wish
-        self._means = means
+        self._desired = desired
+        self._options = options
         self._cluster = cluster
         self._connect_timeout = connect_timeout
         asked = (*self._members, *([request.restored] if request.restored else ()))
@@ -147,12 +150,12 @@ class _Seeding:
     def close(self) -> None:
         self._pool.close()
 
-    # --- looking -----------------------------------------------------------------------------------------------------
-    def _look(self) -> tuple[Observation, dict[str, CloneFacts]]:
-        within = self._means.statement
+    # --- planning ----------------------------------------------------------------------------------------------------
+    def _poll(self) -> tuple[Observation, dict[str, CloneFacts]]:
+        within = self._options.statement
         observation = self._pool.observe(within=within)
-        clone = self._means.clone
-        its_login = Login(clone.user, clone.password, ca=self._login.ca)
+        clone = self._options.clone
+        clone_login = Login(clone.user, clone.password, ca=self._login.ca)
 
         def facts(session: Session) -> CloneFacts:
             member = self._pool.member(session.name)
@@ -161,8 +164,8 @@ class _Seeding:
                 session,
                 clone.user,
                 within=within,
-                # Not on the recipient: there nobody logs in by that account.
-                password_works=None if recipient else trying(member, its_login, within=self._connect_timeout),
+                # The clone account is not used to log in to the recipient.
+                password_works=None if recipient else trying(member, clone_login, within=self._connect_timeout),
                 free=self._request.free if recipient else None,
             )
 
@@ -173,35 +176,35 @@ class _Seeding:
             if result is None:
                 raise HaError(
                     "deadline_exceeded",
-                    f"{name} could not be asked within {within:g} s",
+                    f"{name}: reading its clone status timed out after {within:g} s",
                     evidence={"member": name},
-                    next_step="Raise statement_timeout, or look at what that server is busy with.",
+                    next_step="Raise statement_timeout, or check the load on that server.",
                 )
             read[name] = result
         return observation, read
 
-    def _foreseen(
+    def _with_predicted_donor(
         self, observation: Observation, facts: dict[str, CloneFacts]
     ) -> tuple[Observation, dict[str, CloneFacts]]:
-        """With the restored backup as it will be, where it is not there yet."""
-        restored, foretold = self._request.restored, self._request.foretold
+        """Add the predicted state of a restored backup that is not running yet."""
+        restored, predicted = self._request.restored, self._request.foretold
         own = facts.get(self._request.recipient)
-        if restored is None or foretold is None or own is None or restored.name in observation.states:
+        if restored is None or predicted is None or own is None or restored.name in observation.states:
             return observation, facts
-        answers = {**observation.answers, restored.name: foretold.as_state(restored.name)}
-        return dataclasses.replace(observation, answers=answers), {**facts, restored.name: foretold.as_facts(own)}
+        answers = {**observation.answers, restored.name: predicted.as_state(restored.name)}
+        return dataclasses.replace(observation, answers=answers), {**facts, restored.name: predicted.as_facts(own)}
 
     def _decide(self, *, check_only: bool = False) -> tuple[Verdict, Observation, dict[str, CloneFacts]]:
-        observation, facts = self._look()
+        observation, facts = self._poll()
         if check_only:
-            observation, facts = self._foreseen(observation, facts)
+            observation, facts = self._with_predicted_donor(observation, facts)
         restored = self._request.restored
         donor = restored.name if restored else self._request.donor
-        wanted = Wanted(self._request.recipient, donor, self._request.expendable, restored is not None)
-        return clone_plan.decide(wanted, observation, facts), observation, facts
+        clone_request = Wanted(self._request.recipient, donor, self._request.expendable, restored is not None)
+        return clone_plan.decide(clone_request, observation, facts), observation, facts
 
     def check(self) -> SeedReport:
-        """What would be done."""
+        """Report what a real run would do."""
         verdict, observation, facts = self._decide(check_only=True)
         name = self._request.recipient
         if isinstance(verdict, Refusal):
@@ -213,7 +216,10 @@ class _Seeding:
             return SeedReport(bool(plan), "", plan, verdict.why, progress=own.clone, following=self._is_following())
         if isinstance(verdict, Running):
             return SeedReport(True, verdict.donor, (f"wait for the clone from {verdict.donor}",), progress=own.clone)
-        plan = (verdict.sentence(name), *((f"{name} follows the primary",) if self._request.replicate else ()))
+        plan = (
+            verdict.sentence(name),
+            *((f"make {name} replicate from the primary",) if self._request.replicate else ()),
+        )
         return SeedReport(
             True,
             verdict.donor,
@@ -225,24 +231,26 @@ class _Seeding:
         )
 
     def _text(self, observation: Observation, donor: str) -> str:
-        """One line that changes only when the recipient's data do."""
+        """Describe the recipient for diffs, in one line that changes only when its data does."""
         name = self._request.recipient
         if donor:
-            return f"{name}: a copy of {donor}{', following' if self._request.replicate else ''}\n"
+            return f"{name}: a copy of {donor}{', replicating' if self._request.replicate else ''}\n"
         executed = observation.states[name].executed
         return f"{name}: {f'holds {executed}' if executed else 'empty'}\n"
 
-    # --- doing -------------------------------------------------------------------------------------------------------
+    # --- executing ---------------------------------------------------------------------------------------------------
     def run(self) -> SeedReport:
         if self._request.under_way is not None:
-            return self._go_on(self._request.under_way, None)
+            return self._wait_and_finish(self._request.under_way, None)
         verdict, observation, facts = self._decide()
         if isinstance(verdict, Ready):
-            return self._do()
-        return self._settled(verdict, observation, facts)
+            return self._clone()
+        return self._without_new_clone(verdict, observation, facts)
 
-    def _settled(self, verdict: Verdict, observation: Observation, facts: Mapping[str, CloneFacts]) -> SeedReport:
-        """Nothing has to be copied, or it may not be, or it is being copied already."""
+    def _without_new_clone(
+        self, verdict: Verdict, observation: Observation, facts: Mapping[str, CloneFacts]
+    ) -> SeedReport:
+        """Handle a clone that is unnecessary, refused, or already running."""
         if isinstance(verdict, Refusal):
             raise verdict.as_error()
         own = facts[self._request.recipient]
@@ -250,18 +258,18 @@ class _Seeding:
             plan = self._sentences(self._attach(check_only=False))
             return SeedReport(bool(plan), "", plan, verdict.why, progress=own.clone, following=self._is_following())
         if isinstance(verdict, Running):
-            return self._go_on(Begun(verdict.donor), None)
-        raise defect("a verdict that nobody knows")
+            return self._wait_and_finish(Begun(verdict.donor), None)
+        raise defect("an unknown clone verdict")
 
-    def _do(self) -> SeedReport:
-        """Look again under the lock, start the copy, and let the lock go once it has begun."""
+    def _clone(self) -> SeedReport:
+        """Plan again under the lock, start the copy, and release the lock once it has begun."""
         name = self._request.recipient
         with _Locked(self._members, self._login, self._cluster, self._connect_timeout, self._pool):
             verdict, observation, facts = self._decide()
             followed = self._start(verdict, observation, facts) if isinstance(verdict, Ready) else None
         if not isinstance(verdict, Ready) or followed is None:
-            return self._settled(verdict, observation, facts)
-        report = self._go_on(*followed)
+            return self._without_new_clone(verdict, observation, facts)
+        report = self._wait_and_finish(*followed)
         return dataclasses.replace(
             report,
             plan=(verdict.sentence(name), *report.plan),
@@ -274,8 +282,8 @@ class _Seeding:
     def _start(
         self, verdict: Ready, observation: Observation, facts: Mapping[str, CloneFacts]
     ) -> tuple[Begun, Statement, Optional[Session]]:
-        """Until the recipient says that it has begun, or that is over already."""
-        name, within = self._request.recipient, self._means.statement
+        """Start the clone, and wait until the recipient reports that it has begun or already finished."""
+        name, within = self._request.recipient, self._options.statement
         donor = self._pool.member(verdict.donor)
         address = (donor.host, donor.replication_port)
         if facts[name].wrecked:
@@ -285,26 +293,28 @@ class _Seeding:
             observation.states[name].server_uuid,
             self._pool.session(donor.name),
             address,
-            self._means.clone,
+            self._options.clone,
             throttle=self._request.throttle,
             within=within,
         )
-        statement = from_donor(self._connect(), address, self._means.clone, within=self._means.clone_within)
+        statement = from_donor(self._connect(), address, self._options.clone, within=self._options.clone_within)
         statement.start()
-        seen = self._follow(begun, statement, lambda seen, seconds: bool(seen.began) or seconds >= START_SECONDS)
+        seen = self._watch_progress(
+            begun, statement, lambda seen, seconds: bool(seen.began) or seconds >= START_SECONDS
+        )
         return begun, statement, None if isinstance(seen, Begun) else seen
 
     def _connect(self) -> Session:
-        """A connection to the recipient that nobody else uses."""
+        """Open a dedicated connection to the recipient."""
         member = self._pool.member(self._request.recipient)
         return Session.connect(
             member.name, member.host, member.port, self._login, within=self._connect_timeout, program=f"{PROGRAM} clone"
         )
 
-    def _follow(
+    def _watch_progress(
         self, begun: Begun, statement: Optional[Statement], leave: Optional[Callable[[Progress, float], bool]]
     ) -> Union[Session, Begun]:
-        def say(line: str, seen: Progress) -> None:
+        def record_progress(line: str, seen: Progress) -> None:
             self._line, self._seen = line, seen
 
         return follow(
@@ -312,39 +322,41 @@ class _Seeding:
             begun,
             self._connect,
             statement=statement,
-            statement_within=self._means.statement,
-            clone_within=self._means.clone_within,
-            restart_within=self._means.restart,
+            statement_within=self._options.statement,
+            clone_within=self._options.clone_within,
+            restart_within=self._options.restart,
             leave=leave,
-            say=say,
+            say=record_progress,
         )
 
-    def _go_on(self, begun: Begun, statement: Optional[Statement], session: Optional[Session] = None) -> SeedReport:
+    def _wait_and_finish(
+        self, begun: Begun, statement: Optional[Statement], session: Optional[Session] = None
+    ) -> SeedReport:
         pause = self._request.pause_after
-        followed = session or self._follow(
+        followed = session or self._watch_progress(
             begun, statement, (lambda _seen, seconds: seconds >= pause) if pause else None
         )
         if isinstance(followed, Begun):
             return SeedReport(True, begun.donor, (), under_way=followed, line=self._line, progress=self._seen)
         session = followed
         try:
-            cloned = finish(session, begun, within=self._means.statement)
-            seen = read_progress(session, within=self._means.statement)
+            cloned = finish(session, begun, within=self._options.statement)
+            seen = read_progress(session, within=self._options.statement)
         finally:
             session.close()
         plan = self._sentences(self._attach(check_only=False))
         following = self._is_following() if self._request.replicate else False
         return SeedReport(True, begun.donor, plan, progress=seen, cloned=cloned, following=following)
 
-    # --- following ---------------------------------------------------------------------------------------------------
+    # --- replication -------------------------------------------------------------------------------------------------
     def _attach(self, *, check_only: bool) -> Optional[Report]:
         if not self._request.replicate:
             return None
         return converge(
             self._members,
             self._login,
-            self._wish,
-            self._means,
+            self._desired,
+            self._options,
             cluster=self._cluster,
             connect_timeout=self._connect_timeout,
             check_only=check_only,
@@ -357,20 +369,20 @@ class _Seeding:
 
     def _is_following(self) -> bool:
         name = self._request.recipient
-        # On a connection of its own: the end of a clone restarts the server under those that are there.
+        # Use a new connection: the restart at the end of a clone breaks the existing ones.
         pool = Members([self._pool.member(name)], self._login, connect_within=self._connect_timeout)
         try:
-            state = pool.observe(within=self._means.statement).states.get(name)
+            state = pool.observe(within=self._options.statement).states.get(name)
         finally:
             pool.close()
         return bool(state and state.receiver and state.receiver.source_host)
 
 
 class _Locked:
-    """The cluster's lock on every member that answers, on connections of its own."""
+    """The cluster lock on every reachable member, held on separate connections."""
 
     def __init__(
-        self, members: Sequence[Member], login: Login, cluster: str, connect_timeout: float, looked: Members
+        self, members: Sequence[Member], login: Login, cluster: str, connect_timeout: float, pool: Members
     ) -> None:
         self._pool = Members(
             members,
@@ -379,7 +391,7 @@ class _Locked:
             program=f"{PROGRAM} clone on {socket.gethostname()} pid {os.getpid()}",
         )
         self._locks = Locks(self._pool, cluster, within=connect_timeout + 1)
-        self._names = list(looked.observe([m.name for m in members], within=connect_timeout + 1).states)
+        self._names = list(pool.observe([m.name for m in members], within=connect_timeout + 1).states)
 
     def __enter__(self) -> Callable[[], None]:
         try:

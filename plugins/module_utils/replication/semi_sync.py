@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Both sides of semi-sync on one server: switched, and looked at. The source side is *armed* or *disarmed*.
+"""Enabling, disabling and reading source-side and replica-side semi-sync on one server.
 
-Armed means: a commit waits for k acknowledgements before the storage engine commits, without a time-out, also when
-nobody is there to give one. Disarming lets commits that wait return to their clients as if they had been acknowledged:
-it is refused where that could be a client's.
+With the source side enabled, a commit waits for k acknowledgements before the storage engine commits, with no timeout,
+even if no replica is connected. Disabling it returns waiting commits to their clients as if they had been acknowledged,
+so that is refused wherever a client's commit could be waiting.
 """
 
 from __future__ import annotations
@@ -20,12 +20,12 @@ POLL_EVERY = 0.05
 
 
 def variable(session: Session, name: str, *, within: float) -> str:
-    """This server's name for one of the new names, for example ``rpl_semi_sync_source_enabled``."""
+    """Translate a current variable name, such as ``rpl_semi_sync_source_enabled``, to the name this server uses."""
     return names_of(session, within=within).semi_sync_variable(name)
 
 
 def status(session: Session, name: str, *, within: float) -> str:
-    """A status variable by its new name, for example ``rpl_semi_sync_source_status``; empty when there is none."""
+    """Read a status variable by its current name, such as ``rpl_semi_sync_source_status``; "" if it does not exist."""
     row = session.one(
         "SELECT VARIABLE_VALUE AS value FROM performance_schema.global_status WHERE VARIABLE_NAME = %s",
         (variable(session, name, within=within),),
@@ -35,12 +35,12 @@ def status(session: Session, name: str, *, within: float) -> str:
 
 
 # --- the source side -------------------------------------------------------------------------------------------------
-def arm(session: Session, k: int, *, active_within: Optional[float], within: float) -> None:
-    """Let every commit wait for k acknowledgements. Enabled last: the server assigns in the order of the statement.
+def enable_source(session: Session, k: int, *, active_within: Optional[float], within: float) -> None:
+    """Make every commit wait for k acknowledgements. ``enabled`` is set last: MySQL assigns in statement order.
 
-    :param active_within: seconds to wait until the server says that it waits; ``None`` does not look. A failover cannot
-        afford the look, for writes stand still meanwhile, and need not: the heartbeat that it commits with the term
-        row says what arming came to, and goes to whoever judges the next failover.
+    :param active_within: seconds to wait until the server reports semi-sync as active; ``None`` skips that check. A
+        failover cannot afford it, because writes are blocked meanwhile, and does not need it: the heartbeat committed
+        with the membership record holds the resulting semi-sync state, which the next failover evaluates.
     :raises HaError: ``semi_sync_not_active``.
     """
     values = {
@@ -62,15 +62,15 @@ def _until_active(session: Session, active_within: float, within: float) -> None
         if time.monotonic() > ends:
             raise HaError(
                 "semi_sync_not_active",
-                f"{session.name}: semi-sync is on and does not wait",
+                f"{session.name}: semi-sync is enabled but did not become active",
                 evidence={"member": session.name},
-                next_step="Look at that server, then run again.",
+                next_step="Check that server's error log, then run again.",
             )
         time.sleep(POLL_EVERY)
 
 
-def armed_for(session: Session, *, within: float) -> int:
-    """For how many acknowledgements a commit waits here; 0 when it does not wait."""
+def source_wait_count(session: Session, *, within: float) -> int:
+    """Return the number of acknowledgements that a commit waits for, or 0 if source-side semi-sync is disabled."""
     row = session.one(
         f"SELECT @@GLOBAL.{variable(session, 'rpl_semi_sync_source_enabled', within=within)} AS armed,"
         f" @@GLOBAL.{variable(session, 'rpl_semi_sync_source_wait_for_replica_count', within=within)} AS k",
@@ -79,11 +79,11 @@ def armed_for(session: Session, *, within: float) -> int:
     return int(row["k"]) if int(row["armed"]) else 0
 
 
-def disarm(session: Session, *, applier_may_wait: bool = False, within: float) -> None:
-    """Switch the source side off, on a server that takes no writes and where no commit of a client can wait.
+def disable_source(session: Session, *, applier_may_wait: bool = False, within: float) -> None:
+    """Disable source-side semi-sync, provided that the server is read-only and no client's commit can be waiting.
 
-    :param applier_may_wait: on a server that follows a source, what waits is its own applier: nobody is told OK, and it
-        would wait for ever. Not for a primary that has just been deposed, where what waits is a client's.
+    :param applier_may_wait: on a replica, the waiting session is its own applier: no client receives an OK, and it
+        would wait forever. Do not set this for a primary that was just demoted, where the waiting commits are clients'.
     :raises HaError: ``commits_wait``.
     """
     row = session.one(
@@ -99,11 +99,11 @@ def disarm(session: Session, *, applier_may_wait: bool = False, within: float) -
     if not int(row["read_only"]) or clients:
         raise HaError(
             "commits_wait",
-            f"{session.name}: {waiting} commits wait for their acknowledgement; semi-sync stays on"
+            f"cannot disable semi-sync on {session.name}: {waiting} commits are waiting for acknowledgement"
             if clients
-            else f"{session.name}: it takes writes; semi-sync stays on",
+            else f"cannot disable semi-sync on {session.name}: it is writable",
             evidence={"member": session.name, **row},
-            next_step="Let its acknowledgers return, or end its application sessions first.",
+            next_step="Bring its semi-sync replicas back, or kill its application sessions first.",
         )
     name = variable(session, "rpl_semi_sync_source_enabled", within=within)
     session.execute(f"SET GLOBAL {name} = OFF", within=within)
@@ -111,6 +111,6 @@ def disarm(session: Session, *, applier_may_wait: bool = False, within: float) -
 
 # --- the replica side ------------------------------------------------------------------------------------------------
 def set_acknowledge(session: Session, on: bool, *, within: float) -> None:
-    """Whether this replica acknowledges. It takes effect when the receiver connects the next time."""
+    """Enable or disable replica-side semi-sync. It takes effect when the receiver next connects."""
     name = variable(session, "rpl_semi_sync_replica_enabled", within=within)
     session.execute(f"SET GLOBAL {name} = {'ON' if on else 'OFF'}", within=within)

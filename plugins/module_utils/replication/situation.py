@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What convergence is asked for, and everything it is decided from, as values. Pure."""
+"""The inputs of the convergence planner: the desired state and the observed situation. Pure."""
 
 from __future__ import annotations
 
@@ -13,12 +13,14 @@ from ..topology.diagnose import primary_of_record
 
 @dataclasses.dataclass(frozen=True)
 class Wish:
-    """What a person asked for.
+    """The desired state of replication. Durations are in seconds.
 
-    ``members``: the servers that shall be in the cluster. ``primary``: used only when nothing names one. ``survive``:
-    the disaster levels that must be survived without loss. ``expendable``: servers whose data may be wiped. ``ca``: on
-    the replicas. ``untouched``: members that do not acknowledge now, and are neither checked nor attached in this run.
-    Seconds throughout.
+    * ``members``: the servers that belong in the cluster.
+    * ``primary``: used only if nothing identifies a primary.
+    * ``survive``: the disaster levels that must be survived without data loss.
+    * ``expendable``: servers whose data may be overwritten.
+    * ``ca``: a path on the replicas.
+    * ``untouched``: members that do not acknowledge now, and are neither checked nor attached in this run.
     """
 
     members: tuple[Member, ...]
@@ -43,16 +45,22 @@ class Wish:
 
 @dataclasses.dataclass(frozen=True)
 class ServerFacts:
-    """What is read besides the state.
+    """The facts that are read from a server in addition to its state.
 
-    ``without_primary_key``, ``not_innodb``: tables, ``schema.table``. ``user_tables``: how many tables hold data that
-    is not ours. ``own_schema``: our tables exist. ``replication_accounts``: those with the prefix, and whether each is
-    locked. ``dump_users``: the accounts of the replicas attached here. ``filters``: of the binary log.
-    ``clone_active``: the clone plugin works. ``cloning``: where the clone comes from that is at work here. ``wrecked``:
-    a clone that failed has thrown its data away, whatever gtid_executed says. ``applier_error``: what the applier's
-    worker says; the state holds only that some worker stopped. ``another_password``: the receiver logs in with another
-    one than the replicas are to have, and its source takes that. ``returns``: of each server that was deposed once, how
-    its last return ended (``schema.Rejoin.state``), by server_uuid. ``promotions``: ``schema.read_promotions``.
+    * ``without_primary_key``, ``not_innodb``: tables, as ``schema.table``.
+    * ``user_tables``: the number of application tables.
+    * ``own_schema``: the tables of ``lossless_ha`` exist.
+    * ``replication_accounts``: the accounts with the replication prefix, and whether each is locked.
+    * ``dump_users``: the accounts of the connected replicas.
+    * ``filters``: the binlog filters.
+    * ``clone_active``: the clone plugin is active.
+    * ``cloning``: the donor of a clone that is running on this server.
+    * ``wrecked``: a failed clone has deleted its data, whatever gtid_executed says.
+    * ``applier_error``: the error of the applier's worker. The state only shows that a worker stopped.
+    * ``another_password``: the receiver does not use the configured replication password, and its source accepts the
+      configured one.
+    * ``returns``: the outcome of each demoted server's last rejoin (``schema.Rejoin.state``), by server_uuid.
+    * ``promotions``: see ``schema.read_promotions``.
     """
 
     without_primary_key: tuple[str, ...] = ()
@@ -73,7 +81,7 @@ class ServerFacts:
 
 @dataclasses.dataclass(frozen=True)
 class Situation:
-    """One look at everything. ``observation`` may hold registered servers that are not wanted any more."""
+    """One poll of the whole cluster. ``observation`` may include registered servers that are no longer members."""
 
     observation: Observation
     facts: Mapping[str, ServerFacts]
@@ -91,47 +99,47 @@ class Situation:
 
 @dataclasses.dataclass(frozen=True)
 class Primary:
-    """The server that everything is arranged around, and why it."""
+    """The server that convergence treats as the primary, and why."""
 
     name: str
     server_uuid: str
     why: str
 
 
-def find_primary(situation: Situation, wish: Wish) -> Optional[Primary]:
-    """Who is primary: by observation; only where nothing names one, by the wish.
+def find_primary(situation: Situation, desired: Wish) -> Optional[Primary]:
+    """Identify the current primary from the observation. Use the desired state only if nothing identifies one.
 
-    By the newest term row, else the one that takes writes, else the one that is followed; else the one that holds
-    everything that anybody holds, among equals the one asked for, then a promotable one, then the highest priority,
-    then the first.
+    It is the server named by the newest membership record, else the writable one, else the replicas' source. Failing
+    those, it is a server that has every transaction of the others: the requested one, then a promotable one, then the
+    highest priority, then the first.
     """
     observation = situation.observation
     name, uuid = primary_of_record(observation)
     if observation.term:
-        return Primary(name, uuid, "the term row in force names it") if name else None
+        return Primary(name, uuid, "the membership record names it") if name else None
     if any(s.writable for s in observation.states.values()) or any(
         s.receiver and s.receiver.source_host for s in observation.states.values()
     ):
         if not name:
             return None
         state = observation.states.get(name)
-        return Primary(name, uuid, "it takes writes" if state and state.writable else "the replicas follow it")
-    states = {m.name: observation.states[m.name] for m in wish.members if m.name in observation.states}
+        return Primary(name, uuid, "it is writable" if state and state.writable else "the replicas replicate from it")
+    states = {m.name: observation.states[m.name] for m in desired.members if m.name in observation.states}
     full = [n for n, s in states.items() if all(other.received <= s.executed for other in states.values())]
     if not full:
         return None
-    order = [m.name for m in wish.members]
-    priority = {m.name: m.priority for m in wish.members}
-    promotable = {m.name for m in wish.members if m.promotable}
-    chosen = min(full, key=lambda n: (n != wish.primary, n not in promotable, -priority[n], order.index(n)))
-    why = "all servers are empty" if not states[chosen].executed else "it holds everything that anybody holds"
+    order = [m.name for m in desired.members]
+    priority = {m.name: m.priority for m in desired.members}
+    promotable = {m.name for m in desired.members if m.promotable}
+    chosen = min(full, key=lambda n: (n != desired.primary, n not in promotable, -priority[n], order.index(n)))
+    why = "all servers are empty" if not states[chosen].executed else "it has every transaction of the others"
     return Primary(chosen, states[chosen].server_uuid, why)
 
 
-def respecting(wish: Wish, situation: Situation) -> Wish:
-    """The wish, but for what a person decided since: who was taken out of service stays out until brought back.
+def respecting(desired: Wish, situation: Situation) -> Wish:
+    """Adjust the desired state so that a member taken out of service stays out until it is brought back.
 
-    ``read_replica`` keeps what the configuration said of ``acknowledges``.
+    ``read_replica`` preserves the configured value of ``acknowledges``.
     """
     out = situation.term.out_of_service if situation.term else {}
     uuids = {m.name: m.server_uuid for m in situation.term.members} if situation.term else {}
@@ -142,11 +150,11 @@ def respecting(wish: Wish, situation: Situation) -> Wish:
 
     members = tuple(
         dataclasses.replace(m, acknowledges=m.acknowledges and not why(m), out=why(m), read_replica=not m.acknowledges)
-        for m in wish.members
+        for m in desired.members
     )
-    return dataclasses.replace(wish, members=members)
+    return dataclasses.replace(desired, members=members)
 
 
-def account_of(wish: Wish, state: ServerState) -> str:
-    """The replication account of a server."""
-    return replication_user(wish.user_prefix, state.server_id)
+def account_of(desired: Wish, state: ServerState) -> str:
+    """Return the name of a server's replication account."""
+    return replication_user(desired.user_prefix, state.server_id)

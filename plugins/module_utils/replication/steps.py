@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The steps of convergence: one effect each, so that a run may be killed between any two of them. Pure.
+"""The steps of convergence. Each makes one change, so that a run can be killed between any two. Pure.
 
-A step names the server (``name``, ``server_uuid``) on which it acts; the doer checks on that very connection that it is
-still that server. ``sentence`` is what a person reads.
+A step names the server on which it acts (``name``, ``server_uuid``), and the executor verifies that identity on the
+acting connection. ``sentence`` describes the step to the operator. The class names appear in results, so they must not
+change.
 """
 
 from __future__ import annotations
@@ -16,14 +17,14 @@ from ..server.state import TermRow
 
 @dataclasses.dataclass(frozen=True)
 class OpenForAdministration:
-    """super_read_only off, read_only on: our account may write, applications may not."""
+    """Set super_read_only off and read_only on: the administration account can write, applications cannot."""
 
     name: str
     server_uuid: str
 
     @property
     def sentence(self) -> str:
-        return f"let only the administrator write on {self.name}"
+        return f"allow only the administration account to write on {self.name}"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -38,19 +39,19 @@ class CreateSchema:
 
 @dataclasses.dataclass(frozen=True)
 class Disarm:
-    """Source side off, on a server that is not the primary and where no client waits: ON blocks its applier."""
+    """Disable source-side semi-sync on a replica where no client is waiting. If enabled, it blocks the applier."""
 
     name: str
     server_uuid: str
 
     @property
     def sentence(self) -> str:
-        return f"switch the source side of semi-sync off on {self.name}: it is not the primary"
+        return f"disable source-side semi-sync on {self.name}: it is not the primary"
 
 
 @dataclasses.dataclass(frozen=True)
 class StopAcknowledging:
-    """Replica side off, and the receiver restarted: a running one goes on acknowledging."""
+    """Disable replica-side semi-sync and restart the receiver, which would otherwise keep acknowledging."""
 
     name: str
     server_uuid: str
@@ -59,12 +60,12 @@ class StopAcknowledging:
 
     @property
     def sentence(self) -> str:
-        return f"{self.name} stops acknowledging: {self.why}"
+        return f"disable replica-side semi-sync on {self.name}: {self.why}"
 
 
 @dataclasses.dataclass(frozen=True)
 class LockOut:
-    """On the primary: lock replication accounts and end their dump threads. Only unclaimed accounts."""
+    """On the primary, lock unclaimed replication accounts and kill their dump threads."""
 
     name: str
     server_uuid: str
@@ -85,12 +86,12 @@ class Readmit:
 
     @property
     def sentence(self) -> str:
-        return f"unlock {self.account} on {self.name}, so that {self.member} can follow"
+        return f"unlock {self.account} on {self.name}, so that {self.member} can replicate"
 
 
 @dataclasses.dataclass(frozen=True)
 class Clone:
-    """Replace all data of a server by a donor's. ``wipes``: what is thrown away for it, empty for an empty server."""
+    """Replace a server's data with a donor's. ``wipes`` describes what is overwritten; "" for an empty server."""
 
     name: str
     server_uuid: str
@@ -102,13 +103,13 @@ class Clone:
 
     @property
     def sentence(self) -> str:
-        lost = f", throwing away {self.wipes} (it is named expendable)" if self.wipes else ""
+        lost = f", overwriting {self.wipes} (it is listed in expendable)" if self.wipes else ""
         return f"clone {self.name} from {self.donor}{lost}"
 
 
 @dataclasses.dataclass(frozen=True)
 class Repoint:
-    """``wait``: until the receiver is connected."""
+    """Re-point a replica to the primary. ``wait``: wait until the receiver is connected."""
 
     name: str
     server_uuid: str
@@ -120,7 +121,7 @@ class Repoint:
 
     @property
     def sentence(self) -> str:
-        return f"{self.name} follows {self.primary} as {self.user}: {self.why}"
+        return f"re-point {self.name} to {self.primary} as {self.user}: {self.why}"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -153,8 +154,10 @@ class SetAside:
 
 @dataclasses.dataclass(frozen=True)
 class GoOnline:
-    """offline_mode off, on a fenced server that is read-only: a replica once it follows, the primary before anybody can
-    follow it."""
+    """Clear offline_mode on a fenced, read-only server.
+
+    On a replica this happens once it replicates from the primary; on the primary, before any replica can connect.
+    """
 
     name: str
     server_uuid: str
@@ -162,8 +165,8 @@ class GoOnline:
 
     @property
     def sentence(self) -> str:
-        why = "it is the primary" if self.name == self.primary else f"it follows {self.primary}"
-        return f"lift the fence of {self.name} (offline_mode off): {why}"
+        why = "it is the primary" if self.name == self.primary else f"it replicates from {self.primary}"
+        return f"unfence {self.name} (offline_mode off): {why}"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -179,8 +182,11 @@ class StartThreads:
 
 @dataclasses.dataclass(frozen=True)
 class StopThreads:
-    """Applier and receiver off. ``clients``: how many acknowledgers must be attached to the primary, this one counted,
-    so that its commits go on without it; 0 when nobody counts on it."""
+    """Stop the applier and the receiver.
+
+    ``clients``: how many semi-sync replicas, including this one, must be connected to the primary so that its commits
+    continue without it; 0 if no commit depends on this replica.
+    """
 
     name: str
     server_uuid: str
@@ -194,7 +200,7 @@ class StopThreads:
 
 @dataclasses.dataclass(frozen=True)
 class WaitVerified:
-    """It was rewound, and its own host compares it with the primary."""
+    """Wait for the consistency check that a rewound server's own host runs against the primary."""
 
     name: str
     server_uuid: str
@@ -202,7 +208,7 @@ class WaitVerified:
 
     @property
     def sentence(self) -> str:
-        return f"wait until {self.name}, which was rewound, is found equal to {self.primary}"
+        return f"wait until the rewound server {self.name} is verified against {self.primary}"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -218,9 +224,9 @@ class WaitConnected:
 
 @dataclasses.dataclass(frozen=True)
 class WaitReceived:
-    """Wait until a replica holds what the primary has executed now: before that its ACK only delays commits.
+    """Wait until a replica has received what the primary has executed. Until then its ACKs would only delay commits.
 
-    ``applied``: until it has executed it, too: before that a failover to it would take as long.
+    ``applied``: also wait until it has executed that. Until then a failover to it would take as long.
     """
 
     name: str
@@ -237,19 +243,19 @@ class WaitReceived:
 
 @dataclasses.dataclass(frozen=True)
 class Acknowledge:
-    """Replica side on, and the receiver restarted. Only for a registered server, or before anybody is registered."""
+    """Enable replica-side semi-sync and restart the receiver. Only if registered, or before the first registration."""
 
     name: str
     server_uuid: str
 
     @property
     def sentence(self) -> str:
-        return f"{self.name} acknowledges"
+        return f"enable replica-side semi-sync on {self.name}"
 
 
 @dataclasses.dataclass(frozen=True)
 class Arm:
-    """The whole source side on the primary: k, no time-out, AFTER_SYNC, and on."""
+    """Enable source-side semi-sync on the primary: k acknowledgements, AFTER_SYNC, no timeout."""
 
     name: str
     server_uuid: str
@@ -258,16 +264,17 @@ class Arm:
     @property
     def sentence(self) -> str:
         return (
-            f"{self.name} waits for {self.k} acknowledgement{'s' if self.k != 1 else ''}, AFTER_SYNC, without time-out"
+            f"make {self.name} wait for {self.k} acknowledgement{'s' if self.k != 1 else ''} (AFTER_SYNC, no timeout)"
         )
 
 
 @dataclasses.dataclass(frozen=True)
 class WriteTerm:
-    """Append a term row, once the holders have received everything the primary has committed.
+    """Append a membership record, once ``holders`` have received everything that the primary has committed.
 
-    ``row.no_tx_base`` is what was observed; the doer reads the counter before and after that wait, and writes only if
-    it stood still. ``holders``: names; those of ``row`` that must hold everything.
+    ``row.no_tx_base`` is the observed counter of unacknowledged commits. The executor reads it before and after that
+    wait, and writes only if it is unchanged. ``holders``: the names of the members of ``row`` that must have
+    everything.
     """
 
     name: str
@@ -279,8 +286,8 @@ class WriteTerm:
     @property
     def sentence(self) -> str:
         return (
-            f"once {', '.join(self.holders)} received all that {self.name} committed, write"
-            f" term {self.row.term}.{self.row.revision}: {self.what}"
+            f"once {', '.join(self.holders)} received all commits of {self.name}, write"
+            f" membership record {self.row.term}.{self.row.revision}: {self.what}"
         )
 
 
@@ -291,7 +298,7 @@ class AllowWrites:
 
     @property
     def sentence(self) -> str:
-        return f"{self.name} takes writes"
+        return f"allow writes on {self.name}"
 
 
 Step = Union[

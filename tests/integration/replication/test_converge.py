@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Convergence on real mysqld: act, then ask the servers by queries of the test's own."""
+"""Convergence on real servers, verified with independent queries."""
 
 from __future__ import annotations
 
@@ -71,7 +71,7 @@ def refusal(call: Any) -> dict[str, Any]:
 
 
 class Writer:
-    """An application: inserts numbered rows and knows which of them were acknowledged."""
+    """An application that inserts numbered rows and records which of them were acknowledged."""
 
     def __init__(self, server: Any) -> None:
         self.server = server
@@ -107,7 +107,7 @@ class Writer:
         self._thread.join(10)
 
 
-# --- from nothing ----------------------------------------------------------------------------------------------------
+# --- from empty servers ----------------------------------------------------------------------------------------------
 def test_three_empty_servers_become_lossless_and_a_second_run_changes_nothing(fresh: Any) -> None:
     cluster = fresh(3)
     s1, s2, s3 = cluster.servers
@@ -128,7 +128,7 @@ def test_three_empty_servers_become_lossless_and_a_second_run_changes_nothing(fr
     assert int(s1.status("Rpl_semi_sync_source_yes_tx")) >= 3
 
 
-def test_a_fresh_cluster_takes_the_primary_asked_for_and_refuses_while_a_member_is_silent(fresh: Any) -> None:
+def test_new_cluster_uses_the_requested_primary_and_needs_every_member_reachable(fresh: Any) -> None:
     cluster = fresh(3)
     s1, s2, s3 = cluster.servers
     s3.kill()
@@ -136,15 +136,15 @@ def test_a_fresh_cluster_takes_the_primary_asked_for_and_refuses_while_a_member_
     s3.start()
     cluster.converge(primary="s2")
     assert_lossless(s2, [s1, s3])
-    assert not cluster.converge(primary="s1").changed, "the wish moved a primary that observation names"
+    assert not cluster.converge(primary="s1").changed, "the option moved an existing primary"
 
 
-def test_killed_after_any_step_it_converges_when_run_again(fresh: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_convergence_killed_after_any_step_converges_when_repeated(fresh: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication import effects
 
     cluster = fresh(3)
     s1, s2, s3 = cluster.servers
-    real = effects.Procedure.do
+    real = effects.StepExecutor.do
     runs = 0
 
     class Killed(BaseException):
@@ -154,7 +154,7 @@ def test_killed_after_any_step_it_converges_when_run_again(fresh: Any, monkeypat
         real(self, step, situation)
         raise Killed
 
-    monkeypatch.setattr(effects.Procedure, "do", once)
+    monkeypatch.setattr(effects.StepExecutor, "do", once)
     while True:
         runs += 1
         try:
@@ -217,7 +217,7 @@ def test_stopped_replicas_are_started_and_lose_no_relay_log(fresh: Any) -> None:
     assert s2.value("(SELECT COUNT(*) FROM app.t)") == 2
 
 
-def test_a_drifted_replica_with_unapplied_relay_logs_is_configured_anew_without_losing_them(fresh: Any) -> None:
+def test_drifted_replica_is_reconfigured_without_losing_unapplied_relay_logs(fresh: Any) -> None:
     cluster = fresh(3)
     s1, s2, s3 = cluster.servers
     cluster.converge()
@@ -253,7 +253,7 @@ def test_a_drifted_replica_with_unapplied_relay_logs_is_configured_anew_without_
         (2, "SET GLOBAL rpl_semi_sync_replica_enabled = OFF"),
     ],
 )
-def test_a_semi_sync_setting_that_was_changed_by_hand_is_put_right(lossless: Any, server: int, drift: str) -> None:
+def test_manually_changed_semi_sync_setting_is_corrected(lossless: Any, server: int, drift: str) -> None:
     s1, s2, s3 = lossless.servers
     lossless.servers[server - 1].sql(drift)
     assert lossless.converge(check=True).changed
@@ -263,7 +263,7 @@ def test_a_semi_sync_setting_that_was_changed_by_hand_is_put_right(lossless: Any
 
 
 def test_replicas_take_a_changed_password_and_never_a_wrong_one(fresh: Any) -> None:
-    """With a wrong one a convergence would cut off one healthy replica after the other."""
+    """With a wrong password, a convergence would disconnect one healthy replica after another."""
     cluster = fresh(3)
     s1, s2, s3 = cluster.servers
     cluster.converge()
@@ -278,7 +278,7 @@ def test_replicas_take_a_changed_password_and_never_a_wrong_one(fresh: Any) -> N
     assert not cluster.converge(password="changed-Password-1").changed
 
 
-def test_commits_that_went_unacknowledged_are_proven_before_the_term_says_so(lossless: Any) -> None:
+def test_unacknowledged_commits_are_replicated_before_the_new_record_is_written(lossless: Any) -> None:
     s1, s2, s3 = lossless.servers
     before = int(s1.status("Rpl_semi_sync_source_no_tx"))
     s1.sql("SET GLOBAL rpl_semi_sync_source_timeout = 10")
@@ -327,7 +327,7 @@ def test_the_cluster_grows_and_shrinks_under_writes(fresh: Any) -> None:
     assert set(writer.acknowledged) <= {row["id"] for row in s3.sql("SELECT id FROM app.t")}
 
 
-def test_a_dead_server_is_taken_out_and_with_k_equal_n_nobody_is(fresh: Any) -> None:
+def test_dead_replica_is_deregistered_unless_k_equals_n(fresh: Any) -> None:
     cluster = fresh(3)
     s1, s2, s3 = cluster.servers
     cluster.converge(k=2)
@@ -345,8 +345,8 @@ def test_a_dead_server_is_taken_out_and_with_k_equal_n_nobody_is(fresh: Any) -> 
     assert_lossless(s1, [s2, s3])
 
 
-# --- restarts and returns --------------------------------------------------------------------------------------------
-def test_the_primary_is_armed_again_after_its_crash_with_a_commit_that_nobody_acknowledged(fresh: Any) -> None:
+# --- restarts and rejoins --------------------------------------------------------------------------------------------
+def test_semi_sync_is_enabled_again_after_a_crash_with_an_unacknowledged_commit(fresh: Any) -> None:
     cluster = fresh(3)
     s1, s2, s3 = cluster.servers
     cluster.converge()
@@ -354,11 +354,11 @@ def test_the_primary_is_armed_again_after_its_crash_with_a_commit_that_nobody_ac
     for server in (s2, s3):
         server.sql("STOP REPLICA IO_THREAD")
 
-    def insert_that_nobody_acknowledges() -> None:
+    def insert_unacknowledged() -> None:
         with pytest.raises(pymysql.err.MySQLError):
             s1.sql("INSERT INTO app.t VALUES (101)")
 
-    waiting = threading.Thread(target=insert_that_nobody_acknowledges)
+    waiting = threading.Thread(target=insert_unacknowledged)
     waiting.start()
     eventually(lambda: s1.status("Rpl_semi_sync_source_wait_sessions") == "1")
     s1.kill()
@@ -380,7 +380,7 @@ def test_the_primary_is_armed_again_after_its_crash_with_a_commit_that_nobody_ac
     kinds = [s["step"] for s in report.steps]
     assert kinds[-1] == "AllowWrites"
     assert kinds.index("Arm") < kinds.index("WriteTerm") < kinds.index("AllowWrites")
-    # 101 is on the primary after crash recovery, so it has to be everywhere before anybody reads on.
+    # Crash recovery committed row 101 on the primary, so every replica must have it before clients continue.
     for server in cluster.servers:
         assert {row["id"] for row in server.sql("SELECT id FROM app.t")} == {1, 101}
     assert not cluster.converge().changed
@@ -489,7 +489,7 @@ def test_two_runs_exclude_each_other_and_a_dead_holder_lets_go(lossless: Any) ->
     assert_lossless(s1, [s2, s3])
 
 
-def test_a_server_of_nobody_that_acknowledges_on_an_account_of_ours_is_locked_out(fresh: Any) -> None:
+def test_unregistered_server_that_acknowledges_with_our_account_is_locked_out(fresh: Any) -> None:
     cluster = fresh(4)
     s1, s2, s3, s4 = cluster.servers
     cluster.converge([s1, s2, s3])

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Servers whose owner has set something for all sessions: the collection's own rest on none of it."""
+"""Servers with unusual global session defaults, on which the collection's sessions must not depend."""
 
 from __future__ import annotations
 
@@ -29,8 +29,9 @@ HOSTILE = {
 
 
 OF_THE_PRIMARY = {**HOSTILE, "transaction_read_only": "1", "max_execution_time": "0"}
-"""MySQL's own receivers inherit some, too, and end: on a replica with the first, and with error 3024 where their source
-allows a SELECT 1 ms and is busy."""
+"""MySQL's own receivers also inherit some of these, and stop: with the first on a replica, and with error 3024 if their
+source limits a SELECT to 1 ms and is busy.
+"""
 
 
 @pytest.fixture
@@ -54,7 +55,7 @@ def connect(cluster: Any, server: scratch.Server, **settings: Any) -> Session:
     return Session.connect(server.name, server.address, 33062, cluster.login, within=5, settings=settings)
 
 
-def test_a_session_inherits_nothing_that_statements_rest_on(hostile: Any) -> None:
+def test_session_inherits_no_setting_that_statements_depend_on(hostile: Any) -> None:
     shown = ", ".join(f"@@SESSION.{name} AS {name}" for name in session_variables.VARIABLES)
     for server in hostile.servers:
         session = connect(hostile, server)
@@ -68,7 +69,7 @@ def test_a_heartbeat_returns_only_when_it_was_acknowledged(hostile: Any) -> None
     primary, *replicas = hostile.servers
     session = connect(hostile, primary)
     schema.write_heartbeat(session, 1, within=5)
-    # Opened before: their sessions would inherit, too, that nothing is committed.
+    # Connect first: new sessions would also inherit the setting that commits nothing.
     stopping = [connect(hostile, replica) for replica in replicas]
     for replica in stopping:
         replica.execute("STOP REPLICA IO_THREAD", within=5)
@@ -86,7 +87,7 @@ def test_a_second_convergence_finds_nothing_to_do(hostile: Any) -> None:
     assert not hostile.converge().steps
 
 
-def test_a_receiver_that_gives_up_one_day_is_mended_once(lossless: Any) -> None:
+def test_receiver_with_limited_retries_is_reconfigured_once(lossless: Any) -> None:
     replica = lossless.servers[1]
     assert replica.replica()["Source_Retry_Count"] == 4294967295
     replica.sql(

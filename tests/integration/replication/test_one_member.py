@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Operations on one member of real servers, under writes; then asked with queries of the test's own."""
+"""Operations on one member of a real cluster under writes, verified with independent queries."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def threads(server: Any) -> tuple[str, str]:
 
 @contextmanager
 def paused(server: Any) -> Iterator[None]:
-    """The server's process stands still: its host answers, and it says nothing."""
+    """Suspend the server's process: its host stays reachable, but mysqld does not respond."""
     docker("pause", server.container)
     try:
         yield
@@ -98,14 +98,14 @@ def test_taken_out_stopped_and_brought_back_under_writes(lossless: Any) -> None:
     s1.sql("DROP DATABASE app")
 
 
-def test_a_member_that_gives_no_answer_is_taken_out_and_can_not_acknowledge_when_it_wakes_up(lossless: Any) -> None:
+def test_hung_member_is_taken_out_and_cannot_acknowledge_when_it_resumes(lossless: Any) -> None:
     s1, _s2, s3 = lossless.servers
     with paused(s3):
         lossless.maintain(TAKE_OUT, "s3", "it hangs")
         assert acknowledgers(s1) == {"s2"}
         assert locked(s1, 3)
         assert refused(lossless, BRING_BACK, "s3") == {"member_does_not_answer"}
-    # Its replica side is still on, and it tries; the lock keeps it away.
+    # Replica-side semi-sync is still enabled and it keeps reconnecting, but its account is locked.
     eventually(lambda: s3.replica()["Last_IO_Errno"] != 0)
     assert s3.variable("rpl_semi_sync_replica_enabled") == "ON"
     assert s1.status("Rpl_semi_sync_source_clients") == "1"
@@ -113,7 +113,7 @@ def test_a_member_that_gives_no_answer_is_taken_out_and_can_not_acknowledge_when
     assert_whole(lossless)
 
 
-def test_what_would_hold_writes_or_lose_something_is_refused_and_nothing_is_changed(lossless: Any) -> None:
+def test_operation_that_would_block_writes_or_lose_data_is_refused(lossless: Any) -> None:
     s1, s2, s3 = lossless.servers
     before = everything(lossless.servers)
     for operation in (TAKE_OUT, STOP, REPOINT, START):
@@ -125,22 +125,22 @@ def test_what_would_hold_writes_or_lose_something_is_refused_and_nothing_is_chan
         assert refused(lossless, operation, "s3") == {"too_few_acknowledgers"}
     assert lossless.maintain(START, "s2").changed
     s3.sql("STOP REPLICA", "SET GLOBAL super_read_only=OFF", "CREATE DATABASE mine", "SET GLOBAL super_read_only=ON")
-    (surplus,) = str(executed(s3) - executed(s1)).splitlines()
+    (errant_gtid,) = str(executed(s3) - executed(s1)).splitlines()
     for operation in (BRING_BACK, REPOINT, START):
         assert refused(lossless, operation, "s3") == {"errant_transactions"}
-    # A person decides about it: its effect goes there, and the others take its name for nothing.
+    # An operator resolves it: its change is reverted there, and the others get an empty transaction for its GTID.
     s3.sql("SET GLOBAL super_read_only=OFF", "SET sql_log_bin=0", "DROP DATABASE mine", "SET GLOBAL super_read_only=ON")
-    s1.sql(f"SET gtid_next='{surplus}'", "BEGIN", "COMMIT", "SET gtid_next=AUTOMATIC")
+    s1.sql(f"SET gtid_next='{errant_gtid}'", "BEGIN", "COMMIT", "SET gtid_next=AUTOMATIC")
     assert lossless.maintain(START, "s3").changed
     assert_whole(lossless)
 
 
-def test_a_lost_replica_is_pointed_at_the_primary_and_keeps_what_it_received(lossless: Any) -> None:
+def test_replica_with_the_wrong_source_is_repointed_and_keeps_its_relay_log(lossless: Any) -> None:
     s1, s2, s3 = lossless.servers
     s1.sql("CREATE DATABASE lost", "CREATE TABLE lost.t (id INT PRIMARY KEY)")
     caught_up(s1, s3)
     with s3.connected() as holder, holder.cursor() as cursor:
-        # The applier waits for a lock, so that what comes is received and not applied.
+        # The applier waits for a lock, so new transactions are received but not applied.
         cursor.execute("LOCK TABLES lost.t READ")
         s1.sql("INSERT INTO lost.t VALUES (1), (2)")
         eventually(lambda: executed(s1) <= executed(s3) | GtidSet.parse(s3.replica()["Retrieved_Gtid_Set"]))
@@ -159,7 +159,7 @@ def test_a_lost_replica_is_pointed_at_the_primary_and_keeps_what_it_received(los
     s1.sql("DROP DATABASE lost")
 
 
-def test_the_module_says_in_check_mode_what_it_does_then(lossless: Any) -> None:
+def test_check_mode_plan_matches_the_real_run(lossless: Any) -> None:
     before = everything(lossless.servers)
 
     def call(state: str, *, check: bool = False) -> Call:

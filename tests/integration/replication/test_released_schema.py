@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The schema ``lossless_ha`` of a release, as its servers have it, is read and written by this one."""
+"""This version reads and writes the schema ``lossless_ha`` as each earlier release created it."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ RELEASES = sorted((Path(__file__).parents[2] / "unit/released").glob("*.tgz"))
 
 
 @pytest.mark.parametrize("release", RELEASES, ids=lambda path: path.stem)
-def test_its_rows_are_read_and_new_ones_stand_beside_them(release: Path, fresh: Any) -> None:
+def test_released_rows_are_read_and_new_rows_are_appended(release: Path, fresh: Any) -> None:
     cluster = fresh(1)
     (server,) = cluster.servers
     server.sql("SET GLOBAL super_read_only = OFF", "SET GLOBAL read_only = OFF")

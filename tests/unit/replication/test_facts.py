@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What convergence asks a server, in the words of that server."""
+"""Reading the facts for convergence, with the statements of each server version."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session i
 
 
 class Server:
-    """A connection that replaced a broken one: nobody has observed through it yet."""
+    """A connection that replaced a broken one, and has not been used for a poll yet."""
 
     dialect = None
 
@@ -27,11 +27,11 @@ class Server:
 @pytest.mark.parametrize(
     ("version", "statement"), [("8.0.33", "SHOW MASTER STATUS"), ("8.4.2", "SHOW BINARY LOG STATUS")]
 )
-def test_databases_that_the_binary_log_leaves_out(version: str, statement: str) -> None:
+def test_binlog_filters_are_read(version: str, statement: str) -> None:
     server: Any = Server(version, statement)
     assert facts._binlog_filters(server, 1.0) == ("binlog_do_db=a,b",)
 
 
-def test_a_server_without_a_binary_log_filters_nothing() -> None:
+def test_server_without_a_binlog_has_no_filters() -> None:
     server: Any = Server("8.0.33", "", errno=1381)
     assert facts._binlog_filters(server, 1.0) == ()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Lifting a fence: every guard, on the connection that acts, each of which must be able to stop it."""
+"""Unfencing a server: each precondition is rechecked on the acting connection, and can stop the step."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ import pytest
 sys.path.insert(0, str(Path(__file__).parent))
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import Means, Procedure
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import Means, StepExecutor
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.steps import GoOnline
-from world import lossless, uuid, wish
+from world import desired_state, lossless, uuid
 
 
 class Server:
-    """Both what a pool gives and what it gives it for. It says what its fields say."""
+    """A fake that is both pool and session, and reports the values of its fields."""
 
     def __init__(self, number: int) -> None:
         self.name = f"s{number}"
@@ -55,13 +55,13 @@ def lift(server: Server, number: int, **fields: Any) -> None:
     world.hosts[number].writable = False
     for name, value in fields.items():
         setattr(server, name, value)
-    wanted = wish((1, 2, 3))
-    procedure = Procedure(server, wanted, Means())  # type: ignore[arg-type]
-    procedure.do(GoOnline(server.name, uuid(number), "s1"), world.look(wanted))
+    desired = desired_state((1, 2, 3))
+    procedure = StepExecutor(server, desired, Means())  # type: ignore[arg-type]
+    procedure.do(GoOnline(server.name, uuid(number), "s1"), world.observe(desired))
 
 
 @pytest.mark.parametrize("number", [1, 2])
-def test_a_closed_server_is_let_go(number: int) -> None:
+def test_read_only_server_is_brought_online(number: int) -> None:
     server = Server(number)
     lift(server, number)
     assert server.said == ["SET GLOBAL offline_mode = OFF"]
@@ -80,7 +80,7 @@ def test_a_closed_server_is_let_go(number: int) -> None:
         (1, {"revision": 2}, "situation_changed"),
     ],
 )
-def test_what_changed_meanwhile_stops_it(number: int, fields: dict[str, Any], code: str) -> None:
+def test_changed_state_stops_unfencing(number: int, fields: dict[str, Any], code: str) -> None:
     server = Server(number)
     with pytest.raises(HaError) as caught:
         lift(server, number, **fields)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What the options of modules say about passwords and deadlines arrives where it is meant."""
+"""The modules' password and timeout options reach the right fields."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from ansible_collections.lossless.mysql_ha.plugins.modules import mysql_member, 
 CLONE = CloneLogin("lossless_clone", "")
 
 
-def test_nothing_given_means_the_defaults() -> None:
+def test_omitted_options_give_the_defaults() -> None:
     member, replication = (
         {name: option.get("default") for name, option in module.SPEC.items()}
         for module in (mysql_member, mysql_replication)
@@ -18,7 +18,7 @@ def test_nothing_given_means_the_defaults() -> None:
     assert Means.of(member) == Means.of(replication, CLONE) == Means()
 
 
-def test_each_deadline_is_its_own() -> None:
+def test_each_timeout_option_sets_its_own_field() -> None:
     names = ("statement_timeout", "receiver_timeout", "stall_timeout", "clone_timeout", "restart_timeout")
     given = {"replication_password": "canary", **{name: float(number) for number, name in enumerate(names)}}
     assert Means.of(given, CLONE) == Means(

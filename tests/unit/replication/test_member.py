@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Operations on one member, against the simulated cluster and an adversary who commits and kills at will."""
+"""Operations on one member, on the simulated cluster with an adversary that commits and kills the run at any point."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.memb
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.plan import Settled
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import TermRow
-from world import World, account, lossless, uuid, wish
+from world import World, account, desired_state, lossless, uuid
 
 Adversary = Callable[[int], int]
 Decide = Callable[[Request, Any, Any], Any]
@@ -43,7 +43,7 @@ def in_force(world: World) -> TermRow:
 
 
 def check(world: World) -> None:
-    """The promise, and what an operation on a member has to keep at every moment besides."""
+    """Check the zero-loss guarantee, and the other invariants of a member operation."""
     world.check()
     row = in_force(world)
     registered = {m.server_uuid for m in row.acknowledgers}
@@ -53,22 +53,22 @@ def check(world: World) -> None:
     assert held[row.k - 1] >= world.acknowledged, (
         f"acknowledged {world.acknowledged}, the registered of row {row.revision} hold {held}, k={row.k}"
     )
-    assert not world.blocked, "a client waits for an acknowledgement that nobody can give"
+    assert not world.blocked, "a client waits for an acknowledgement that no replica can send"
 
 
 def run(
-    world: World, request: Request, kills: Any = (), decide: Decide = operations.next_step, wanted: Any = None
+    world: World, request: Request, kills: Any = (), decide: Decide = operations.next_step, desired: Any = None
 ) -> Any:
-    """Do it; between any two effects a client commits and the invariants are checked. ``kills``: see test_plan.run."""
-    wanted = wanted or wish(world.hosts)
+    """Run the operation, with a commit and an invariant check between any two effects. ``kills``: see test_plan.run."""
+    desired = desired or desired_state(world.hosts)
     count = 0
     done: list[Any] = []
     for _turn in range(60):
-        decision = decide(request, world.look(wanted), wanted)
+        decision = decide(request, world.observe(desired), desired)
         if isinstance(decision, (Settled, Refusal)):
             return decision, done
         done.append(decision)
-        for _effect in world.effects(decision, wanted):
+        for _effect in world.effects(decision, desired):
             check(world)
             world.application()
             check(world)
@@ -91,7 +91,7 @@ def taken_out(count: int, k: int, number: int, choose: Adversary = lambda n: 0) 
     return world
 
 
-# --- situations: a world, the operation, and what holds afterwards ---------------------------------------------------
+# --- scenarios: a cluster, the operation, and the check of the result ------------------------------------------------
 def _out(world: World, number: int, n: int) -> None:
     row = in_force(world)
     entry = next(m for m in row.members if m.server_uuid == uuid(number))
@@ -111,14 +111,14 @@ def out_attached(choose: Adversary) -> Any:
 
     def holds() -> None:
         _out(world, 3, 2)
-        assert world.hosts[3] in world.attached(), "it follows on, without acknowledging"
+        assert world.hosts[3] in world.attached(), "it keeps replicating, without acknowledging"
         assert account(3) not in world.locked
 
     return world, Request(TAKE_OUT, "s3", "new disk"), holds
 
 
 def out_unreachable(choose: Adversary) -> Any:
-    """Only we do not reach it: it is attached and acknowledges."""
+    """The member is unreachable from the control host only: it replicates and acknowledges."""
     world = lossless(4, 2, choose=choose)
     world.hosts[3].silent = True
 
@@ -142,13 +142,13 @@ def out_of_two(choose: Adversary) -> Any:
     return world, Request(TAKE_OUT, "s2", "new disk"), lambda: _out(world, 2, 1)
 
 
-def out_while_another_is_silent(choose: Adversary) -> Any:
+def out_while_another_is_unreachable(choose: Adversary) -> Any:
     world = lossless(5, 2, choose=choose)
     world.hosts[4].silent = True
 
     def holds() -> None:
         _out(world, 3, 3)
-        assert world.locked == set(), "the account of who stays is not touched"
+        assert world.locked == set(), "the account of a remaining member is unchanged"
 
     return world, Request(TAKE_OUT, "s3", "new disk"), holds
 
@@ -159,7 +159,7 @@ def back_attached(choose: Adversary) -> Any:
 
 
 def back_after_a_restart(choose: Adversary) -> Any:
-    """It was taken out while it was silent; it is back, and locked out, and lacks much."""
+    """The member was taken out while unreachable. It is back, locked out, and far behind."""
     world = lossless(4, 1, choose=choose)
     lost = world.hosts[3]
     lost.silent, lost.receiver = True, "OFF"
@@ -170,8 +170,8 @@ def back_after_a_restart(choose: Adversary) -> Any:
     return world, Request(BRING_BACK, "s3"), lambda: _in(world, 3, 3)
 
 
-def back_that_never_knew(choose: Adversary) -> Any:
-    """It was cut off from us alone: it is locked out and still believes that it acknowledges."""
+def back_with_semi_sync_still_enabled(choose: Adversary) -> Any:
+    """The member was partitioned from the control host only: it is locked out, with semi-sync still enabled."""
     world = lossless(4, 1, choose=choose)
     world.hosts[3].silent = True
     run(world, Request(TAKE_OUT, "s3", "new disk"))
@@ -190,7 +190,7 @@ def repointed(choose: Adversary) -> Any:
 
 
 def repointed_from_nowhere(choose: Adversary) -> Any:
-    """Nobody's replica any more, and never registered to acknowledge."""
+    """The member has no source, and was never registered as a semi-sync replica."""
     world = taken_out(4, 1, 3, choose)
     lost = world.hosts[3]
     lost.source, lost.login, lost.receiver, lost.applier, lost.replica_enabled = 0, "", "OFF", "OFF", True
@@ -204,7 +204,7 @@ def repointed_from_nowhere(choose: Adversary) -> Any:
 
 
 def started(choose: Adversary) -> Any:
-    """After a restart: no thread runs, and its file says that it does not acknowledge."""
+    """After a restart no thread runs, and its configuration file disables semi-sync."""
     world = lossless(4, 1, choose=choose)
     host = world.hosts[3]
     host.receiver, host.applier, host.replica_enabled, host.replica_active = "OFF", "OFF", False, False
@@ -247,10 +247,10 @@ SITUATIONS = (
     out_unreachable,
     out_dead,
     out_of_two,
-    out_while_another_is_silent,
+    out_while_another_is_unreachable,
     back_attached,
     back_after_a_restart,
-    back_that_never_knew,
+    back_with_semi_sync_still_enabled,
     repointed,
     repointed_from_nowhere,
     started,
@@ -261,7 +261,7 @@ SITUATIONS = (
 
 
 @pytest.mark.parametrize("start", SITUATIONS, ids=lambda s: s.__name__)
-def test_it_is_done_keeps_the_promise_at_every_effect_and_a_second_run_changes_nothing(start: Any) -> None:
+def test_operation_keeps_the_guarantee_at_every_effect_and_is_idempotent(start: Any) -> None:
     world, request, holds = start(lambda n: 0)
     decision, done = run(world, request)
     assert isinstance(decision, Settled), decision
@@ -271,7 +271,7 @@ def test_it_is_done_keeps_the_promise_at_every_effect_and_a_second_run_changes_n
 
 
 @pytest.mark.parametrize("start", SITUATIONS, ids=lambda s: s.__name__)
-def test_killed_after_every_single_effect_it_converges_by_running_again(start: Any) -> None:
+def test_operation_killed_after_each_effect_converges_when_repeated(start: Any) -> None:
     kill = effects = 1
     while kill <= effects:
         world, request, holds = start(lambda n: n - 1)
@@ -285,7 +285,7 @@ def test_killed_after_every_single_effect_it_converges_by_running_again(start: A
 @pytest.mark.parametrize("start", SITUATIONS, ids=lambda s: s.__name__)
 @settings(max_examples=15)
 @given(data=st.data())
-def test_killed_anywhere_by_an_adversary_it_ends_in_the_same_place(start: Any, data: Any) -> None:
+def test_operation_killed_anywhere_has_the_same_result(start: Any, data: Any) -> None:
     world, request, holds = start(lambda n: data.draw(st.integers(0, n - 1)) if n > 1 else 0)
     decision, _done = run(world, request, data.draw(st.lists(st.integers(1, 25), max_size=4)))
     assert isinstance(decision, Settled), decision
@@ -294,7 +294,7 @@ def test_killed_anywhere_by_an_adversary_it_ends_in_the_same_place(start: Any, d
 
 @settings(max_examples=60)
 @given(data=st.data())
-def test_any_operations_one_after_the_other_each_killed_anywhere_keep_the_promise(data: Any) -> None:
+def test_any_sequence_of_killed_operations_keeps_the_guarantee(data: Any) -> None:
     count = data.draw(st.integers(3, 5))
     world = lossless(count, data.draw(st.integers(1, count - 2)))
     world.choose = lambda n: data.draw(st.integers(0, n - 1)) if n > 1 else 0
@@ -312,24 +312,24 @@ def test_any_operations_one_after_the_other_each_killed_anywhere_keep_the_promis
 
 
 @pytest.mark.parametrize("start", SITUATIONS, ids=lambda s: s.__name__)
-def test_check_mode_predicts_the_steps_that_a_quiet_cluster_needs(start: Any) -> None:
+def test_check_mode_predicts_the_steps_on_an_idle_cluster(start: Any) -> None:
     world, request, _holds = start(lambda n: 0)
-    wanted = wish(world.hosts)
+    desired = desired_state(world.hosts)
     decide = functools.partial(operations.next_step, request)
-    predicted, end, _after = predict.plan(world.look(wanted), wanted, decide)
+    predicted, end, _after = predict.plan(world.observe(desired), desired, decide)
     assert isinstance(end, Settled)
     world.application = lambda: None  # type: ignore[method-assign]
     _decision, done = run(world, request)
 
-    def said(taken: Any) -> list[str]:
-        # How soon a receiver connects is not foreseen.
+    def sentences(taken: Any) -> list[str]:
+        # The prediction does not model how soon a receiver connects.
         return [f"{type(s).__name__} {s.name}" for s in taken if not isinstance(s, steps.WaitConnected)]
 
-    assert said(predicted) == said(done)
+    assert sentences(predicted) == sentences(done)
 
 
 @pytest.mark.parametrize("start", SITUATIONS, ids=lambda s: s.__name__)
-def test_nobody_but_the_member_and_the_primary_is_touched(start: Any) -> None:
+def test_only_the_member_and_the_primary_are_changed(start: Any) -> None:
     world, request, _holds = start(lambda n: 0)
     _decision, done = run(world, request)
     assert {s.name for s in done} <= {request.member, "s1"}
@@ -340,13 +340,13 @@ def test_nobody_but_the_member_and_the_primary_is_touched(start: Any) -> None:
 
 # --- mutants: each leaves out one check, and must be caught ----------------------------------------------------------
 def mutated(**methods: Any) -> Decide:
-    look = type("Mutant", (operations._MemberLook,), methods)
+    observe = type("Mutant", (operations._MemberPlanner,), methods)
 
-    def decide(request: Request, situation: Any, wanted: Any) -> Any:
-        known = operations._as_registered(request, situation, wanted)
+    def decide(request: Request, situation: Any, desired: Any) -> Any:
+        known = operations._as_registered(request, situation, desired)
         primary = plan.find_primary(situation, known)
         assert primary is not None
-        found = look(request, situation, known, primary)
+        found = observe(request, situation, known, primary)
         reasons = tuple(found.reasons())
         return Refusal(reasons) if reasons else found.decide()
 
@@ -354,7 +354,7 @@ def mutated(**methods: Any) -> Decide:
 
 
 def _row_first(self: Any, stay: Any, what: str) -> Any:
-    return self._row(stay, self._k, what) if len(stay) < len(self.registered) else None
+    return self._write_record(stay, self._k, what) if len(stay) < len(self.registered) else None
 
 
 def _readmit_first(self: Any) -> Any:
@@ -385,27 +385,27 @@ def stopped_at_k(choose: Adversary) -> Any:
     return world, Request(STOP, "s3"), None
 
 
-def _leave_whoever_stays(self: Any, stay: Any, what: str) -> Any:
-    """Without the look at how many are left."""
+def _leave_without_counting(self: Any, stay: Any, what: str) -> Any:
+    """Skip the check of how many replicas remain."""
     if len(stay) == len(self.registered):
         return None
-    accounts = self._unclaimed(stay)
+    accounts = self._unclaimed_accounts(stay)
     if accounts:
         return steps.LockOut(self.primary.name, self.primary.server_uuid, accounts, (self.request.member,))
-    return self._row(stay, self._k, what)
+    return self._write_record(stay, self._k, what)
 
 
 MUTANTS = {
-    "leaves the row while it can still acknowledge": (out_unreachable, {"_without": _row_first}),
-    "is unlocked while it may still acknowledge": (back_that_never_knew, {"_follow": _readmit_first}),
-    "acknowledges before the row counts it": (back_attached, {"_catch_up_applied": _acknowledge_first}),
-    "is taken out though fewer than k remain": (out_at_k, {"_without": _leave_whoever_stays}),
+    "is deregistered while it can still acknowledge": (out_unreachable, {"_record_without": _row_first}),
+    "is unlocked while it may still acknowledge": (back_with_semi_sync_still_enabled, {"_replicate": _readmit_first}),
+    "acknowledges before the record counts it": (back_attached, {"_catch_up_applied": _acknowledge_first}),
+    "is taken out though fewer than k remain": (out_at_k, {"_record_without": _leave_without_counting}),
     "is stopped though fewer than k remain attached": (stopped_at_k, {"_stop": _stop_at_once}),
 }
 
 
 @pytest.mark.parametrize("name", MUTANTS)
-def test_a_plan_that_leaves_out_a_check_is_caught(name: str) -> None:
+def test_mutant_without_a_check_is_caught(name: str) -> None:
     start, methods = MUTANTS[name]
 
     def caught(choose: Adversary) -> bool:
@@ -420,14 +420,14 @@ def test_a_plan_that_leaves_out_a_check_is_caught(name: str) -> None:
 
 
 @pytest.mark.parametrize("start", [out_at_k, stopped_at_k], ids=lambda s: s.__name__)
-def test_what_would_hold_the_writes_is_refused_and_nothing_is_done(start: Any) -> None:
+def test_operation_that_would_block_writes_is_refused_without_changes(start: Any) -> None:
     world, request, _holds = start(lambda n: 0)
     decision, done = run(world, request)
     assert (codes(decision), done) == ({"too_few_acknowledgers"}, [])
 
 
-def test_the_row_waits_for_all_acknowledgers_that_stay_and_for_a_locked_account() -> None:
-    world, request, _holds = out_while_another_is_silent(lambda n: 0)
+def test_record_waits_for_all_remaining_replicas_and_a_locked_account() -> None:
+    world, request, _holds = out_while_another_is_unreachable(lambda n: 0)
     _decision, done = run(world, request)
     assert [type(s).__name__ for s in done] == ["LockOut", "WriteTerm", "StopAcknowledging", "Readmit"]
     assert done[0].accounts == (account(3),)
@@ -435,7 +435,7 @@ def test_the_row_waits_for_all_acknowledgers_that_stay_and_for_a_locked_account(
     assert done[1].row.reason == "s3 out of service: new disk"
 
 
-def test_it_is_brought_back_only_when_it_has_applied_what_the_primary_committed() -> None:
+def test_bring_back_waits_until_the_member_has_applied_everything() -> None:
     world, request, _holds = back_after_a_restart(lambda n: 0)
     _decision, done = run(world, request)
     waits = [s for s in done if isinstance(s, steps.WaitReceived)]
@@ -445,7 +445,7 @@ def test_it_is_brought_back_only_when_it_has_applied_what_the_primary_committed(
 
 # --- refusals --------------------------------------------------------------------------------------------------------
 @pytest.mark.parametrize("operation", [TAKE_OUT, REPOINT, START, STOP])
-def test_the_primary_is_no_replica(operation: str) -> None:
+def test_operation_on_the_primary_is_refused(operation: str) -> None:
     decision, done = run(lossless(3), Request(operation, "s1"))
     assert (codes(decision), done) == ({"member_is_primary"}, [])
     assert "Switch over first" in decision.as_error().next_step
@@ -458,7 +458,7 @@ def test_the_primary_is_in_service_already() -> None:
 
 
 @pytest.mark.parametrize("operation", [BRING_BACK, REPOINT, START, STOP])
-def test_only_a_member_that_answers_can_be_changed(operation: str) -> None:
+def test_operation_on_an_unreachable_member_is_refused(operation: str) -> None:
     world = lossless(4)
     world.hosts[3].silent = True
     decision, done = run(world, Request(operation, "s3"))
@@ -466,7 +466,7 @@ def test_only_a_member_that_answers_can_be_changed(operation: str) -> None:
 
 
 @pytest.mark.parametrize("operation", [BRING_BACK, REPOINT, START])
-def test_a_member_with_a_surplus_is_not_let_in(operation: str) -> None:
+def test_member_with_errant_gtids_is_refused(operation: str) -> None:
     world = taken_out(4, 1, 3)
     world.hosts[3].errant = 2
     world.hosts[3].receiver = "OFF"
@@ -475,30 +475,32 @@ def test_a_member_with_a_surplus_is_not_let_in(operation: str) -> None:
 
 
 @pytest.mark.parametrize(("operation", "expected"), [(BRING_BACK, True), (REPOINT, True), (START, False)])
-def test_a_broken_applier_is_started_again_and_nothing_else(operation: str, expected: bool) -> None:
+def test_broken_applier_allows_only_start(operation: str, expected: bool) -> None:
     world = taken_out(4, 1, 3)
     world.hosts[3].broken = True
-    decision = operations.next_step(Request(operation, "s3"), world.look(wish(world.hosts)), wish(world.hosts))
+    decision = operations.next_step(
+        Request(operation, "s3"), world.observe(desired_state(world.hosts)), desired_state(world.hosts)
+    )
     if expected:
         assert codes(decision) == {"applier_broken"}
     else:
         assert isinstance(decision, steps.StartThreads)
 
 
-def test_a_member_that_lacks_what_is_purged_is_not_let_in() -> None:
+def test_member_that_needs_purged_binlogs_is_refused() -> None:
     world = taken_out(4, 1, 3)
     world.hosts[3].got, world.hosts[3].receiver, world.purged = 1, "OFF", 2
     assert codes(run(world, Request(BRING_BACK, "s3"))[0]) == {"purged_transactions_needed"}
 
 
-def test_an_empty_member_is_for_the_convergence() -> None:
+def test_empty_member_is_refused() -> None:
     world = taken_out(4, 1, 3)
     lost = world.hosts[3]
     lost.got, lost.source, lost.receiver, lost.applier = 0, 0, "OFF", "OFF"
     assert codes(run(world, Request(BRING_BACK, "s3"))[0]) == {"member_is_empty"}
 
 
-def test_start_does_not_fetch_from_a_stranger() -> None:
+def test_start_is_refused_with_the_wrong_source() -> None:
     world = lossless(4)
     world.hosts[3].source, world.hosts[3].receiver = 2, "OFF"
     assert codes(run(world, Request(START, "s3"))[0]) == {"not_following_primary"}
@@ -510,22 +512,22 @@ def test_a_member_that_shares_a_login_can_not_be_locked_out_alone() -> None:
     assert codes(run(world, Request(TAKE_OUT, "s3"))[0]) == {"login_not_its_own"}
 
 
-def test_a_member_that_no_row_counts_is_for_the_convergence() -> None:
+def test_unregistered_member_is_refused() -> None:
     world = lossless(4, members=(1, 2, 3))
     assert codes(run(world, Request(TAKE_OUT, "s4"))[0]) == {"member_not_registered"}
 
 
-def test_a_name_that_is_no_members() -> None:
+def test_unknown_member_is_refused() -> None:
     assert codes(run(lossless(3), Request(STOP, "s9"))[0]) == {"unknown_member"}
 
 
-def test_without_a_row_there_is_nobody_to_take_out() -> None:
+def test_take_out_is_refused_without_a_membership_record() -> None:
     world = lossless(3)
     world.log = [None] * len(world.log)
     assert "acknowledgers_unknown" in codes(run(world, Request(TAKE_OUT, "s3"))[0])
 
 
-def _silent_primary(world: World) -> None:
+def _unreachable_primary(world: World) -> None:
     world.p.silent = True
 
 
@@ -533,15 +535,15 @@ def _read_only(world: World) -> None:
     world.p.writable = False
 
 
-def _disarmed(world: World) -> None:
+def _semi_sync_disabled(world: World) -> None:
     world.p.source_enabled = False
 
 
-def _fewer(world: World) -> None:
+def _wait_count_lowered(world: World) -> None:
     world.p.wait_count = 1
 
 
-def _stranger(world: World) -> None:
+def _unregistered_replica(world: World) -> None:
     world.hosts[5].source, world.hosts[5].login, world.hosts[5].receiver = 1, account(5), "ON"
     world.hosts[5].applier, world.hosts[5].replica_enabled, world.hosts[5].replica_active = "ON", True, True
 
@@ -550,37 +552,37 @@ def _stranger(world: World) -> None:
 @pytest.mark.parametrize(
     ("spoil", "expected"),
     [
-        (_silent_primary, "primary_does_not_answer"),
+        (_unreachable_primary, "primary_does_not_answer"),
         (_read_only, "not_as_registered"),
-        (_disarmed, "not_as_registered"),
-        (_fewer, "not_as_registered"),
-        (_stranger, "not_as_registered"),
+        (_semi_sync_disabled, "not_as_registered"),
+        (_wait_count_lowered, "not_as_registered"),
+        (_unregistered_replica, "not_as_registered"),
     ],
     ids=lambda value: getattr(value, "__name__", None),
 )
-def test_only_beside_a_primary_that_is_as_its_row_says(operation: str, spoil: Any, expected: str) -> None:
+def test_operation_is_refused_if_the_primary_differs_from_the_record(operation: str, spoil: Any, expected: str) -> None:
     world = lossless(5, 2, members=(1, 2, 3, 4))
     spoil(world)
-    wanted = wish(world.hosts)
-    decision = operations.next_step(Request(operation, "s3"), world.look(wanted), wanted)
+    desired = desired_state(world.hosts)
+    decision = operations.next_step(Request(operation, "s3"), world.observe(desired), desired)
     if (operation, spoil) == (START, _read_only):
-        assert isinstance(decision, Settled), "a closed primary may wait for a receiver that is to be started"
+        assert isinstance(decision, Settled), "a read-only primary may be waiting for this receiver"
     else:
         assert codes(decision) == {expected}
 
 
-def test_a_receiver_is_started_for_a_primary_that_waits_for_it_to_take_writes() -> None:
+def test_start_is_allowed_for_a_read_only_primary_that_waits_for_the_receiver() -> None:
     world = lossless(3, 1)
     _read_only(world)
-    _disarmed(world)
+    _semi_sync_disabled(world)
     for number in (2, 3):
         world.hosts[number].receiver = "OFF"
-    wanted = wish(world.hosts)
-    decision = operations.next_step(Request(START, "s3"), world.look(wanted), wanted)
+    desired = desired_state(world.hosts)
+    decision = operations.next_step(Request(START, "s3"), world.observe(desired), desired)
     assert type(decision).__name__ == "StartThreads", decision
 
 
-# --- what it leaves to say -------------------------------------------------------------------------------------------
+# --- warnings --------------------------------------------------------------------------------------------------------
 @pytest.mark.parametrize(
     ("count", "k", "expected"),
     [
@@ -590,21 +592,21 @@ def test_a_receiver_is_started_for_a_primary_that_waits_for_it_to_take_writes() 
         (4, 1, ()),
     ],
 )
-def test_what_the_cluster_can_no_longer_bear_is_said(count: int, k: int, expected: tuple[str, ...]) -> None:
+def test_take_out_warns_of_reduced_fault_tolerance(count: int, k: int, expected: tuple[str, ...]) -> None:
     decision, _done = run(lossless(count, k), Request(TAKE_OUT, "s3"))
     assert len(decision.warnings) == len(expected)
     for warning, part in zip(decision.warnings, expected, strict=True):
         assert part in warning
 
 
-def test_that_an_account_of_another_may_be_locked_is_said() -> None:
+def test_take_out_warns_that_another_account_may_be_locked() -> None:
     world = lossless(5, 1)
     world.hosts[3].silent = world.hosts[4].silent = True
     decision, _done = run(world, Request(TAKE_OUT, "s3"))
-    assert "s4 did not answer either" in decision.warnings[-1]
+    assert "s4 was also unreachable" in decision.warnings[-1]
 
 
-def test_the_first_reason_stays_and_an_empty_one_is_maintenance() -> None:
+def test_first_reason_is_kept_and_the_default_is_maintenance() -> None:
     world = taken_out(4, 1, 3)
     decision, done = run(world, Request(TAKE_OUT, "s3", "another reason"))
     assert (isinstance(decision, Settled), done) == (True, [])
@@ -614,42 +616,42 @@ def test_the_first_reason_stays_and_an_empty_one_is_maintenance() -> None:
     assert in_force(world).out_of_service == {uuid(3): "maintenance"}
 
 
-def test_a_member_that_is_configured_not_to_acknowledge_is_brought_back_as_that() -> None:
+def test_member_configured_as_read_replica_is_brought_back_as_one() -> None:
     world = lossless(4)
-    wanted = wish(world.hosts)
-    kept = tuple(dataclasses.replace(m, acknowledges=m.name != "s3") for m in wanted.members)
-    wanted = dataclasses.replace(wanted, members=kept)
-    run(world, Request(TAKE_OUT, "s3"), wanted=wanted)
-    decision, done = run(world, Request(BRING_BACK, "s3"), wanted=wanted)
+    desired = desired_state(world.hosts)
+    kept = tuple(dataclasses.replace(m, acknowledges=m.name != "s3") for m in desired.members)
+    desired = dataclasses.replace(desired, members=kept)
+    run(world, Request(TAKE_OUT, "s3"), desired=desired)
+    decision, done = run(world, Request(BRING_BACK, "s3"), desired=desired)
     assert isinstance(decision, Settled)
     assert [type(s).__name__ for s in done] == ["WriteTerm"]
     assert (in_force(world).n, in_force(world).out_of_service) == (2, {})
 
 
 # --- convergence respects it -----------------------------------------------------------------------------------------
-def converge(world: World, wanted: Any) -> tuple[Any, list[Any]]:
-    def decide(_request: Request, situation: Any, wanted: Any) -> Any:
-        return plan.next_step(situation, wanted)
+def converge(world: World, desired: Any) -> tuple[Any, list[Any]]:
+    def decide(_request: Request, situation: Any, desired: Any) -> Any:
+        return plan.next_step(situation, desired)
 
-    return run(world, Request(STOP, ""), decide=decide, wanted=wanted)
+    return run(world, Request(STOP, ""), decide=decide, desired=desired)
 
 
 @pytest.mark.parametrize("errant", [0, 2])
-def test_a_convergence_leaves_who_was_taken_out_as_it_is_and_says_so(errant: int) -> None:
+def test_convergence_skips_an_out_of_service_member_with_a_warning(errant: int) -> None:
     world = taken_out(4, 1, 3)
     run(world, Request(STOP, "s3"))
     world.hosts[3].errant = errant
     world.hosts[2].receiver = "OFF"
-    decision, done = converge(world, wish(world.hosts))
+    decision, done = converge(world, desired_state(world.hosts))
     assert isinstance(decision, Settled), decision
     assert {s.name for s in done} == {"s2"}
     assert any("s3 is out of service (new disk)" in warning for warning in decision.warnings)
     _out(world, 3, 2)
 
 
-def test_a_convergence_that_changes_k_or_places_keeps_the_mark() -> None:
+def test_changing_k_or_locations_keeps_the_out_of_service_mark() -> None:
     world = taken_out(4, 1, 3)
-    decision, _done = converge(world, wish(world.hosts, k=2))
+    decision, _done = converge(world, desired_state(world.hosts, k=2))
     assert isinstance(decision, Settled), decision
     _out(world, 3, 2)
     assert in_force(world).k == 2
@@ -657,8 +659,8 @@ def test_a_convergence_that_changes_k_or_places_keeps_the_mark() -> None:
 
 def test_another_server_under_the_name_is_not_out_of_service() -> None:
     world = taken_out(4, 1, 3)
-    new = dataclasses.replace(world.look(wish(world.hosts)).observation.states["s3"], server_uuid=uuid(9))
-    situation = world.look(wish(world.hosts))
+    new = dataclasses.replace(world.observe(desired_state(world.hosts)).observation.states["s3"], server_uuid=uuid(9))
+    situation = world.observe(desired_state(world.hosts))
     answers = dict(situation.observation.answers, s3=new)
     situation = dataclasses.replace(situation, observation=dataclasses.replace(situation.observation, answers=answers))
-    assert not [m for m in plan.respecting(wish(world.hosts), situation).members if m.out]
+    assert not [m for m in plan.respecting(desired_state(world.hosts), situation).members if m.out]

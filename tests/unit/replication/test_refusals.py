@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What keeps a server from becoming a member, and what the person is told to do."""
+"""The reasons why a server cannot become a member, and the next step for each."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ import pytest
 sys.path.insert(0, str(Path(__file__).parent))
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication import refusals
-from world import lossless, wish
+from world import desired_state, lossless
 
 
 @pytest.mark.parametrize(
@@ -23,13 +23,13 @@ from world import lossless, wish
         ("@persisted.rpl_semi_sync_source_enabled", "ON", ""),
     ],
 )
-def test_settings_that_safety_rests_on(setting: str, value: str, next_step: str) -> None:
+def test_safety_setting_drift_is_refused_with_a_next_step(setting: str, value: str, next_step: str) -> None:
     world = lossless(3, 1)
-    wanted = wish(world.hosts)
-    situation = world.look(wanted)
+    desired = desired_state(world.hosts)
+    situation = world.observe(desired)
     state = situation.observation.states["s2"]
     state = dataclasses.replace(state, settings={**state.settings, setting: value})
-    member = next(member for member in wanted.members if member.name == "s2")
-    found = [r for r in refusals.of_server(situation, wanted, member, state) if r.code == "settings_drift"]
+    member = next(member for member in desired.members if member.name == "s2")
+    found = [r for r in refusals.of_server(situation, desired, member, state) if r.code == "settings_drift"]
     assert bool(found) == bool(next_step)
     assert all(next_step in reason.next_step for reason in found)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""One clone from the outside: what is held while, in which order, and how a run goes on where another one left."""
+"""Seeding a member: the order of the steps, when the lock is held, and how a run continues an earlier one."""
 
 from __future__ import annotations
 
@@ -33,8 +33,10 @@ SESSION = SimpleNamespace(close=lambda: None)
 
 
 class Stage:
-    """Everything that ``seed`` uses, writing down what it is asked. ``verdicts``: by turns, the last one for ever.
-    ``ends``: whether ``follow`` sees the end, by turns."""
+    """A recording fake of everything that ``seed`` uses.
+
+    ``verdicts``: returned in turn, the last one repeatedly. ``ends``: in turn, whether ``follow`` sees the clone end.
+    """
 
     def __init__(
         self, monkeypatch: pytest.MonkeyPatch, *verdicts: Any, ends: Any = (True,), wrecked: bool = False
@@ -50,7 +52,7 @@ class Stage:
         self.facts = {name: facts for name in states}  # noqa: C420 - one for each
         monkeypatch.setattr(seed, "Members", self.pool)
         monkeypatch.setattr(seed, "_Locked", self.locked)
-        monkeypatch.setattr(seed._Seeding, "_look", lambda _self: (self.observation, self.facts))
+        monkeypatch.setattr(seed._Seeding, "_poll", lambda _self: (self.observation, self.facts))
         monkeypatch.setattr(seed._Seeding, "_connect", lambda _self: SESSION)
         monkeypatch.setattr(seed.clone_plan, "decide", lambda *_given: self.decide())
         monkeypatch.setattr(seed, "prepare", lambda *_given, **_options: self.noted("prepare", BEGUN))
@@ -100,7 +102,7 @@ class Stage:
 
     def converge(self, *_given: Any, check_only: bool, **_options: Any) -> Any:
         self.log.append("attach" + (" (check)" if check_only else ""))
-        return SimpleNamespace(steps=({"sentence": "db4 follows db1"},))
+        return SimpleNamespace(steps=({"sentence": "re-point db4 to db1"},))
 
     def run(self, *, check_only: bool = False, **request: Any) -> seed.SeedReport:
         return seed.seed(
@@ -114,19 +116,19 @@ class Stage:
         )
 
 
-def test_the_lock_is_held_while_it_begins_and_not_while_it_copies(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_lock_is_held_to_start_the_clone_but_not_during_the_copy(monkeypatch: pytest.MonkeyPatch) -> None:
     stage = Stage(monkeypatch, READY, ends=(False, True))
     report = stage.run(replicate=True)
     assert stage.log == [
         *("decide", "lock", "decide", "prepare", "start", "follow", "unlock"),
         *("follow", "finish", "attach"),
     ]
-    assert report.changed and report.plan == (READY.sentence("db4"), "db4 follows db1")
+    assert report.changed and report.plan == (READY.sentence("db4"), "re-point db4 to db1")
     assert report.warnings == READY.warnings and report.passed_over == READY.passed_over
     assert report.as_result()["position"]["binlog_file"] == "b.7"
 
 
-def test_what_has_changed_until_the_lock_was_there_is_decided_anew(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_clone_is_planned_again_under_the_lock(monkeypatch: pytest.MonkeyPatch) -> None:
     no = Refusal((Reason("member_registered", "no", {}, "wait"),))
     stage = Stage(monkeypatch, READY, no)
     with pytest.raises(HaError) as caught:
@@ -138,18 +140,18 @@ def test_what_has_changed_until_the_lock_was_there_is_decided_anew(monkeypatch: 
     assert stage.log.index("unlock") < stage.log.index("attach"), "attaching takes the lock itself"
 
 
-def test_check_mode_touches_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_check_mode_changes_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
     stage = Stage(monkeypatch, READY)
     report = stage.run(check_only=True, replicate=True)
     assert stage.log == ["decide"] and report.changed and report.donor == "db2" and len(report.plan) == 2
     assert report.before != report.after
     stage = Stage(monkeypatch, Unchanged("it follows"))
-    assert stage.run(check_only=True, replicate=True).plan == ("db4 follows db1",)
+    assert stage.run(check_only=True, replicate=True).plan == ("re-point db4 to db1",)
     assert stage.log == ["decide", "attach (check)"]
     assert not Stage(monkeypatch, Unchanged("it follows")).run(check_only=True).changed
 
 
-def test_it_returns_while_it_goes_on_and_is_taken_up(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_run_returns_during_the_copy_and_the_next_continues(monkeypatch: pytest.MonkeyPatch) -> None:
     stage = Stage(monkeypatch, READY, ends=(False,))
     report = stage.run(pause_after=5.0)
     assert report.under_way == BEGUN and report.line == "a line" and "finish" not in stage.log
@@ -160,13 +162,13 @@ def test_it_returns_while_it_goes_on_and_is_taken_up(monkeypatch: pytest.MonkeyP
     assert stage.log == ["follow", "finish"] and done.under_way is None and done.changed
 
 
-def test_a_clone_that_somebody_else_started_is_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_clone_started_by_another_run_is_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:
     stage = Stage(monkeypatch, Running("db2"))
     assert stage.run().changed
     assert stage.log == ["decide", "follow", "finish"]
 
 
-def test_what_a_failed_clone_left_open_is_closed_first(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_recipient_left_open_by_a_failed_clone_is_closed_first(monkeypatch: pytest.MonkeyPatch) -> None:
     stage = Stage(monkeypatch, READY, wrecked=True)
     stage.run()
     assert stage.log.index("close") < stage.log.index("prepare")
@@ -176,7 +178,7 @@ def test_what_a_failed_clone_left_open_is_closed_first(monkeypatch: pytest.Monke
     assert "close" not in stage.log
 
 
-def test_a_restored_backup_is_foretold_only_while_nothing_is_done(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_restored_backup_is_predicted_only_in_check_mode(monkeypatch: pytest.MonkeyPatch) -> None:
     stage = Stage(monkeypatch, READY)
     seen: list[tuple[Any, ...]] = []
     monkeypatch.setattr(seed.clone_plan, "decide", lambda *given: seen.append(given) or stage.decide())
@@ -190,8 +192,8 @@ def test_a_restored_backup_is_foretold_only_while_nothing_is_done(monkeypatch: p
     assert done and all(backup.name not in observation.states for _wanted, observation, _facts in done)
 
 
-def test_whether_it_follows_is_asked_on_a_connection_of_after_its_restart(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A small clone is over before the module has to be called again."""
+def test_replication_is_checked_on_a_new_connection_after_the_restart(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A small clone finishes before the module must be called again."""
     stage = Stage(monkeypatch, READY)
     follows = dataclasses.replace(stage.observation.states["db4"], receiver=Receiver("ON", "h1"))
     there = Observation(MEMBERS, {**stage.observation.answers, "db4": follows})
@@ -206,6 +208,6 @@ def test_whether_it_follows_is_asked_on_a_connection_of_after_its_restart(monkey
     assert stage.run(replicate=True).following
 
 
-def test_no_password_is_in_what_is_handed_on() -> None:
+def test_result_contains_no_password() -> None:
     report = seed.SeedReport(True, "db2", (), under_way=dataclasses.replace(BEGUN))
     assert set(report.as_result()["under_way"]) == {"donor", "before", "held", "settings", "opened", "seen"}

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A member that is seeded by mysql_clone: what convergence makes of it meanwhile, and how it is attached afterwards."""
+"""A member that mysql_clone seeds: how convergence treats it meanwhile, and how it is attached afterwards."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication impo
     steps,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.plan import Settled, next_step
-from world import World, account, lossless, wish
+from world import World, account, desired_state, lossless
 
-WANTED = wish((1, 2, 3, 4))
+DESIRED = desired_state((1, 2, 3, 4))
 
 
 def seeded(**changes: Any) -> World:
-    """db1 to db3 are a cluster under writes; s4 holds everything and follows nobody."""
+    """Return a cluster of db1 to db3 under writes, and s4, which has everything and no source."""
     world = lossless(4, 1, members=(1, 2, 3))
     host = world.hosts[4]
     host.got = len(world.log)
@@ -38,102 +38,102 @@ def seeded(**changes: Any) -> World:
 
 
 def seen(world: World, **facts: Any) -> Any:
-    """A look, with something else among the facts about s4."""
-    situation = world.look(WANTED)
+    """Return the situation, with other facts for s4."""
+    situation = world.observe(DESIRED)
     read = dict(situation.facts)
     read["s4"] = dataclasses.replace(read["s4"], **facts)
     return dataclasses.replace(situation, facts=read)
 
 
 # --- convergence -----------------------------------------------------------------------------------------------------
-def test_a_convergence_leaves_a_server_alone_that_is_being_cloned() -> None:
-    decision = next_step(seen(seeded(), cloning="10.0.0.2:3306"), WANTED)
+def test_convergence_is_refused_while_a_server_is_being_cloned() -> None:
+    decision = next_step(seen(seeded(), cloning="10.0.0.2:3306"), DESIRED)
     assert isinstance(decision, Refusal) and decision.codes == ("clone_in_progress",)
-    assert not isinstance(next_step(seen(seeded()), WANTED), Refusal), "without it the refusal says nothing"
+    assert not isinstance(next_step(seen(seeded()), DESIRED), Refusal), "the clone must be the only reason"
 
 
-def test_also_one_that_is_named_expendable() -> None:
-    wanted = dataclasses.replace(WANTED, expendable=frozenset({"s4"}))
-    decision = next_step(seen(seeded(), cloning="10.0.0.2:3306"), wanted)
+def test_convergence_is_refused_while_an_expendable_server_is_being_cloned() -> None:
+    desired = dataclasses.replace(DESIRED, expendable=frozenset({"s4"}))
+    decision = next_step(seen(seeded(), cloning="10.0.0.2:3306"), desired)
     assert isinstance(decision, Refusal) and decision.codes == ("clone_in_progress",)
 
 
-def test_what_a_failed_clone_left_is_cloned_whatever_its_gtids_say() -> None:
-    steps_, end, _after = predict.plan(seen(seeded(), wrecked=True), WANTED)
+def test_server_with_a_failed_clone_is_cloned_whatever_its_gtids() -> None:
+    steps_, end, _after = predict.plan(seen(seeded(), wrecked=True), DESIRED)
     clones = [step for step in steps_ if isinstance(step, steps.Clone)]
     assert isinstance(end, Settled) and [(c.name, c.wipes) for c in clones] == [("s4", "")]
-    steps_, _end, _after = predict.plan(seen(seeded()), WANTED)
-    assert not [step for step in steps_ if isinstance(step, steps.Clone)], "it holds everything, without that"
+    steps_, _end, _after = predict.plan(seen(seeded()), DESIRED)
+    assert not [step for step in steps_ if isinstance(step, steps.Clone)], "otherwise it needs no clone"
 
 
-def test_nobody_brings_a_wreck_back() -> None:
+def test_bring_back_is_refused_after_a_failed_clone() -> None:
     world = lossless(4, 1)
     situation = seen(world, wrecked=True)
     request = member.Request(member.BRING_BACK, "s4")
-    decision = member.next_step(request, situation, WANTED)
+    decision = member.next_step(request, situation, DESIRED)
     assert isinstance(decision, Refusal) and "member_is_empty" in decision.codes
-    assert not isinstance(member.next_step(request, seen(world), WANTED), Refusal)
+    assert not isinstance(member.next_step(request, seen(world), DESIRED), Refusal)
 
 
-def test_a_wreck_is_no_empty_server_and_yet_may_be_cloned(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Its gtid_executed is not empty: the guard of an empty recipient must not stop the one thing that mends it."""
+def test_server_with_a_failed_clone_may_be_cloned_though_not_empty(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Its gtid_executed is not empty, but the check for an empty recipient must not block the only fix."""
 
     class Pool:
         def session(self, _name: str) -> None:
-            """None is looked at."""
+            """Return no session: none is used."""
 
     cloned: list[str] = []
     monkeypatch.setattr(effects, "close_wreck", lambda *_given, **_options: cloned.append("closed"))
     monkeypatch.setattr(effects, "clone", lambda *_given, **_options: cloned.append("cloned"))
-    doer: Any = effects.Procedure(Pool(), WANTED, effects.Means())  # type: ignore[arg-type]
-    monkeypatch.setattr(doer, "_same_server", lambda *_given: None)
-    monkeypatch.setattr(doer, "_executed", lambda session: {"something"})
-    monkeypatch.setattr(doer, "_guard", lambda holds, *_given, **_evidence: cloned.append("") if holds else 1 / 0)
+    executor: Any = effects.StepExecutor(Pool(), DESIRED, effects.Means())  # type: ignore[arg-type]
+    monkeypatch.setattr(executor, "_require_same_server", lambda *_given: None)
+    monkeypatch.setattr(executor, "_executed", lambda session: {"something"})
+    monkeypatch.setattr(executor, "_guard", lambda holds, *_given, **_evidence: cloned.append("") if holds else 1 / 0)
     step = steps.Clone("s4", "u", "s2", "u", "h", 3306, wipes="")
-    doer._do_Clone(step, None, None, seen(seeded(), wrecked=True))
+    executor._do_Clone(step, None, None, seen(seeded(), wrecked=True))
     assert cloned == ["closed", "cloned"]
     with pytest.raises(ZeroDivisionError):
-        doer._do_Clone(step, None, None, seen(seeded()))
+        executor._do_Clone(step, None, None, seen(seeded()))
 
 
 # --- attaching -------------------------------------------------------------------------------------------------------
 def attached(world: World) -> tuple[Any, list[Any]]:
     done: list[Any] = []
     for _turn in range(20):
-        decision = attach.next_step("s4", world.look(WANTED), WANTED)
+        decision = attach.next_step("s4", world.observe(DESIRED), DESIRED)
         if isinstance(decision, (Settled, Refusal)):
             return decision, done
         done.append(decision)
-        for _effect in world.effects(decision, WANTED):
+        for _effect in world.effects(decision, DESIRED):
             world.application()
             world.check()
     raise AssertionError("no end")
 
 
-def test_it_follows_and_neither_acknowledges_nor_is_registered() -> None:
+def test_attached_server_replicates_without_semi_sync_or_registration() -> None:
     world = seeded()
     rows = [row for row in world.log if row]
     decision, done = attached(world)
     host = world.hosts[4]
     assert isinstance(decision, Settled) and [type(step) for step in done] == [steps.Repoint]
     assert (host.receiver, host.login, host.replica_enabled) == ("ON", account(4), False)
-    assert [row for row in world.log if row] == rows, "who is only attached changes no row"
+    assert [row for row in world.log if row] == rows, "attaching writes no membership record"
     assert attached(world) == (decision, []), "a second run changes nothing"
 
 
-def test_an_account_that_is_locked_is_unlocked_for_it() -> None:
+def test_attach_unlocks_a_locked_account() -> None:
     world = seeded()
     world.locked.add(account(4))
     decision, done = attached(world)
     assert isinstance(decision, Settled) and [type(step) for step in done] == [steps.Readmit, steps.Repoint]
 
 
-def test_one_that_acknowledged_stops_doing_so_first() -> None:
+def test_attach_disables_replica_side_semi_sync_first() -> None:
     decision, done = attached(seeded(replica_enabled=True))
     assert isinstance(decision, Settled) and isinstance(done[0], steps.StopAcknowledging)
 
 
-def test_a_surplus_is_refused_and_the_others_are_left_as_they_are() -> None:
+def test_attach_refuses_errant_gtids_and_changes_no_other_server() -> None:
     world = seeded(errant=1)
     decision, done = attached(world)
     assert isinstance(decision, Refusal) and decision.codes == ("errant_transactions",) and not done
@@ -143,18 +143,18 @@ def test_a_surplus_is_refused_and_the_others_are_left_as_they_are() -> None:
     assert {step.name for step in done} == {"s4"}
 
 
-def test_it_is_never_cloned_again_by_being_attached(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_attach_never_clones(monkeypatch: pytest.MonkeyPatch) -> None:
     world = seeded(got=0)
     world.user_tables = 3
     decision, done = attached(world)
     assert isinstance(decision, Settled) and not [s for s in done if isinstance(s, steps.Clone)]
-    # The mutant: the stages of a convergence as they are would clone it.
-    monkeypatch.setattr(attach._AttachLook, "_to_be_cloned", plan.Look._to_be_cloned)
-    decision = attach.next_step("s4", seeded_empty(), WANTED)
+    # The mutant: the unchanged stages of a convergence would clone it.
+    monkeypatch.setattr(attach._AttachPlanner, "_data_to_overwrite", plan.Planner._data_to_overwrite)
+    decision = attach.next_step("s4", seeded_empty(), DESIRED)
     assert isinstance(decision, steps.Clone)
 
 
 def seeded_empty() -> Any:
     world = seeded(got=0)
     world.user_tables = 3
-    return world.look(WANTED)
+    return world.observe(DESIRED)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Arming and disarming: what is sent, what is looked at, and when it is refused."""
+"""Enabling and disabling semi-sync: the statements, the checks, and the refusals."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.settings 
 
 
 class Session:
-    """A server's semi-sync. ``status``: what it says of itself, answer by answer; the last one stays."""
+    """A fake server's semi-sync. ``status``: its successive status values; the last one repeats."""
 
     name = "db1"
     version = "9.7.4"
@@ -43,17 +43,17 @@ class Session:
         self.log.append((sql, tuple(values)))
 
 
-def arm(session: Session, active_within: Optional[float]) -> None:
-    semi_sync.arm(session, 2, active_within=active_within, within=1)  # type: ignore[arg-type]
+def enable(session: Session, active_within: Optional[float]) -> None:
+    semi_sync.enable_source(session, 2, active_within=active_within, within=1)  # type: ignore[arg-type]
 
 
-def disarm(session: Session, **how: bool) -> None:
-    semi_sync.disarm(session, within=1, **how)  # type: ignore[arg-type]
+def disable(session: Session, **how: bool) -> None:
+    semi_sync.disable_source(session, within=1, **how)  # type: ignore[arg-type]
 
 
-def test_arming_is_one_statement_that_enables_last() -> None:
+def test_enable_is_one_statement_that_sets_enabled_last() -> None:
     session = Session()
-    arm(session, None)
+    enable(session, None)
     ((sql, values),) = session.log
     assert [part.split()[1] for part in sql.removeprefix("SET ").split(", ")] == [
         "rpl_semi_sync_source_wait_for_replica_count",
@@ -63,13 +63,13 @@ def test_arming_is_one_statement_that_enables_last() -> None:
         "rpl_semi_sync_source_enabled",
     ]
     assert values == (2, MAXIMUM_TIMEOUT_MS, 1, "AFTER_SYNC", 1)
-    assert session.asked == 0, "a failover cannot afford the look"
+    assert session.asked == 0, "a failover cannot afford the status check"
 
 
-def test_who_can_afford_it_waits_until_it_is_active() -> None:
+def test_enable_can_wait_until_semi_sync_is_active() -> None:
     session = Session()
     session.status = ["OFF", "OFF", "ON"]
-    arm(session, 5)
+    enable(session, 5)
     assert session.asked == 3
 
 
@@ -77,15 +77,15 @@ def test_semi_sync_that_does_not_become_active_is_an_error() -> None:
     session = Session()
     session.status = ["OFF"]
     with pytest.raises(HaError) as caught:
-        arm(session, 0.1)
+        enable(session, 0.1)
     assert caught.value.code == "semi_sync_not_active"
 
 
 @pytest.mark.parametrize("probed", [True, False])
-def test_the_old_plugins_go_by_their_own_names_also_on_a_new_connection(probed: bool) -> None:
+def test_old_plugin_variable_names_are_used_also_on_a_new_connection(probed: bool) -> None:
     session = Session("master", probed=probed)
-    arm(session, 1)
-    disarm(session)
+    enable(session, 1)
+    disable(session)
     armed, disarmed = (sql for sql, _values in session.log)
     assert "rpl_semi_sync_master_wait_for_slave_count" in armed and "source" not in armed
     assert disarmed == "SET GLOBAL rpl_semi_sync_master_enabled = OFF"
@@ -106,24 +106,24 @@ def test_the_old_plugins_go_by_their_own_names_also_on_a_new_connection(probed: 
         ({"read_only": 0, "waiting": 1, "follows": 1}, True, False),
     ],
 )
-def test_disarming_releases_no_commit_of_a_client(row: dict[str, int], applier_may_wait: bool, allowed: bool) -> None:
+def test_disable_releases_no_client_commit(row: dict[str, int], applier_may_wait: bool, allowed: bool) -> None:
     session = Session(**row)
     if allowed:
-        disarm(session, applier_may_wait=applier_may_wait)
+        disable(session, applier_may_wait=applier_may_wait)
         assert session.log == [("SET GLOBAL rpl_semi_sync_source_enabled = OFF", ())]
     else:
         with pytest.raises(HaError) as caught:
-            disarm(session, applier_may_wait=applier_may_wait)
+            disable(session, applier_may_wait=applier_may_wait)
         assert caught.value.code == "commits_wait" and session.log == []
 
 
 @pytest.mark.parametrize(("armed", "k", "count"), [(1, 2, 2), (0, 2, 0)])
-def test_for_how_many_a_commit_waits(armed: int, k: int, count: int) -> None:
-    assert semi_sync.armed_for(Session(armed=armed, k=k), within=1) == count  # type: ignore[arg-type]
+def test_wait_count_is_zero_if_semi_sync_is_disabled(armed: int, k: int, count: int) -> None:
+    assert semi_sync.source_wait_count(Session(armed=armed, k=k), within=1) == count  # type: ignore[arg-type]
 
 
 @pytest.mark.parametrize("on", [True, False])
-def test_the_replica_side(on: bool) -> None:
+def test_replica_side_is_enabled_and_disabled(on: bool) -> None:
     session = Session("master")
     semi_sync.set_acknowledge(session, on, within=1)  # type: ignore[arg-type]
     assert session.log == [(f"SET GLOBAL rpl_semi_sync_slave_enabled = {'ON' if on else 'OFF'}", ())]

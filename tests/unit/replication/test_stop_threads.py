@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Stopping a replica and waiting for one: the guard that keeps writes from hanging, and waits that have an end."""
+"""Stopping and waiting for a replica: the precondition that keeps writes from blocking, and the timeouts."""
 
 from __future__ import annotations
 
@@ -15,18 +15,18 @@ sys.path.insert(0, str(Path(__file__).parent))
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication import repoint
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import Means, Procedure
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import Means, StepExecutor
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.steps import StopThreads, WaitReceived
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.deadline import Deadline
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.dialect import Dialect
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import StatementFailed
-from world import lossless, uuid, wish
+from world import desired_state, lossless, uuid
 
-MEANS = Means(statement=1.0, connect=0.2, stall=0.2, receive_within=5.0)
+OPTIONS = Means(statement=1.0, connect=0.2, stall=0.2, receive_within=5.0)
 
 
 class Server:
-    """A primary or a replica of the simulated cluster; it says what its fields say, and stops what it is told to."""
+    """A fake primary or replica that reports the values of its fields and stops threads on request."""
 
     version = "9.7.4"
     dialect = Dialect((9, 7, 4))
@@ -37,13 +37,13 @@ class Server:
         self.closed = number != 1
         self.threads = {"IO_THREAD": "ON", "SQL_THREAD": "ON"}
         self.slow = 0
-        """The error of a thread that takes its time to stop."""
+        """The error number of a thread that is slow to stop."""
         self.clients, self.revision = 3, 1
         self.retrieved = self.executed = self.queueing = ""
         self.said: list[str] = []
 
     def query(self, sql: str, values: Any = (), *, within: float) -> list[dict[str, Any]]:
-        """What its applier is asked: it has no threads that do anything."""
+        """Answer the applier queries: it has no active threads."""
         return [] if "PROCESSLIST_STATE" in sql else [{"io": 1, "gtids": self.executed}]
 
     def one(self, sql: str, values: Any = (), *, within: float) -> dict[str, Any]:
@@ -70,7 +70,7 @@ class Server:
             raise StatementFailed("sql_error", "it takes its time", errno=self.slow)
 
 
-class Farm:
+class FakePool:
     def __init__(self) -> None:
         self.servers = {f"s{n}": Server(n) for n in (1, 2, 3, 4)}
 
@@ -78,11 +78,11 @@ class Farm:
         return self.servers[name]
 
 
-def stop(farm: Farm, clients: int) -> list[str]:
-    wanted = wish((1, 2, 3, 4))
-    procedure = Procedure(farm, wanted, MEANS)  # type: ignore[arg-type]
-    procedure.do(StopThreads("s3", uuid(3), "s1", clients), lossless(4, 2).look(wanted))
-    return farm.servers["s3"].said
+def stop(pool: FakePool, clients: int) -> list[str]:
+    desired = desired_state((1, 2, 3, 4))
+    procedure = StepExecutor(pool, desired, OPTIONS)  # type: ignore[arg-type]
+    procedure.do(StopThreads("s3", uuid(3), "s1", clients), lossless(4, 2).observe(desired))
+    return pool.servers["s3"].said
 
 
 STOPPED = ["STOP REPLICA SQL_THREAD FOR CHANNEL ''", "STOP REPLICA IO_THREAD FOR CHANNEL ''"]
@@ -90,21 +90,21 @@ STOPPED = ["STOP REPLICA SQL_THREAD FOR CHANNEL ''", "STOP REPLICA IO_THREAD FOR
 
 @pytest.mark.parametrize("clients", [0, 3])
 def test_both_threads_are_stopped_the_applier_first(clients: int) -> None:
-    assert stop(Farm(), clients) == STOPPED
+    assert stop(FakePool(), clients) == STOPPED
 
 
 @pytest.mark.parametrize("errno", [1875, 1876])
-def test_a_thread_that_takes_its_time_is_waited_for(errno: int) -> None:
-    farm = Farm()
-    farm.servers["s3"].slow = errno
-    assert stop(farm, 0) == STOPPED
+def test_thread_that_is_slow_to_stop_is_waited_for(errno: int) -> None:
+    pool = FakePool()
+    pool.servers["s3"].slow = errno
+    assert stop(pool, 0) == STOPPED
 
 
-def test_any_other_error_of_stopping_is_one() -> None:
-    farm = Farm()
-    farm.servers["s3"].slow = 1227
+def test_other_stop_errors_are_raised() -> None:
+    pool = FakePool()
+    pool.servers["s3"].slow = 1227
     with pytest.raises(StatementFailed):
-        stop(farm, 0)
+        stop(pool, 0)
 
 
 @pytest.mark.parametrize(
@@ -117,23 +117,23 @@ def test_any_other_error_of_stopping_is_one() -> None:
         ("s3", {"uuid": uuid(2)}, "another_server"),
     ],
 )
-def test_what_changed_meanwhile_keeps_it_from_being_stopped(which: str, fields: dict[str, Any], code: str) -> None:
-    farm = Farm()
+def test_changed_state_prevents_the_stop(which: str, fields: dict[str, Any], code: str) -> None:
+    pool = FakePool()
     for name, value in fields.items():
-        setattr(farm.servers[which], name, value)
+        setattr(pool.servers[which], name, value)
     with pytest.raises(HaError) as caught:
-        stop(farm, 3)
-    assert (caught.value.code, farm.servers["s3"].said) == (code, [])
+        stop(pool, 3)
+    assert (caught.value.code, pool.servers["s3"].said) == (code, [])
 
 
 @pytest.mark.parametrize(("thread", "code"), [("IO_THREAD", "receiver_still_on"), ("SQL_THREAD", "applier_still_on")])
 def test_a_thread_that_does_not_stop_is_an_error(thread: str, code: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    farm = Farm()
-    server = farm.servers["s3"]
+    pool = FakePool()
+    server = pool.servers["s3"]
     monkeypatch.setattr(server, "execute", lambda *_given, **_more: None)
     server.threads = {"IO_THREAD": "OFF", "SQL_THREAD": "OFF", thread: "ON"}
     with pytest.raises(HaError) as caught:
-        stop(farm, 0)
+        stop(pool, 0)
     assert caught.value.code == code
 
 
@@ -149,16 +149,16 @@ def test_a_server_without_a_channel_has_nothing_to_stop() -> None:
 GTIDS = GtidSet.parse(f"{uuid(1)}:1-9")
 
 
-def wait(server: Server, applied: bool, means: Means = MEANS) -> None:
-    farm = Farm()
-    farm.servers["s3"] = server
-    wanted = wish((1, 2, 3, 4))
-    procedure = Procedure(farm, wanted, means)  # type: ignore[arg-type]
-    procedure.do(WaitReceived("s3", uuid(3), "s1", GTIDS, applied), lossless(4, 2).look(wanted))
+def wait(server: Server, applied: bool, options: Means = OPTIONS) -> None:
+    pool = FakePool()
+    pool.servers["s3"] = server
+    desired = desired_state((1, 2, 3, 4))
+    procedure = StepExecutor(pool, desired, options)  # type: ignore[arg-type]
+    procedure.do(WaitReceived("s3", uuid(3), "s1", GTIDS, applied), lossless(4, 2).observe(desired))
 
 
 @pytest.mark.parametrize(("applied", "code"), [(False, ""), (True, "not_applied")])
-def test_what_was_received_is_not_applied_yet(applied: bool, code: str) -> None:
+def test_received_does_not_count_as_applied(applied: bool, code: str) -> None:
     server = Server(3)
     server.retrieved = str(GTIDS)
     if not code:
@@ -178,22 +178,22 @@ def test_nothing_received_is_a_stall() -> None:
     assert "no progress" in caught.value.message
 
 
-def test_one_large_transaction_that_is_being_received_is_no_stall() -> None:
+def test_receiving_a_large_transaction_is_not_a_stall() -> None:
     server = Server(3)
     server.queueing = f"{uuid(1)}:9"
     threading.Timer(0.5, lambda: setattr(server, "retrieved", str(GTIDS))).start()
     wait(server, False)
 
 
-def test_a_wait_that_only_takes_too_long_ends_as_one_and_not_as_done() -> None:
+def test_total_timeout_is_an_error_despite_progress() -> None:
     slow = Means(statement=1.0, stall=60.0, receive_within=0.2)
     with pytest.raises(HaError) as caught:
         wait(Server(3), False, slow)
     assert (caught.value.code, caught.value.next_step) == ("not_received", "Run again a little later.")
 
 
-def test_no_look_at_a_healthy_server_is_cut_short(monkeypatch: pytest.MonkeyPatch) -> None:
-    """It would cost the connection, and the error would be the look's instead of what was waited for."""
+def test_poll_of_a_healthy_server_is_never_cut_short(monkeypatch: pytest.MonkeyPatch) -> None:
+    """That would lose the connection, and report the poll's error instead of what was waited for."""
     server = Server(2)
     now, looks = [0.0], []
     monkeypatch.setattr(repoint.time, "sleep", lambda seconds: now.__setitem__(0, now[0] + seconds))
@@ -204,8 +204,8 @@ def test_no_look_at_a_healthy_server_is_cut_short(monkeypatch: pytest.MonkeyPatc
     assert min(looks) > 0.099
 
 
-def test_a_replica_that_answers_slowly_is_told_from_one_that_does_not(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The first of two questions took nearly all the time; the other one is not given up after a moment."""
+def test_slow_replica_is_distinguished_from_an_unresponsive_one(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The first of two queries uses nearly all the time. The second still gets a reasonable timeout."""
     now, given = [0.0], []
 
     class Busy(Server):

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A simulated cluster: what MySQL does when a step is done, in small effects between which a run can be killed.
+"""A simulated cluster: what MySQL does for each step, in small effects between which a run can be killed.
 
-It knows nothing of the planner's predictions. Time does not pass; the adversary does: between any two effects an
+It is independent of the planner's predictions. Time does not pass, but an adversary acts: between any two effects an
 application commits, and the commit reaches as few replicas as it may.
 
-A transaction is its number in the primary's binary log. A replica holds a prefix of it: it receives in that order.
+A transaction is its position in the primary's binlog. A replica has a prefix of the binlog, because it receives in
+order.
 """
 
 from __future__ import annotations
@@ -52,7 +53,7 @@ def account(number: int) -> str:
 
 @dataclasses.dataclass
 class Host:
-    """One server. ``got``: how much of the primary's log it holds. ``errant``: transactions of its own."""
+    """One server. ``got``: how much of the primary's binlog it has. ``errant``: its errant transactions."""
 
     number: int
     got: int = 0
@@ -80,7 +81,7 @@ class Host:
     old_password: bool = False
     delay: int = 0
     tables: int = 0
-    """Of its own, from before there were GTIDs."""
+    """Its own tables, from before GTIDs were enabled."""
 
     @property
     def name(self) -> str:
@@ -88,12 +89,15 @@ class Host:
 
 
 class Blocked(AssertionError):
-    """A commit of ours would wait for ever: the planner must not get there."""
+    """A commit of the run would wait forever. The planner must never cause that."""
 
 
 class World:
-    """``log``: the primary's binary log; each entry is None or the term row that it holds. ``acknowledged``: the length
-    of the log up to which clients were told OK. ``choose``: the adversary's choice among n."""
+    """The simulated cluster.
+
+    ``log``: the primary's binlog; each entry is None or a membership record. ``acknowledged``: the length of the binlog
+    up to which clients received an OK. ``choose``: the adversary's choice among n.
+    """
 
     def __init__(self, hosts: list[Host], primary: int, choose: Callable[[int], int] = lambda n: 0) -> None:
         self.hosts = {h.number: h for h in hosts}
@@ -106,18 +110,18 @@ class World:
         self.own_schema = False
         self.locked: set[str] = set()
         self.returns: dict[str, str] = {}
-        """How servers returned after they were deposed, by server_uuid."""
+        """The rejoin outcome of demoted servers, by server_uuid."""
         self.counted_unverified = False
         self.choose = choose
         self.wiped_registered = False
-        self.opened_unarmed = False
-        self.served_astray = False
+        self.writable_without_semi_sync = False
+        self.unfenced_too_early = False
         self.blocked = False
-        """A client's commit waits for ever."""
+        """Whether a client's commit waits forever."""
         self.former: dict[str, Member] = {}
-        """Registered servers that are not wanted; one run goes on looking at them, another one knows only the row."""
+        """Registered servers that are no longer members. One run keeps polling them; another knows only the record."""
 
-    # --- what is ------------------------------------------------------------------------------------------------------
+    # --- state --------------------------------------------------------------------------------------------------------
     @property
     def p(self) -> Host:
         return self.hosts[self.primary]
@@ -141,7 +145,7 @@ class World:
 
     # --- commits ------------------------------------------------------------------------------------------------------
     def commit(self, row: TermRow | None = None) -> bool:
-        """One transaction on the primary, acknowledged by as few as it takes. False when it would wait for ever."""
+        """Commit on the primary with as few acknowledgements as possible. Return False if it would wait forever."""
         end = len(self.log) + 1
         if self.p.source_enabled:
             able = self.active()
@@ -160,13 +164,13 @@ class World:
         if self.p.writable and not self.p.silent and not self.commit():
             self.blocked = True
 
-    # --- the promise --------------------------------------------------------------------------------------------------
+    # --- the guarantee ------------------------------------------------------------------------------------------------
     def check(self) -> None:
-        """Whoever could be promoted as proven, were the primary to die now, has everything acknowledged."""
-        assert not self.wiped_registered, "a registered acknowledger was wiped"
-        assert not self.served_astray, "a fence was lifted where data were not the primary's"
-        assert not self.counted_unverified, "a rewound server acknowledges before it was compared"
-        assert not self.opened_unarmed, "applications may write where nothing is acknowledged"
+        """Assert that any server that a proven failover could promote now has every acknowledged transaction."""
+        assert not self.wiped_registered, "a registered semi-sync replica was overwritten"
+        assert not self.unfenced_too_early, "a server with other data than the primary's was unfenced"
+        assert not self.counted_unverified, "a rewound server acknowledges before it was verified"
+        assert not self.writable_without_semi_sync, "applications can write without semi-sync"
         replicas = self.replicas()
         for size in range(1, len(replicas) + 1):
             for frozen in itertools.combinations(replicas, size):
@@ -182,7 +186,7 @@ class World:
         if not row.n or len(held) < row.n - row.k + 1:
             return
         best = max(h.got for h in held)
-        # Testimony: a commit made since the primary was armed, and its counter as the row has it.
+        # The last reported semi-sync state: a commit since semi-sync was enabled, and the counter as in the record.
         if self.armed_at is None or best <= self.armed_at or self.p.no_tx > row.no_tx_base:
             return
         assert best >= self.acknowledged, (
@@ -195,36 +199,36 @@ class World:
             f" row {row.revision} with n={row.n}, k={row.k}, the primary waits for {self.p.wait_count}"
         )
 
-    # --- doing --------------------------------------------------------------------------------------------------------
-    def effects(self, step: steps.Step, wish: Wish) -> Iterator[None]:
-        """Do a step; yields between its effects."""
+    # --- executing ----------------------------------------------------------------------------------------------------
+    def effects(self, step: steps.Step, desired: Wish) -> Iterator[None]:
+        """Execute a step, yielding between its effects."""
         (host,) = (h for h in self.hosts.values() if h.name == step.name)
-        yield from getattr(self, f"_{type(step).__name__}")(step, host, wish)
-        self._note_arming()
+        yield from getattr(self, f"_{type(step).__name__}")(step, host, desired)
+        self._note_semi_sync_enabled()
 
-    def _note_arming(self) -> None:
+    def _note_semi_sync_enabled(self) -> None:
         armed = self.p.source_enabled and self.p.timeout == MAXIMUM_TIMEOUT_MS
         if not armed:
             self.armed_at = None
         elif self.armed_at is None:
             self.armed_at = len(self.log)
 
-    def _OpenForAdministration(self, step: Any, host: Host, wish: Wish) -> Iterator[None]:
+    def _OpenForAdministration(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
         host.half_open = True
         yield
 
-    def _CreateSchema(self, step: Any, host: Host, wish: Wish) -> Iterator[None]:
+    def _CreateSchema(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
         for _statement in range(3):
             if not self.commit():
                 raise Blocked("creating the schema")
             yield
         self.own_schema = True
 
-    def _Disarm(self, step: Any, host: Host, wish: Wish) -> Iterator[None]:
+    def _Disarm(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
         host.source_enabled = False
         yield
 
-    def _StopAcknowledging(self, step: Any, host: Host, wish: Wish) -> Iterator[None]:
+    def _StopAcknowledging(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
         host.replica_enabled = False
         yield
         if host.receiver != "OFF":
@@ -233,11 +237,11 @@ class World:
             if step.restart:
                 yield from self._start(host)
 
-    def _LockOut(self, step: Any, host: Host, wish: Wish) -> Iterator[None]:
+    def _LockOut(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
         for _account in step.accounts:
             if not self.commit():
                 raise Blocked("locking an account")
-            # The connection that exists goes on until its dump thread is ended.
+            # An existing connection continues until its dump thread is killed.
             yield
         self.locked |= set(step.accounts)
         for other in self.replicas():
@@ -245,7 +249,7 @@ class World:
                 other.receiver = "CONNECTING"
         yield
 
-    def _Readmit(self, step: Any, host: Host, wish: Wish) -> Iterator[None]:
+    def _Readmit(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
         if not self.commit():
             raise Blocked("unlocking an account")
         self.locked.discard(step.account)
@@ -254,7 +258,7 @@ class World:
                 other.receiver = "ON"
         yield
 
-    def _Clone(self, step: Any, host: Host, wish: Wish) -> Iterator[None]:
+    def _Clone(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
         row = self.row_of(self.p)
         if row and uuid(host.number) in {m.server_uuid for m in row.acknowledgers}:
             self.wiped_registered = True
@@ -270,10 +274,10 @@ class World:
             self.returns[uuid(host.number)] = VERIFIED
             yield
 
-    def _Repoint(self, step: Any, host: Host, wish: Wish) -> Iterator[None]:
+    def _Repoint(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
         host.receiver, host.replica_active = "OFF", False
         yield
-        host.source, host.login, host.retry = self.primary, step.user, wish.connect_retry
+        host.source, host.login, host.retry = self.primary, step.user, desired.connect_retry
         host.attempts = RETRY_FOREVER
         host.old_password = False
         yield
@@ -281,7 +285,7 @@ class World:
         yield
         yield from self._start(host)
 
-    def _SetDelay(self, step: Any, host: Host, wish: Wish) -> Iterator[None]:
+    def _SetDelay(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
         row = self.row_of(self.p)
         assert row and (not step.seconds or uuid(host.number) not in {m.server_uuid for m in row.acknowledgers})
         host.applier = "OFF"
@@ -292,21 +296,21 @@ class World:
         host.applier = "ON"
         yield
 
-    def _SetAside(self, step: Any, host: Host, wish: Wish) -> Iterator[None]:
+    def _SetAside(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
         host.receiver, host.replica_active = "OFF", False
         yield
         if host.delay:
             host.applier = "OFF"
             yield
 
-    def _GoOnline(self, step: Any, host: Host, wish: Wish) -> Iterator[None]:
+    def _GoOnline(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
         follows = host in self.attached()
         if host.writable or host.half_open or not (follows or host.number == self.primary):
-            self.served_astray = True
+            self.unfenced_too_early = True
         host.offline = False
         yield
 
-    def _StartThreads(self, step: Any, host: Host, wish: Wish) -> Iterator[None]:
+    def _StartThreads(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
         yield from self._start(host)
 
     def _start(self, host: Host) -> Iterator[None]:
@@ -315,31 +319,31 @@ class World:
         host.replica_active = host.replica_enabled
         yield
 
-    def _StopThreads(self, step: Any, host: Host, wish: Wish) -> Iterator[None]:
+    def _StopThreads(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
         if step.clients and len(self.active()) < step.clients:
-            raise Blocked("the guard of the step would not let it happen")
+            raise Blocked("the step's precondition would fail")
         host.applier = "OFF"
         yield
         host.receiver, host.replica_active = "OFF", False
         yield
 
-    def _WaitConnected(self, step: Any, host: Host, wish: Wish) -> Iterator[None]:
+    def _WaitConnected(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
         assert host.login not in self.locked, "waits for a server that is locked out"
-        assert not self.p.offline, "waits for a primary that lets nobody in"
+        assert not self.p.offline, "waits for a primary that is offline"
         host.receiver = "ON"
         yield
 
-    def _WaitVerified(self, step: Any, host: Host, wish: Wish) -> Iterator[None]:
+    def _WaitVerified(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
         assert host.number != self.primary
-        assert host.source == self.primary, "nobody compares a server that does not follow"
+        assert host.source == self.primary, "a server that does not replicate is never verified"
         self.returns[uuid(host.number)] = VERIFIED
         yield
 
-    def _WaitReceived(self, step: Any, host: Host, wish: Wish) -> Iterator[None]:
+    def _WaitReceived(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
         host.got = len(self.log)
         yield
 
-    def _Acknowledge(self, step: Any, host: Host, wish: Wish) -> Iterator[None]:
+    def _Acknowledge(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
         self.counted_unverified |= self.returns.get(uuid(host.number)) in (PENDING, DIFFERENT, TO_BE_CLONED)
         host.replica_enabled = True
         yield
@@ -347,14 +351,14 @@ class World:
         yield
         yield from self._start(host)
 
-    def _Arm(self, step: Any, host: Host, wish: Wish) -> Iterator[None]:
+    def _Arm(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
         host.wait_count = step.k
         yield
         host.timeout = MAXIMUM_TIMEOUT_MS
         host.source_enabled = True
         yield
 
-    def _WriteTerm(self, step: Any, host: Host, wish: Wish) -> Iterator[None]:
+    def _WriteTerm(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
         row = self.row_of(self.p)
         assert step.row.revision == (row.revision if row else 0) + 1
         everything = len(self.log)
@@ -364,25 +368,25 @@ class World:
                 other.got = max(other.got, everything)
         yield
         if not self.commit(dataclasses.replace(step.row, no_tx_base=host.no_tx)):
-            raise Blocked("the term row")
+            raise Blocked("the membership record")
         host.restarted = False
         yield
 
-    def _AllowWrites(self, step: Any, host: Host, wish: Wish) -> Iterator[None]:
+    def _AllowWrites(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
         row = self.row_of(host)
         if not host.source_enabled or not row or row.primary_uuid != uuid(host.number) or host.wait_count < row.k:
-            self.opened_unarmed = True
+            self.writable_without_semi_sync = True
         host.half_open = True
         yield
         host.writable = True
         yield
 
-    # --- looking ------------------------------------------------------------------------------------------------------
-    def look(self, wish: Wish) -> Situation:
-        members = list(wish.members)
+    # --- polling ------------------------------------------------------------------------------------------------------
+    def observe(self, desired: Wish) -> Situation:
+        members = list(desired.members)
         row = self.row_of(self.p)
         if row:
-            self.former.update({m.name: m for m in row.acknowledgers if m.name not in wish.names})
+            self.former.update({m.name: m for m in row.acknowledgers if m.name not in desired.names})
         members += self.former.values()
         answers: dict[str, Answer] = {}
         facts = {}
@@ -463,7 +467,7 @@ class World:
                 replica_enabled=host.replica_enabled,
                 replica_active=host.replica_active,
             ),
-            # A row written before the primary was restarted, or after.
+            # The record was written before or after the primary's restart.
             term=dataclasses.replace(row, written_at=clock - (20.0 if self.p.restarted else 5.0)) if row else None,
             settings=GOOD,
         )
@@ -473,12 +477,12 @@ def member(number: int, **more: Any) -> Member:
     return Member(f"s{number}", f"h{number}", zone=f"z{number}", city="c", **more)
 
 
-def wish(numbers: Any, **more: Any) -> Wish:
+def desired_state(numbers: Any, **more: Any) -> Wish:
     return Wish(tuple(member(n) for n in numbers), ca="/ca.pem", **more)
 
 
 def lossless(count: int, k: int = 1, *, members: Any = None, choose: Callable[[int], int] = lambda n: 0) -> World:
-    """A converged cluster of these servers, s1 primary."""
+    """Return a converged cluster of these servers, with s1 as the primary."""
     numbers = list(members or range(1, count + 1))
     world = World([Host(n) for n in range(1, count + 1)], 1, choose)
     world.own_schema = True
@@ -490,7 +494,7 @@ def lossless(count: int, k: int = 1, *, members: Any = None, choose: Callable[[i
             host.replica_enabled = host.replica_active = True
     world.p.source_enabled, world.p.wait_count = True, k
     rows = tuple(dataclasses.replace(member(n), server_uuid=uuid(n)) for n in numbers)
-    world._note_arming()
+    world._note_semi_sync_enabled()
     assert world.commit(TermRow(1, 1, uuid(1), rows, k))
     assert world.commit()
     for host in world.attached():
