@@ -8,68 +8,70 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: mysql_cluster
-short_description: Make, change, recover and dissolve an InnoDB Cluster
+short_description: Create, change, recover and dissolve an InnoDB Cluster
 version_added: 0.1.0
 description:
-  - Makes the members one replication group, with the metadata that MySQL Router is bootstrapped from. Needs no MySQL
-    Shell. They may be empty, one server with data, a primary with replicas, or a group already.
-  - A member that is outside joins, from the binary logs where they have all that it lacks, and else by a clone.
-  - A group without quorum, or one that does not run at all, goes on from the member that holds all that each of the
-    others holds. For that every member has to answer.
-  - All that joining needs is compared first, and a refusal names every reason. After a run that was interrupted, run
-    it again.
+  - Forms one replication group from the members, with the metadata from which MySQL Router is bootstrapped. MySQL Shell
+    is not required. The members may be empty servers, one server with data, a primary with replicas, or a group.
+  - A member outside the group joins from the binlogs if they contain everything it lacks, and otherwise by a clone.
+  - A group that has lost quorum or is stopped is restarted from the member that has every transaction of the others.
+    Every member must be reachable for that.
+  - All requirements for joining are checked first, and a refusal lists every reason. If a run is interrupted, run it
+    again.
 options:
   state:
     description:
-      - V(present) makes the cluster what the options say.
-      - V(recovered) only makes it serve again. Who is registered and can join does; of the others it warns.
-      - V(absent) dissolves it. All servers end read-only, with the same transactions.
+      - V(present) converges the cluster to the given options.
+      - V(recovered) only restores service. Registered members that can join do so; the others produce a warning.
+      - V(absent) dissolves the cluster. All servers end up read-only, with the same transactions.
     type: str
     choices: [present, recovered, absent]
     default: present
   mode:
     description:
-      - Whether one member takes writes, or each. Without it a group stays as it is, and a new one has one primary.
+      - Whether one member or every member accepts writes. If omitted, an existing group keeps its mode and a new one is
+        single-primary.
     type: str
     choices: [single_primary, multi_primary]
   primary:
     description:
-      - The member that is to be the primary. With V(auto) it stays who it is.
+      - The member to make the primary. V(auto) keeps the current primary.
     type: str
     default: auto
   remove:
     description:
-      - Members that leave the cluster, by name; those that are gone also by C(host:port). One that still runs in the
-        group has to be among O(members), and to answer.
+      - Members to remove from the cluster, by name. Those that no longer exist can also be given as C(host:port). A
+        member that is still running in the group must be in O(members) and reachable.
     type: list
     elements: str
     default: []
   expendable:
     description:
-      - Members whose own data may be replaced by a clone, if they cannot join otherwise.
+      - Members whose data may be overwritten with a clone if they cannot join otherwise.
     type: list
     elements: str
     default: []
   migrate:
     description:
-      - Whether servers that are in use may become a group. Writes stop until two of them are one.
+      - Whether servers that are in use may be converted to a group. Writes stop until two of them have joined.
     type: bool
     default: false
   accept_data_loss:
     description:
-      - The name of the person who lets a group go on although members could not be read, or hold what it will lack.
-        Make sure that those do not run as a group of their own. RV(zero_loss) is V(unproven) then.
-      - Their recovery accounts are locked until this module has compared their transactions.
+      - The name of the operator who allows a group to restart although some members could not be read, or have
+        transactions that the group will lack. Make sure that those members do not run as a separate group (split
+        brain). RV(zero_loss) is then V(unproven).
+      - The recovery accounts of those members stay locked until this module has compared their transactions.
     type: str
     default: ""
   group_name:
     description:
-      - The UUID of the group. Without it a new group gets one by chance; with it another group is refused.
+      - The UUID of the group. If omitted, a new group gets a random one. If set, a group with another UUID is refused.
     type: str
     default: ""
   settings:
     description:
-      - Variables for all members, with or without C(group_replication_). These are C(autorejoin_tries),
+      - Variables for all members, with or without C(group_replication_). Supported are C(autorejoin_tries),
         C(compression_threshold), C(consistency), C(exit_state_action), C(flow_control_applier_threshold),
         C(flow_control_certifier_threshold), C(flow_control_mode), C(member_expel_timeout), C(message_cache_size),
         C(start_on_boot), C(transaction_size_limit) and C(unreachable_majority_timeout).
@@ -78,22 +80,24 @@ options:
     default: {}
   writers:
     description:
-      - With several primaries, who writes which schema. Refused if another account is granted to write there, too.
+      - In multi-primary mode, which account writes which schemas. Refused if another account has write privileges on
+        one of them.
     type: list
     elements: dict
     default: []
     suboptions:
       user:
-        description: The account, which has to exist.
+        description: The account, which must exist.
         type: str
         required: true
       schemas:
-        description: What it alone writes.
+        description: The schemas that only this account writes.
         type: list
         elements: str
         required: true
       member:
-        description: The member that it writes on; on the others it is locked. Without one it is unlocked on all.
+        description: The member on which the account writes; it is locked on the others. If omitted, it is unlocked on
+          all members.
         type: str
         default: ""
   login_user:
@@ -103,23 +107,23 @@ options:
     default: lossless_group
   recovery_password:
     description:
-      - The password of the members' accounts C(mysql_innodb_cluster_SERVERID); at most 32 bytes.
+      - The password of the members' recovery accounts C(mysql_innodb_cluster_SERVERID), at most 32 bytes.
     type: str
     required: true
   replication_ca:
     description:
-      - The CA file on the members, by which they verify each other. Empty for connections that are not verified.
+      - The path of the CA file on the members, with which they verify each other. Empty disables verification.
     type: path
     default: /etc/lossless-mysql-ha/tls/ca.pem
   mysqlsh_user:
     description:
-      - An administrator of yours who may grant. With one, MySQL Shell writes the metadata, if it is installed where the
-        module runs and is of the servers' series. RV(plan) says who wrote them.
+      - An administrator account with GRANT OPTION. If set, MySQL Shell writes the metadata, provided that it is
+        installed where the module runs and matches the servers' release series. RV(plan) shows which tool wrote it.
     type: str
     default: ""
   mysqlsh_password:
     description:
-      - The password of O(mysqlsh_user). It is stored nowhere.
+      - The password of O(mysqlsh_user). It is not stored.
     type: str
     default: ""
   mysqlsh:
@@ -129,12 +133,12 @@ options:
     default: mysqlsh
   block_budget:
     description:
-      - Seconds that running transactions get to end when the primary changes.
+      - Time limit in seconds for running transactions to finish when the primary changes.
     type: float
     default: 10.0
   journal_directory:
     description:
-      - Where each step is written down before it is done, on the host where the module runs.
+      - The directory in which each step is journaled before it is executed, on the host where the module runs.
     type: path
     default: /var/lib/lossless-mysql-ha/journal
 extends_documentation_fragment:
@@ -145,9 +149,9 @@ extends_documentation_fragment:
 attributes:
   check_mode:
     details:
-      - RV(plan) ends where the servers have to be asked again. Whether they reach each other is not tried.
+      - RV(plan) ends where the servers would have to be polled again. Connectivity between them is not tested.
 notes:
-  - "Grants: those of the duties V(group) and V(recovery) of M(lossless.mysql_ha.mysql_account)."
+  - "Requires the privileges of the duties V(group) and V(recovery) of M(lossless.mysql_ha.mysql_account)."
   - MySQL 8.0.27 or later.
 seealso:
   - module: lossless.mysql_ha.mysql_router
@@ -157,7 +161,7 @@ author:
 """
 
 EXAMPLES = r"""
-- name: The members are an InnoDB Cluster, with db2 as its primary
+- name: Create an InnoDB Cluster with db2 as its primary
   lossless.mysql_ha.mysql_cluster:
     cluster: ledger
     members: "{{ query('lossless.mysql_ha.members') }}"
@@ -166,7 +170,7 @@ EXAMPLES = r"""
     ca_cert: /etc/lossless-mysql-ha/tls/ca.pem
     primary: db2
 
-- name: It serves again after an outage, if it is proven that nothing is lost
+- name: Recover the cluster after an outage, if zero data loss can be proven
   lossless.mysql_ha.mysql_cluster:
     cluster: ledger
     members: "{{ query('lossless.mysql_ha.members') }}"
@@ -178,47 +182,48 @@ EXAMPLES = r"""
 
 RETURN = r"""
 plan:
-  description: What was done, or would be, a sentence for each step.
+  description: The steps that were executed, or would be in check mode, as text.
   returned: success
   type: list
   elements: str
 phases:
-  description: The same with C(start_ms) and C(duration_ms).
+  description: The same steps with C(start_ms) and C(duration_ms).
   returned: success
   type: list
   elements: dict
 primary:
-  description: The name of the primary; of several, one. Null while no group runs.
+  description: The name of the primary, or of one of them in multi-primary mode. Null if no group is running.
   returned: success
   type: str
 status:
-  description: What C(cluster.status) of MySQL Shell shows; null where there is no cluster.
+  description: The status in the format of MySQL Shell's C(cluster.status). Null if there is no cluster.
   returned: success
   type: dict
 summary:
-  description: The same in a few lines.
+  description: The status as a few lines of text.
   returned: success
   type: list
   elements: str
 zero_loss:
-  description: V(proven) or V(unproven), when a group was made to go on that had stopped; else null.
+  description: V(proven) or V(unproven) if a stopped group was restarted, otherwise null.
   returned: success
   type: str
 proof:
   description:
-    - For RV(zero_loss), the C(seed), what each member C(held), who was C(unread), what lay C(beyond), and whose
-      commits are C(unsynced).
+    - The evidence for RV(zero_loss). C(seed) is the member that the group restarted from, C(held) each member's GTIDs,
+      C(unread) the members that could not be read, C(beyond) the GTIDs that the seed lacks, and C(unsynced) the members
+      that do not sync commits to disk.
   returned: success
   type: dict
 auto_increment_keys:
   description:
-    - With several primaries, the tables whose primary key is C(AUTO_INCREMENT). Its values have gaps and are not in the
-      order of the commits; ordered UUIDs suit them better.
+    - In multi-primary mode, the tables whose primary key is C(AUTO_INCREMENT). Its values have gaps and are not in
+      commit order. Ordered UUIDs are a better choice.
   returned: success
   type: list
   elements: str
 journal:
-  description: The path of this run's journal; empty when nothing was to do.
+  description: The path of this run's journal. Empty if there was nothing to do.
   returned: success
   type: str
 """
@@ -266,8 +271,8 @@ SPEC = {
 
 
 def work(params, check_mode, warn):
-    """Converge, or say how."""
-    wish = Wish(
+    """Converge the cluster, or return the plan in check mode."""
+    desired = Wish(
         state=params["state"],
         mode=params["mode"] or "",
         primary="" if params["primary"] == "auto" else params["primary"],
@@ -288,7 +293,7 @@ def work(params, check_mode, warn):
         params["journal_directory"],
     )
     administrator = dataclasses.replace(cluster.login, user=params["mysqlsh_user"], password=params["mysqlsh_password"])
-    means = Means(
+    options = Means(
         params["recovery_password"],
         params["statement_timeout"],
         params["stall_timeout"],
@@ -296,7 +301,7 @@ def work(params, check_mode, warn):
         mysqlsh=params["mysqlsh"],
         mysqlsh_login=administrator if administrator.user else None,
     )
-    report = converge(cluster, wish, means, check_only=check_mode)
+    report = converge(cluster, desired, options, check_only=check_mode)
     for warning in report.warnings:
         warn(warning)
     after = lines(report.after) + (report.plan if check_mode else [])

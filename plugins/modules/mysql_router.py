@@ -8,54 +8,54 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: mysql_router
-short_description: Bootstrap one instance of MySQL Router beside an application
+short_description: Bootstrap a MySQL Router instance as a sidecar on an application host
 version_added: 0.1.0
 description:
-  - Runs on the application's host, as root. Needs Router's own account alone, and no administrator's password.
-  - Bootstraps again only when the cluster is another one, or the options, the password or Router's series have changed.
-  - Starts and stops nothing; the role P(lossless.mysql_ha.router#role) does.
+  - Runs on the application host, as root. Needs only Router's own account, not an administrator's password.
+  - Bootstraps again only if the cluster, the options, the password or Router's release series has changed.
+  - Does not start or stop Router. The role P(lossless.mysql_ha.router#role) does that.
 options:
   name:
-    description: The name of the instance, one of its own on this host.
+    description: The name of the instance, unique on this host.
     type: str
     required: true
   state:
-    description: V(absent) removes its directory, and its row in the cluster's metadata. Stop it before.
+    description: V(absent) removes the instance's directory and its row in the cluster metadata. Stop Router first.
     type: str
     choices: [present, absent]
     default: present
   directory:
-    description: Where its configuration and state lie.
+    description: The directory for the instance's configuration and state.
     type: path
     required: true
   owner:
-    description: The system user that it runs as.
+    description: The system user that Router runs as.
     type: str
     default: mysqlrouter
   report_host:
-    description: How this host is called in the metadata.
+    description: The name of this host in the cluster metadata.
     type: str
     required: true
   bind_address:
-    description: The loopback address that it listens on.
+    description: The loopback address that Router listens on.
     type: str
     default: 127.0.0.1
   port:
     description:
-      - The port for reading and writing. The next one is for reading; the fourth after it splits both by statement
-        (from Router 8.2). The two between them are taken, too.
+      - The read-write port. The read-only port is this plus 1, and the read/write splitting port (Router 8.2 and later)
+        is this plus 4. The two ports between them are also used.
     type: int
     default: 6446
   socket_directory:
-    description: With it there are Unix sockets in this directory, and no ports.
+    description: If set, Router listens on Unix sockets in this directory instead of TCP ports.
     type: path
     default: ""
   max_connections:
-    description: How many clients it takes at once. Router's own default is 512.
+    description: The maximum number of concurrent client connections. Router's own default is 512.
     type: int
     default: 2000
   tls_cert:
-    description: The certificate that it shows to applications. Without one it signs one itself.
+    description: The certificate that Router presents to applications. If omitted, it generates a self-signed one.
     type: path
     default: ""
   tls_key:
@@ -63,7 +63,7 @@ options:
     type: path
     default: ""
   options:
-    description: Further settings, by C(section.option), as C(--conf-set-option) takes them.
+    description: Additional settings, keyed by C(section.option) as for C(--conf-set-option).
     type: dict
     default: {}
   program:
@@ -80,7 +80,7 @@ extends_documentation_fragment:
   - lossless.mysql_ha.login
   - lossless.mysql_ha.members
 notes:
-  - "Grants: those of the duty V(router) of M(lossless.mysql_ha.mysql_account)."
+  - "Requires the privileges of the duty V(router) of M(lossless.mysql_ha.mysql_account)."
   - With O(ca_cert) Router verifies each member's certificate and name. It does not use O(client_cert).
 seealso:
   - module: lossless.mysql_ha.mysql_cluster
@@ -89,7 +89,7 @@ author:
 """
 
 EXAMPLES = r"""
-- name: A Router for the reports, on ports of its own
+- name: Bootstrap a Router for the reporting application on separate ports
   lossless.mysql_ha.mysql_router:
     name: reports
     directory: /var/lib/mysqlrouter-reports
@@ -103,7 +103,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 bootstrapped:
-  description: Why it was bootstrapped; empty when it was not.
+  description: Why the instance was bootstrapped. Empty if it was not.
   returned: when O(state=present)
   type: str
 restart:
@@ -111,7 +111,7 @@ restart:
   returned: when O(state=present)
   type: bool
 endpoints:
-  description: Where applications connect.
+  description: The endpoints for applications, by route.
   returned: when O(state=present)
   type: dict
   sample: {read_write: "127.0.0.1:6446", read_only: "127.0.0.1:6447", split: "127.0.0.1:6450"}
@@ -148,7 +148,7 @@ SPEC = {
 
 
 def work(params, check_mode, warn):
-    """Bootstrap it, or remove it."""
+    """Bootstrap or remove the Router instance."""
     sidecar = Sidecar(**{field.name: params[field.name] for field in dataclasses.fields(Sidecar)})
     target = Target(params["cluster"], glue.members(params), glue.login(params), params["connect_timeout"])
     if params["state"] == "absent":
@@ -156,7 +156,7 @@ def work(params, check_mode, warn):
         return glue.Outcome(was_there, {}, f"{sidecar.directory}\n" if was_there else "")
     found = present(sidecar, target, params["program"], check_only=check_mode)
     why = found["bootstrapped"]
-    return glue.Outcome(bool(why), found, after=why and f"bootstrapped, for {why}\n")
+    return glue.Outcome(bool(why), found, after=why and f"bootstrapped, because {why}\n")
 
 
 def main():

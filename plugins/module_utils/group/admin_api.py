@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""MySQL Shell, where it is installed: it writes the metadata of a group that runs.
+"""Writing the metadata of a running group with the AdminAPI of MySQL Shell, where that is installed.
 
-All else stays with the plans, which prove what Shell does not ask. The password goes through standard input, and Shell
-keeps nothing: its home is a temporary directory. It logs in as an administrator, for no account of ours may grant.
+Everything else is left to the planners, which verify what Shell does not check. The password is passed on standard
+input, and Shell stores nothing: its home is a temporary directory. It logs in as an administrator, because none of the
+collection's accounts has GRANT OPTION.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ _NAME = re.compile(r"\w[\w.-]{0,62}", re.ASCII)
 
 
 def objection(program: str, cluster: str, primary: Member, login: Login, *, within: float) -> str:
-    """Why it is not to be used; empty if it is."""
+    """Return why MySQL Shell cannot be used, or "" if it can."""
     if not shutil.which(program):
         return f"{program} is not installed"
     session = Session.connect(primary.name, primary.host, primary.replication_port, login, within=within)
@@ -38,21 +39,25 @@ def objection(program: str, cluster: str, primary: Member, login: Login, *, with
 
 
 def unfit(shell: str, server: str, cluster: str, grants: Sequence[str]) -> str:
-    """:param shell: what it says of its version."""
+    """Return why this MySQL Shell, cluster name or account is unsuitable, or "" if all are suitable.
+
+    :param shell: the output of ``mysqlsh --version``.
+    """
     found = re.search(r"Ver (\d+\.\d+\.\d+)", shell)
-    # An older one refuses the server; a newer one writes what the Router of the servers' series may not read.
+    # An older Shell refuses the server. A newer one writes metadata that the Router of the servers' series may not
+    # read.
     if not found or version_tuple(found[1])[:2] != version_tuple(server)[:2]:
-        return f"it is {found[1] if found else 'of an unknown version'}, and the servers are {server}"
+        return f"its version is {found[1] if found else 'unknown'}, but the servers run {server}"
     if not _NAME.fullmatch(cluster):
-        return f"it takes no cluster of the name {cluster}"
-    # It would drop the recovery accounts, and only then find that it cannot make them again.
+        return f"it does not accept the cluster name {cluster}"
+    # Shell would drop the recovery accounts, and only then find that it cannot create them again.
     if accounts.difference([(_NEEDED, "*.*")], grants).lacking:
         return f"its account needs {_NEEDED}"
     return ""
 
 
 def adopt(program: str, cluster: str, primary: Member, login: Login, recovery_host: str, manual_start: bool) -> None:
-    """Afterwards the recovery accounts have passwords of Shell's choice.
+    """Adopt the running group with MySQL Shell, which gives the recovery accounts new passwords.
 
     :raises HaError: ``mysqlsh_failed``.
     """
@@ -87,8 +92,8 @@ def _run(program: str, arguments: Sequence[str], password: str = "") -> str:
         except (OSError, subprocess.TimeoutExpired) as error:
             raise _failed(str(error)) from None
     if done.returncode:
-        said = "; ".join(_errors(f"{done.stdout}\n{done.stderr}")) or done.stderr.strip()[-500:]
-        raise _failed(f"{said} (status {done.returncode})")
+        message = "; ".join(_errors(f"{done.stdout}\n{done.stderr}")) or done.stderr.strip()[-500:]
+        raise _failed(f"{message} (status {done.returncode})")
     return done.stdout
 
 
@@ -101,9 +106,9 @@ def _errors(output: str) -> Iterator[str]:
         yield str(error.get("message") if isinstance(error, dict) else error).strip()
 
 
-def _failed(said: str) -> HaError:
+def _failed(message: str) -> HaError:
     return HaError(
         "mysqlsh_failed",
-        f"MySQL Shell did not write the metadata: {said}",
-        next_step="Run the playbook again, if need be without a user for Shell.",
+        f"MySQL Shell could not write the metadata: {message}",
+        next_step="Run the playbook again. If it still fails, omit mysqlsh_user to write the metadata without Shell.",
     )

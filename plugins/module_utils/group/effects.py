@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Doing the steps of a plan. Each is said on the connection that holds that member's lock, and may be done again."""
+"""The executor of InnoDB Cluster steps. Each is idempotent and runs on the connection that holds the member's lock."""
 
 from __future__ import annotations
 
@@ -23,20 +23,23 @@ from .state import MULTI_PRIMARY, OFFLINE, ONLINE, PREFIX, RECOVERING, Node, Sna
 
 Found = TypeVar("Found")
 
-_EVERY = 0.1
-_MEMBERSHIP = 300.0
-"""Seconds for a statement that changes the group. The server gives each up by itself before."""
+_POLL_EVERY = 0.1
+_MEMBERSHIP_TIMEOUT = 300.0
+"""Timeout in seconds for a statement that changes the group. The server's own timeouts are shorter."""
 _BUSY = frozenset({3663, 3724})
-"""It is starting or stopping Group Replication by itself, or has just taken a new membership."""
-_NO_WAY = frozenset({2003, 2005, 2026})
-"""No connection, unknown host, TLS."""
+"""Errors of a member that is starting or stopping Group Replication by itself, or has just installed a new view."""
+_CONNECT_ERRORS = frozenset({2003, 2005, 2026})
+"""Cannot connect, unknown host, TLS error."""
 _LOG = """SELECT DATA AS line FROM performance_schema.error_log WHERE PRIO = 'Error' AND LOGGED >= FROM_UNIXTIME(%s)
     GROUP BY DATA ORDER BY MIN(LOGGED) LIMIT 5"""
 
 
 @dataclasses.dataclass(frozen=True)
 class Means:
-    """Seconds: for a ``statement``, without progress (``stall``), for running transactions to end (``block``)."""
+    """The passwords and timeouts with which steps are executed.
+
+    In seconds: ``statement`` for one statement, ``stall`` without progress, ``block`` for running transactions to end.
+    """
 
     recovery_password: str = dataclasses.field(repr=False)
     statement: float = 15.0
@@ -49,49 +52,54 @@ class Means:
 
 
 class Effects:
-    """Of one plan, made from ``seen``. ``ca``: as in ``Wish``."""
+    """The executor of one plan, which was made from the snapshot ``seen``. ``ca`` is as in ``DesiredState``."""
 
-    def __init__(self, pool: Pool, locks: Locks, seen: Snapshot, means: Means, ca: str, run_id: str) -> None:
-        self._pool, self._locks, self._seen, self._means = pool, locks, seen, means
+    def __init__(self, pool: Pool, locks: Locks, seen: Snapshot, options: Means, ca: str, run_id: str) -> None:
+        self._pool, self._locks, self._seen, self._options = pool, locks, seen, options
         self._ca, self._run_id = ca, run_id
-        self._within = means.statement
+        self._within = options.statement
 
     def do(self, step: steps.Step) -> str:
-        """By the method of its name. :returns: what was done."""
+        """Execute the step with the method named after its class, and return a description of what was done."""
         how = getattr(self, re.sub("([A-Z])", r"_\1", type(step).__name__).lower())(step)
         return f"{step.sentence} ({how})" if how else step.sentence
 
-    # --- means -------------------------------------------------------------------------------------------------------
-    def _say(self, name: str, sql: str, *values: Any, within: float = 0.0) -> list[Row]:
+    # --- helpers -----------------------------------------------------------------------------------------------------
+    def _query(self, name: str, sql: str, *values: Any, within: float = 0.0) -> list[Row]:
         return self._pool.session(name).query(sql, values, within=within or self._within)
 
     def _read(self, name: str) -> Node:
         return read.node(self._pool.session(name), within=self._within)
 
-    def _until(self, name: str, what: str, look: Callable[[Node], Optional[Found]], *, working: bool = False) -> Found:
-        """:param working: time does not count while that member executes transactions."""
+    def _until(
+        self, name: str, what: str, condition: Callable[[Node], Optional[Found]], *, working: bool = False
+    ) -> Found:
+        """Poll the member until ``condition`` returns a true value, and return that value.
+
+        :param working: restart the timeout whenever the member has executed more transactions.
+        """
         since, last = time.monotonic(), None
         while True:
             node = self._read(name)
-            found = look(node)
+            found = condition(node)
             if found:
                 return found
             if working and node.server.executed != last:
                 since, last = time.monotonic(), node.server.executed
-            if time.monotonic() - since > self._means.stall:
-                raise self._failed(name, f"waited {self._means.stall:g} s in vain for {what}", *node.errors)
-            time.sleep(_EVERY)
+            if time.monotonic() - since > self._options.stall:
+                raise self._failed(name, f"timed out after {self._options.stall:g} s waiting for {what}", *node.errors)
+            time.sleep(_POLL_EVERY)
 
-    def _failed(self, name: str, *said: str) -> HaError:
-        """With what the server says in its error log alone."""
+    def _failed(self, name: str, *messages: str) -> HaError:
+        """Build the error of a failed step, including what the server reports only in its error log."""
         lines: list[str] = []
         with contextlib.suppress(HaError):
-            lines = [row["line"] for row in self._say(name, _LOG, self._seen.nodes[name].server.clock)]
+            lines = [row["line"] for row in self._query(name, _LOG, self._seen.nodes[name].server.clock)]
         return HaError(
             "group_step_failed",
-            f"{name}: {'; '.join([*said, *lines[:2]])}",
+            f"{name}: {'; '.join([*messages, *lines[:2]])}",
             evidence={"member": name, "error_log": lines},
-            next_step="Mend that, then run again: it goes on from what is there.",
+            next_step="Fix the cause, then run again. The run continues from the current state.",
         )
 
     def _persist(self, name: str, values: Mapping[str, str]) -> None:
@@ -99,7 +107,7 @@ class Effects:
             self._change(name, f"SET PERSIST {settings.variable(key)} = %s", int(value) if value.isdigit() else value)
 
     def _primary(self, name: str) -> Session:
-        """Of the group that this member is in, once it takes writes."""
+        """Return a session on the primary of this member's group, once that primary is writable."""
 
         def elected(node: Node) -> Optional[str]:
             known = (self._seen.by_uuid(each.server_uuid) for each in node.view if each.primary)
@@ -109,10 +117,10 @@ class Effects:
 
     # --- one server --------------------------------------------------------------------------------------------------
     def _wait(self, _step: steps.Wait) -> None:
-        time.sleep(5 * _EVERY)
+        time.sleep(5 * _POLL_EVERY)
 
     def _probe(self, step: steps.Probe) -> None:
-        """By a channel that logs in as nobody: who refuses that has been reached."""
+        """Test connectivity with a channel that logs in as a nonexistent user: a refused login proves a connection."""
         channel = f"FOR CHANNEL '{PROBE_CHANNEL}'"
         error = (
             "SELECT LAST_ERROR_NUMBER AS number, LAST_ERROR_MESSAGE AS message"
@@ -120,27 +128,29 @@ class Effects:
         )
         for other in (self._seen.nodes[name] for name in step.others):
             try:
-                self._say(
+                self._query(
                     step.on,
                     f"CHANGE REPLICATION SOURCE TO SOURCE_HOST = %s, SOURCE_PORT = %s, SOURCE_USER = '{PROBE_CHANNEL}',"
                     " SOURCE_SSL = 1, SOURCE_SSL_CA = %s, SOURCE_SSL_VERIFY_SERVER_CERT = %s, SOURCE_RETRY_COUNT = 1,"
                     f" SOURCE_CONNECT_RETRY = 1 {channel}",
                     *(other.host, other.port, self._ca, int(bool(self._ca))),
                 )
-                self._say(step.on, f"START REPLICA IO_THREAD {channel}")
-                (said,) = self._until(step.on, other.address, lambda _node: self._say(step.on, error, PROBE_CHANNEL))
+                self._query(step.on, f"START REPLICA IO_THREAD {channel}")
+                (result,) = self._until(
+                    step.on, other.address, lambda _node: self._query(step.on, error, PROBE_CHANNEL)
+                )
             finally:
                 self._drop_channel(step.on, PROBE_CHANNEL)
-            if said["number"] in _NO_WAY:
+            if result["number"] in _CONNECT_ERRORS:
                 raise HaError(
                     "member_not_reached",
-                    f"{step.on} does not reach {other.name} as {other.address}: {said['message']}",
-                    evidence={"from": step.on, "to": other.name, "errno": said["number"]},
-                    next_step="Each member's report_host has to resolve on all others, and stand in its certificate.",
+                    f"{step.on} cannot connect to {other.name} at {other.address}: {result['message']}",
+                    evidence={"from": step.on, "to": other.name, "errno": result["number"]},
+                    next_step="Each member's report_host must resolve on all other members and be in its certificate.",
                 )
 
     def _probe_login(self, step: steps.ProbeLogin) -> None:
-        """As far as that can be tried from here."""
+        """Test the recovery password, for the accounts that may log in from this host."""
         session = self._pool.session(step.on)
         from_here = {"%", *metadata.hosts_of(session, self._pool.login.user, within=self._within)}
         for user in step.users:
@@ -150,102 +160,105 @@ class Effects:
                 if not self._recovery_password_works(step.on, user):
                     raise HaError(
                         "group_step_failed",
-                        f"{step.on} does not take recovery_password for the account {user}",
+                        f"{step.on} rejects recovery_password for the account {user}",
                         evidence={"member": step.on, "user": user},
-                        next_step="Give the password that these accounts have, and run again.",
+                        next_step="Set recovery_password (mysql_ha_replication_password) to the password of these"
+                        " accounts, and run again.",
                     )
 
     def _drop_channel(self, name: str, channel: str) -> None:
-        there = "SELECT 1 FROM performance_schema.replication_connection_configuration WHERE CHANNEL_NAME = %s"
-        if self._say(name, there, channel):
+        exists = "SELECT 1 FROM performance_schema.replication_connection_configuration WHERE CHANNEL_NAME = %s"
+        if self._query(name, exists, channel):
             if not channel.startswith(PREFIX):
-                self._say(name, "STOP REPLICA FOR CHANNEL %s", channel)
-            self._say(name, "RESET REPLICA ALL FOR CHANNEL %s", channel)
+                self._query(name, "STOP REPLICA FOR CHANNEL %s", channel)
+            self._query(name, "RESET REPLICA ALL FOR CHANNEL %s", channel)
 
     def _prepare(self, step: steps.Prepare) -> None:
         node = self._read(step.on)
         if "group_name" not in node.variables:
-            # Installing writes a row, and logs nothing. read_only stays as it is.
-            self._say(step.on, "SET GLOBAL super_read_only = OFF")
+            # INSTALL PLUGIN writes a row, but not to the binlog. read_only stays unchanged.
+            self._query(step.on, "SET GLOBAL super_read_only = OFF")
             try:
-                self._say(step.on, "INSTALL PLUGIN group_replication SONAME 'group_replication.so'")
+                self._query(step.on, "INSTALL PLUGIN group_replication SONAME 'group_replication.so'")
             finally:
-                self._say(step.on, "SET GLOBAL super_read_only = %s", int(node.server.super_read_only))
+                self._query(step.on, "SET GLOBAL super_read_only = %s", int(node.server.super_read_only))
             node = self._read(step.on)
-        wanted = settings.differing(node, {key: to for key, to in step.settings.items() if key in node.variables})
-        # Two of them may never be ON together.
-        self._persist(step.on, dict(sorted(wanted.items(), key=lambda each: each[1] != "OFF")))
+        changes = settings.differing(node, {key: to for key, to in step.settings.items() if key in node.variables})
+        # Apply OFF first: two of these variables must never be ON together.
+        self._persist(step.on, dict(sorted(changes.items(), key=lambda each: each[1] != "OFF")))
 
     def _configure(self, step: steps.Configure) -> None:
         self._persist(step.on, step.settings)
 
     def _recovery_password_works(self, on: str, user: str) -> bool:
-        """MySQL Shell gives these accounts new passwords when it adds, rejoins or adopts a member."""
+        """Test the recovery password. MySQL Shell changes it when it adds, rejoins or adopts a member."""
         member, account = self._pool.member(on), accounts.Account(user, "%", accounts.RECOVERY)
-        login = dataclasses.replace(self._pool.login, user=user, password=self._means.recovery_password)
+        login = dataclasses.replace(self._pool.login, user=user, password=self._options.recovery_password)
         return accounts.password_works(member.host, member.replication_port, account, login, within=self._within)
 
-    def _log_in_as_itself(self, name: str) -> None:
+    def _set_recovery_channel_login(self, name: str) -> None:
         self._pool.session(name).execute(
             f"CHANGE REPLICATION SOURCE TO SOURCE_USER = %s, SOURCE_PASSWORD = %s FOR CHANNEL '{read.RECOVERY}'",
-            (self._seen.nodes[name].recovery_user, self._means.recovery_password),
+            (self._seen.nodes[name].recovery_user, self._options.recovery_password),
             within=self._within,
             secret=True,
         )
 
-    def _have_recovery_login(self, name: str) -> None:
-        """Before it starts. A login that it was given by somebody else is not replaced by one that fails."""
+    def _ensure_recovery_login(self, name: str) -> None:
+        """Set the recovery login before the member starts, but never replace an existing one with one that fails."""
         user = self._seen.nodes[name].recovery_user
         has = "SELECT 1 FROM mysql.slave_master_info WHERE Channel_name = %s AND User_name = %s"
-        if not self._say(name, has, read.RECOVERY, user) or self._recovery_password_works(name, user):
-            self._log_in_as_itself(name)
+        if not self._query(name, has, read.RECOVERY, user) or self._recovery_password_works(name, user):
+            self._set_recovery_channel_login(name)
 
-    def _own_recovery_password(self, primary: Session, user: str) -> None:
+    def _reset_recovery_password(self, primary: Session, user: str) -> None:
         if self._recovery_password_works(primary.name, user):
             return
         for host in metadata.hosts_of(primary, user, within=self._within):
             primary.execute(
                 "ALTER USER %s@%s IDENTIFIED BY %s REQUIRE SSL PASSWORD EXPIRE NEVER",
-                (user, host, self._means.recovery_password),
+                (user, host, self._options.recovery_password),
                 within=self._within,
                 secret=True,
             )
 
     def _set_recovery_login(self, step: steps.Step) -> None:
-        self._own_recovery_password(self._primary(step.on), self._seen.nodes[step.on].recovery_user)
-        self._log_in_as_itself(step.on)
+        self._reset_recovery_password(self._primary(step.on), self._seen.nodes[step.on].recovery_user)
+        self._set_recovery_channel_login(step.on)
 
     def _catch_up(self, step: steps.CatchUp) -> None:
-        wanted = self._read(step.source).server.executed
-        self._until(step.on, f"what {step.source} has", lambda node: wanted <= node.server.executed, working=True)
+        gtids = self._read(step.source).server.executed
+        self._until(
+            step.on, f"the transactions of {step.source}", lambda node: gtids <= node.server.executed, working=True
+        )
 
     def _close(self, step: steps.Close) -> None:
         if not self._read(step.on).active:
             self._read_only(step.on)
-        self._say(step.on, "SET GLOBAL offline_mode = ON")
+        self._query(step.on, "SET GLOBAL offline_mode = ON")
 
     def _read_only(self, name: str) -> None:
-        """When this returns, no commit waits for an acknowledgement."""
-        self._say(name, "SET SESSION lock_wait_timeout = %s", max(int(self._means.block), 1))
-        self._say(name, "SET GLOBAL super_read_only = ON", within=self._means.block + self._within)
+        """Set super_read_only. On return, no commit is waiting for an acknowledgement."""
+        self._query(name, "SET SESSION lock_wait_timeout = %s", max(int(self._options.block), 1))
+        self._query(name, "SET GLOBAL super_read_only = ON", within=self._options.block + self._within)
 
     def _open(self, step: steps.Step) -> None:
-        self._say(step.on, "SET GLOBAL offline_mode = OFF")
+        self._query(step.on, "SET GLOBAL offline_mode = OFF")
 
     def _detach(self, name: str) -> None:
-        """From asynchronous and semi-synchronous replication."""
+        """Detach the server from asynchronous and semi-synchronous replication."""
         self._read_only(name)
         self._drop_channel(name, "")
         semi, names = self._read(name).server.semi_sync, names_of(self._pool.session(name), within=self._within)
         for side, enabled in (("source", semi.source_enabled), ("replica", semi.replica_enabled)):
             if enabled:
-                self._say(name, f"SET GLOBAL {names.semi_sync_variable(f'rpl_semi_sync_{side}_enabled')} = OFF")
+                self._query(name, f"SET GLOBAL {names.semi_sync_variable(f'rpl_semi_sync_{side}_enabled')} = OFF")
 
     def _clone(self, step: steps.Clone) -> None:
         donor, primary = self._seen.nodes[step.donor], self._primary(step.donor)
-        # It logs in with the donor's account first, and then with its own as the donor has it.
+        # The recipient logs in with the donor's account first, then with its own account as stored on the donor.
         self._set_recovery_login(steps.SetRecoveryLogin(donor.name))
-        self._own_recovery_password(primary, self._seen.nodes[step.on].recovery_user)
+        self._reset_recovery_password(primary, self._seen.nodes[step.on].recovery_user)
         self._catch_up(steps.CatchUp(donor.name, primary.name))
         self._detach(step.on)
         self._drop_channel(step.on, read.APPLIER)
@@ -255,53 +268,56 @@ class Effects:
             self._seen.nodes[step.on].uuid,
             self._pool.session(donor.name),
             (donor.host, donor.port),
-            copy.CloneLogin(donor.recovery_user, self._means.recovery_password, self._ca),
+            copy.CloneLogin(donor.recovery_user, self._options.recovery_password, self._ca),
             reconnect=lambda: self._pool.session(step.on),
             statement_within=self._within,
-            clone_within=self._means.clone,
-            restart_within=self._means.restart,
+            clone_within=self._options.clone,
+            restart_within=self._options.restart,
         )
         self._locks.take([step.on], 1, wait=int(self._within))
-        # They are the donor's, and name relay logs that did not come along.
+        # These channels were cloned from the donor, and refer to relay logs that were not.
         self._drop_channel(step.on, read.APPLIER)
         self._drop_channel(step.on, read.RECOVERY)
 
-    # --- the membership ----------------------------------------------------------------------------------------------
+    # --- group membership --------------------------------------------------------------------------------------------
     def _change(self, name: str, sql: str, *values: Any) -> None:
-        """For every statement to the plugin, options too: while it is busy it refuses, and does not wait."""
-        ends = time.monotonic() + _MEMBERSHIP
+        """Execute any plugin statement, including SET, with retries: a busy plugin refuses instead of waiting."""
+        ends = time.monotonic() + _MEMBERSHIP_TIMEOUT
         while True:
             try:
-                self._say(name, sql, *values, within=_MEMBERSHIP)
+                self._query(name, sql, *values, within=_MEMBERSHIP_TIMEOUT)
                 return
             except StatementFailed as error:
                 if error.errno not in _BUSY or time.monotonic() > ends:
                     raise self._failed(name, error.message.partition(": ")[2]) from error
-            time.sleep(5 * _EVERY)
+            time.sleep(5 * _POLL_EVERY)
 
     def _stop(self, step: steps.Step) -> None:
         self._change(step.on, "STOP GROUP_REPLICATION")
 
-    def _still_holds_everything(self, name: str, others: Sequence[str]) -> Node:
-        """:raises HaError: ``group_changed``."""
+    def _require_seed_has_everything(self, name: str, others: Sequence[str]) -> Node:
+        """Check that the other members are still offline and have nothing that this one lacks.
+
+        :raises HaError: ``group_changed``.
+        """
         seed = self._read(name)
         for other in map(self._read, others):
             if other.state != OFFLINE or other.joining or other.holds - seed.holds:
                 raise HaError(
                     "group_changed",
-                    f"{other.name} has gone on since it was compared with {name}",
+                    f"{other.name} has changed since it was compared with {name}",
                     evidence={"state": other.state, "beyond": str(other.holds - seed.holds)},
                     next_step="Run again.",
                 )
         return seed
 
     def _bootstrap(self, step: steps.Bootstrap) -> None:
-        seed = self._still_holds_everything(step.on, step.others)
+        seed = self._require_seed_has_everything(step.on, step.others)
         if seed.server.lacks_applied:
-            self._say(step.on, "START REPLICA SQL_THREAD FOR CHANNEL ''")
+            self._query(step.on, "START REPLICA SQL_THREAD FOR CHANNEL ''")
             self._until(step.on, "its relay log", lambda node: not node.server.lacks_applied, working=True)
         self._detach(step.on)
-        self._have_recovery_login(step.on)
+        self._ensure_recovery_login(step.on)
         self._change(step.on, f"SET GLOBAL {PREFIX}bootstrap_group = ON")
         try:
             self._change(step.on, "START GROUP_REPLICATION")
@@ -313,7 +329,7 @@ class Effects:
         self._persist(step.on, {"start_on_boot": step.start_on_boot})
 
     def _force_quorum(self, step: steps.ForceQuorum) -> None:
-        self._still_holds_everything(step.on, step.others)
+        self._require_seed_has_everything(step.on, step.others)
         survivors = ",".join(self._seen.nodes[name].variables["local_address"] for name in step.survivors)
         try:
             self._change(step.on, f"SET GLOBAL {PREFIX}force_members = %s", survivors)
@@ -323,8 +339,8 @@ class Effects:
 
     def _join(self, step: steps.Join) -> None:
         self._detach(step.on)
-        self._have_recovery_login(step.on)
-        # A run that was killed may have left either.
+        self._ensure_recovery_login(step.on)
+        # A killed run may have left bootstrap_group or force_members set.
         self._change(step.on, f"SET GLOBAL {PREFIX}bootstrap_group = OFF")
         if self._read(step.on).variables["force_members"]:
             self._change(step.on, f"SET GLOBAL {PREFIX}force_members = ''")
@@ -344,14 +360,14 @@ class Effects:
         self._read_only(step.on)
         self._open(step)
         for name in PERSISTED_BY_SHELL:
-            self._say(step.on, f"RESET PERSIST IF EXISTS {name}")
+            self._query(step.on, f"RESET PERSIST IF EXISTS {name}")
         self._drop_channel(step.on, read.RECOVERY)
         self._drop_channel(step.on, read.APPLIER)
 
     def _set_primary(self, step: steps.SetPrimary) -> None:
         uuid = self._seen.nodes[step.primary].uuid
         if all(version_tuple(each.version) >= (8, 0, 29) for each in self._read(step.on).view):
-            self._change(step.on, f"SELECT {PREFIX}set_as_primary(%s, %s)", uuid, int(self._means.block))
+            self._change(step.on, f"SELECT {PREFIX}set_as_primary(%s, %s)", uuid, int(self._options.block))
         else:
             self._change(step.on, f"SELECT {PREFIX}set_as_primary(%s)", uuid)
         self._primary(step.primary)
@@ -364,12 +380,12 @@ class Effects:
         if self._read(step.on).metadata:
             metadata.set_mode(self._pool.session(step.on), step.mode, within=self._within)
 
-    # --- what is written down ----------------------------------------------------------------------------------------
+    # --- metadata and accounts ---------------------------------------------------------------------------------------
     def _write_metadata(self, step: steps.WriteMetadata) -> str:
         session, node = self._pool.session(step.on), self._read(step.on)
-        cluster, login, why_not = self._seen.cluster, self._means.mysqlsh_login, ""
+        cluster, login, why_not = self._seen.cluster, self._options.mysqlsh_login, ""
         if login:
-            shell = (self._means.mysqlsh, cluster, self._pool.member(step.on), login)
+            shell = (self._options.mysqlsh, cluster, self._pool.member(step.on), login)
             why_not = admin_api.objection(*shell, within=self._within)
             if not why_not:
                 host = metadata.recovery_host(session, node, self._within)
@@ -400,8 +416,8 @@ class Effects:
     def _trust(self, step: steps.Trust) -> None:
         primary, member = self._pool.session(step.on), self._seen.nodes[step.member]
         self._lock(primary, member.recovery_user, "UNLOCK")
-        # A member logs in at itself, too, and a clone has brought the lock along.
-        self._say(member.name, "SET GLOBAL super_read_only = OFF")
+        # A member also logs in to itself, and a clone has copied the locked account.
+        self._query(member.name, "SET GLOBAL super_read_only = OFF")
         self._unlogged(member.name, member.recovery_user, "UNLOCK")
         self._read_only(member.name)
         for each in self._seen.metadata.instances if self._seen.metadata else ():
@@ -409,9 +425,9 @@ class Effects:
                 metadata.set_trusted(primary, each.server_uuid, None, within=self._within)
 
     def _unlogged(self, name: str, user: str, how: str) -> None:
-        self._say(name, "SET SESSION sql_log_bin = 0")
+        self._query(name, "SET SESSION sql_log_bin = 0")
         self._lock(self._pool.session(name), user, how)
-        self._say(name, "SET SESSION sql_log_bin = 1")
+        self._query(name, "SET SESSION sql_log_bin = 1")
 
     def _lock_account(self, step: steps.LockAccount) -> None:
         self._unlogged(step.on, step.user, "LOCK")
@@ -424,7 +440,7 @@ class Effects:
         self._unlogged(step.on, step.user, "UNLOCK")
 
     def _hand_back(self, step: steps.HandBack) -> None:
-        """A term from before the group names a primary and members that may be history."""
+        """Drop the metadata and write a new membership record: one from before the group may be out of date."""
         node, session = self._read(step.on), self._pool.session(step.on)
         before = node.server.term
         if before and node.metadata:
@@ -443,5 +459,5 @@ class Effects:
             )
             schema.write_term(session, dataclasses.replace(row, k=max(min(row.k, row.n), 1)), within=self._within)
         metadata.drop(session, within=self._within)
-        # Also for administrators: the others are to have all that it has.
+        # Block administrators too, so that the others can catch up completely.
         self._read_only(step.on)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The rows of the metadata: read, and written on a primary. What is ours alone stands in attributes ``lossless_*``."""
+"""Reading the InnoDB Cluster metadata, and writing it on a primary. Our own attributes are named ``lossless_*``."""
 
 from __future__ import annotations
 
@@ -15,10 +15,10 @@ from .preflight import understood
 from .state import MULTI_PRIMARY, SINGLE_PRIMARY, Instance, Metadata, Node, address
 
 HEARTBEAT = 60
-"""Seconds between two signs of life of a Router. Each is a transaction of the group, and the default is 5."""
+"""Seconds between a Router's check-ins. Each is a transaction of the group, and Router's default is 5."""
 _MODES = {SINGLE_PRIMARY: "pm", MULTI_PRIMARY: "mm"}
-_NOT_THERE = frozenset({1044, 1049, 1142, 1146})
-"""Or not for this account."""
+_MISSING_ERRORS = frozenset({1044, 1049, 1142, 1146})
+"""Errors meaning that the metadata does not exist, or is not visible to this account."""
 _CLUSTERS = f"SELECT cluster_name, group_name, primary_mode, clusterset_id FROM {METADATA}.v2_gr_clusters"
 _INSTANCES = f"""SELECT mysql_server_uuid AS uuid, address, addresses->>'$.grLocal' AS local,
     attributes->>'$.recoveryAccountUser' AS user, attributes->>'$.lossless_name' AS name,
@@ -35,7 +35,7 @@ def read(session: Session, *, within: float) -> Optional[Metadata]:
             return Metadata(version)
         cluster, rows = session.one(_CLUSTERS, within=within), session.query(_INSTANCES, within=within)
     except StatementFailed as error:
-        if error.errno in _NOT_THERE:
+        if error.errno in _MISSING_ERRORS:
             return None
         raise
     if not cluster:
@@ -58,7 +58,7 @@ def read(session: Session, *, within: float) -> Optional[Metadata]:
 
 
 def hosts_of(session: Session, user: str, *, within: float) -> list[str]:
-    """From where the accounts of that name may log in."""
+    """Return the host parts of all accounts with this user name."""
     return [row["Host"] for row in session.query("SELECT Host FROM mysql.user WHERE User = %s", (user,), within=within)]
 
 
@@ -67,9 +67,9 @@ def recovery_host(session: Session, member: Node, within: float) -> str:
 
 
 def create(session: Session, cluster: str, primary: Node, *, within: float) -> None:
-    """The schema, unless somebody has left one, and the cluster without members."""
-    there = "SELECT 1 FROM information_schema.VIEWS WHERE TABLE_SCHEMA = %s AND TABLE_NAME = 'schema_version'"
-    if not session.one(there, (METADATA,), within=within):
+    """Create the metadata schema unless it exists, and the cluster's row without any members."""
+    exists = "SELECT 1 FROM information_schema.VIEWS WHERE TABLE_SCHEMA = %s AND TABLE_NAME = 'schema_version'"
+    if not session.one(exists, (METADATA,), within=within):
         for statement in metadata_model.statements(version_tuple(session.version)):
             session.execute(statement, within=within)
     attributes = {
@@ -94,7 +94,7 @@ def create(session: Session, cluster: str, primary: Node, *, within: float) -> N
 
 
 def register(session: Session, instance: Instance, member: Node, *, within: float) -> None:
-    """A new server at an old address takes the row over, with its label and tags."""
+    """Register a member. A new server at an old address takes over that row, with its label and tags."""
     addresses = {"mysqlClassic": instance.address, "grLocal": instance.local_address}
     if "mysqlx_port" in member.variables:
         addresses["mysqlX"] = address(member.host, member.variables["mysqlx_port"])
@@ -104,10 +104,12 @@ def register(session: Session, instance: Instance, member: Node, *, within: floa
         "recoveryAccountHost": recovery_host(session, member, within),
         "lossless_name": instance.name,
     }
-    who = (instance.server_uuid, instance.address)
-    values = (*who, json.dumps(addresses), json.dumps(attributes))
+    identity = (instance.server_uuid, instance.address)
+    values = (*identity, json.dumps(addresses), json.dumps(attributes))
     known = session.one(
-        f"SELECT instance_id FROM {METADATA}.instances WHERE mysql_server_uuid = %s OR address = %s", who, within=within
+        f"SELECT instance_id FROM {METADATA}.instances WHERE mysql_server_uuid = %s OR address = %s",
+        identity,
+        within=within,
     )
     if known:
         session.execute(
@@ -131,7 +133,7 @@ def unregister(session: Session, server_uuid: str, *, within: float) -> None:
 
 
 def set_trusted(session: Session, server_uuid: str, trusted: Optional[GtidSet], *, within: float) -> None:
-    """See ``Instance``."""
+    """Store or clear the GTID set up to which a member is trusted; see ``Instance``."""
     session.execute(
         f"UPDATE {METADATA}.instances SET attributes = JSON_MERGE_PATCH(attributes, %s) WHERE mysql_server_uuid = %s",
         (json.dumps({"lossless_trusted": None if trusted is None else str(trusted)}), server_uuid),

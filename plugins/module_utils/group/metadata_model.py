@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The schema that Router and MySQL Shell know a cluster by: the statements that make it. Pure.
+"""The DDL of the InnoDB Cluster metadata schema, which MySQL Router and MySQL Shell read. Pure.
 
-Names, types and the order of columns are their interface: MySQL Shell copies each table without naming columns when it
-upgrades the schema, and stops at a table that it does not know. Its procedures are for ClusterSets, and are left out.
+Names, types and column order are their interface: when MySQL Shell upgrades the schema, it copies each table without
+naming columns, and stops at a table that it does not know. The stored procedures serve ClusterSets and are omitted.
 """
 
 from __future__ import annotations
@@ -96,9 +96,9 @@ _VIEWS = {
 
 
 def statements(server: Sequence[int]) -> Iterator[str]:
-    """Of the version that MySQL Shell of the server's series takes for its own. Each may be said again.
+    """Yield idempotent DDL for the schema version that MySQL Shell of the server's series expects.
 
-    The version comes last: without it nobody reads the rest.
+    The ``schema_version`` view comes last: without it, no client reads the rest.
     """
     minor = 4 if tuple(server) >= (9, 6) else 2
     yield f"CREATE DATABASE IF NOT EXISTS {METADATA} CHARACTER SET utf8mb4"

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Why a group could not be made, joined or changed: all reasons at once. Pure.
+"""Preflight checks: all reasons why a group cannot be created, joined or changed. Pure.
 
-A server that cannot join says why in its error log alone, so all that joining needs is compared beforehand.
+A server that cannot join reports why only in its error log, so all requirements are checked beforehand.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from .wish import Wish
 
 MOST_MEMBERS = 9
 OLDEST = (8, 0, 27)
-"""The first release whose members can speak through the clients' port."""
+"""The first release whose members can communicate over the client port (the MYSQL communication stack)."""
 NEWEST_METADATA = (2, 4)
 PROBE_CHANNEL = "lossless_probe"
 _LISTED = 50
@@ -29,7 +29,7 @@ _UUID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 
 
 def understood(version: Sequence[int]) -> bool:
-    """Of the metadata."""
+    """Return whether this version of the metadata is supported."""
     return (2, 1) <= tuple(version[:2]) <= NEWEST_METADATA
 
 
@@ -37,37 +37,58 @@ def listed(names: Sequence[str]) -> str:
     return ", ".join(names[:_LISTED]) + (f" and {len(names) - _LISTED} more" if len(names) > _LISTED else "")
 
 
-def of_wish(snapshot: Snapshot, wish: Wish) -> Iterator[Reason]:
-    """Whatever the servers say."""
-    names = sorted({each.name for each in snapshot.members} - wish.remove)
-    named = {wish.primary, *wish.expendable, *(each.member for each in wish.writers)} - {""}
+def of_wish(snapshot: Snapshot, desired: Wish) -> Iterator[Reason]:
+    """Yield the problems with the requested options themselves."""
+    names = sorted({each.name for each in snapshot.members} - desired.remove)
+    named = {desired.primary, *desired.expendable, *(each.member for each in desired.writers)} - {""}
     for name in sorted(named.difference(names)):
-        yield Reason("unknown_member", f"{name!r} is no member that stays", {"members": names}, "Name one that does.")
+        yield Reason(
+            "unknown_member",
+            f"{name!r} is not a remaining member",
+            {"members": names},
+            "Name a member that is not being removed.",
+        )
     if not names:
-        yield Reason("no_members", "every member is to be removed", {}, "To dissolve the cluster: state=absent.")
+        yield Reason("no_members", "cannot remove every member", {}, "To dissolve the cluster, use state=absent.")
     viewed = snapshot.source.view if snapshot.source else ()
     unnamed = sum(not snapshot.by_uuid(each.server_uuid) for each in viewed)
     count = len(names) + max(unnamed - len(snapshot.silent), 0)
     if count > MOST_MEMBERS:
         yield Reason(
-            "too_many_members", f"{count} members, and a group has {MOST_MEMBERS} at most", {}, "Leave some out."
+            "too_many_members",
+            f"{count} members exceed the group's limit of {MOST_MEMBERS}",
+            {},
+            "Remove some members.",
         )
-    if wish.accept_data_loss and not names_a_person(wish.accept_data_loss):
+    if desired.accept_data_loss and not names_a_person(desired.accept_data_loss):
         yield Reason(
             "loss_accepted_by_nobody",
-            f"accept_data_loss is {wish.accept_data_loss!r}, which is nobody's name",
-            next_step="Leave it out; or give the name of the person who takes the loss upon themselves.",
+            f"accept_data_loss is {desired.accept_data_loss!r}, which is not an operator's name",
+            next_step="Omit accept_data_loss (mysql_ha_accept_data_loss in a playbook), or set it to the name of the"
+            " operator who accepts the data loss.",
         )
-    unknown = sorted(set(wish.settings).difference(settings.TUNABLE))
-    impossible = list(settings.impossible(wish.settings))
+    unknown = sorted(set(desired.settings).difference(settings.TUNABLE))
+    impossible = list(settings.impossible(desired.settings))
     for wrong, message, next_step in (
-        (impossible, f"settings has {', '.join(impossible)}", "Correct that."),
-        (unknown, f"settings has {', '.join(unknown)}", f"There are: {', '.join(settings.TUNABLE)}."),
-        (wish.group_name and not _UUID.fullmatch(wish.group_name), "group_name is no UUID", "Leave it out."),
-        (wish.primary and wish.mode == MULTI_PRIMARY, "in multi_primary each member is a primary", "Name none."),
+        (impossible, f"settings has invalid values: {', '.join(impossible)}", "Correct these values."),
+        (
+            unknown,
+            f"settings has unsupported variables: {', '.join(unknown)}",
+            f"Supported are: {', '.join(settings.TUNABLE)}.",
+        ),
+        (
+            desired.group_name and not _UUID.fullmatch(desired.group_name),
+            "group_name is not a UUID",
+            "Omit group_name.",
+        ),
+        (
+            desired.primary and desired.mode == MULTI_PRIMARY,
+            "in mode multi_primary every member is a primary",
+            "Omit primary.",
+        ),
         (
             not _NAME.fullmatch(snapshot.cluster),
-            f"Router cannot call a cluster {snapshot.cluster!r}",
+            f"MySQL Router does not accept the cluster name {snapshot.cluster!r}",
             "Use at most 63 letters, digits, dots, dashes and underscores.",
         ),
     ):
@@ -75,45 +96,52 @@ def of_wish(snapshot: Snapshot, wish: Wish) -> Iterator[Reason]:
             yield Reason("cluster_option_invalid", message, next_step=next_step)
 
 
-def of_identity(snapshot: Snapshot, wish: Wish) -> Iterator[Reason]:
-    """That these servers are this cluster's, and one group."""
+def of_identity(snapshot: Snapshot, desired: Wish) -> Iterator[Reason]:
+    """Check that these servers belong to this cluster and form one group."""
     source, metadata = snapshot.source, snapshot.metadata
     if metadata and (not understood(metadata.version) or metadata.in_cluster_set):
-        what = "of a ClusterSet" if metadata.in_cluster_set else f"of version {'.'.join(map(str, metadata.version))}"
+        what = (
+            "belongs to a ClusterSet"
+            if metadata.in_cluster_set
+            else f"has version {'.'.join(map(str, metadata.version))}"
+        )
         yield Reason(
             "metadata_not_understood",
-            f"the metadata are {what}; known are those of one cluster, from 2.1 to 2.{NEWEST_METADATA[1]}",
+            f"the metadata {what}; only a single cluster with version 2.1 to 2.{NEWEST_METADATA[1]} is supported",
             {"version": list(metadata.version)},
-            "Use MySQL Shell, or a newer release of the collection. Older ones, and 0.0.0: dba.upgradeMetadata().",
+            "Use MySQL Shell, or a newer release of the collection. For an older version or 0.0.0, run"
+            " dba.upgradeMetadata().",
         )
         return
-    said = {
+    reported = {
         "the metadata": metadata.group_name if metadata else "",
         "the group": source.group_name if source else "",
-        "group_name": wish.group_name,
+        "group_name": desired.group_name,
     }
-    names = [name for name in said.values() if name]
+    names = [name for name in reported.values() if name]
     if len(set(names)) > 1:
         yield Reason(
             "group_name_differs",
-            "; ".join(f"{who}: {name}" for who, name in said.items() if name),
-            said,
-            "See that these are the right servers. A group keeps its name.",
+            "; ".join(f"{origin}: {name}" for origin, name in reported.items() if name),
+            reported,
+            "Check that these are the right servers. The name of a group cannot be changed.",
         )
     for each in snapshot.nodes.values():
         other = each.metadata.cluster if each.metadata and each.metadata.cluster != snapshot.cluster else ""
-        given_up = each.name in wish.expendable and not each.active
-        if not given_up and (other or (each.active and names and each.group_name not in names)):
+        may_overwrite = each.name in desired.expendable and not each.active
+        if not may_overwrite and (other or (each.active and names and each.group_name not in names)):
             yield Reason(
                 "member_of_another_cluster",
                 f"{each.name} belongs to {other or 'the group ' + each.group_name}, not to {snapshot.cluster}",
                 {"member": each.name, "group_name": each.group_name},
-                "To adopt that cluster, use its name. To move the server, remove it there and name it expendable.",
+                "To adopt that cluster, use its name. To move the server, remove it from that cluster and list it in"
+                " expendable.",
             )
     if source and snapshot.apart:
         yield Reason(
             "split_brain",
-            f"{source.name} and {', '.join(each.name for each in snapshot.apart)} are two groups of one name",
+            f"split brain: {source.name} and {', '.join(each.name for each in snapshot.apart)} are two groups with the"
+            " same name",
             {"executed": {name: str(each.server.executed) for name, each in snapshot.nodes.items()}},
             "Stop the applications, and compare the rows: the same GTID may stand for different transactions.",
         )
@@ -121,10 +149,10 @@ def of_identity(snapshot: Snapshot, wish: Wish) -> Iterator[Reason]:
         values = [getattr(each.server, what) for each in snapshot.nodes.values()]
         twice = [name for name, value in zip(snapshot.nodes, values) if values.count(value) > 1]
         if twice:
-            yield Reason(f"duplicate_{what}", f"{', '.join(twice)} share a {what}", {}, "Give each its own.")
+            yield Reason(f"duplicate_{what}", f"{', '.join(twice)} share a {what}", {}, "Give each a unique one.")
 
 
-def of_new_group(snapshot: Snapshot, wish: Wish, seed: Node) -> Iterator[Reason]:
+def of_new_group(snapshot: Snapshot, desired: Wish, seed: Node) -> Iterator[Reason]:
     if snapshot.silent:
         yield nobody_answers(snapshot)
     serving = [each.name for each in snapshot.nodes.values() if each.server.writable and each.tables.count]
@@ -132,43 +160,45 @@ def of_new_group(snapshot: Snapshot, wish: Wish, seed: Node) -> Iterator[Reason]
     if len(serving) > 1:
         yield Reason(
             "several_writable",
-            f"writable at the same time: {', '.join(serving)}",
+            f"several servers are writable: {', '.join(serving)}",
             {"writable": serving},
             "Set super_read_only on those that applications do not use.",
         )
-    if (serving or replicas) and not wish.migrate:
+    if (serving or replicas) and not desired.migrate:
         yield Reason(
             "migration_not_asked_for",
             f"{', '.join(dict.fromkeys(serving + replicas))} are in use, and writes would stop for some seconds",
-            next_step="Say migrate=true (mysql_ha_migrate).",
+            next_step="Set migrate=true (mysql_ha_migrate).",
         )
     registered = seed.server.term.members if seed.server.term else ()
     missing = [each.name for each in registered if not snapshot.by_uuid(each.server_uuid)]
     if missing and not snapshot.silent:
         yield Reason(
             "members_unread",
-            f"{', '.join(missing)} belong to the semi-sync cluster, and are not among the members",
-            next_step="Name them too, or run site without them first.",
+            f"{', '.join(missing)} belong to the semi-sync cluster, but are not among the members",
+            next_step="Add them to the members, or first run the playbook lossless.mysql_ha.site without them.",
         )
 
 
 def of_view(snapshot: Snapshot, source: Node, registered: Collection[str]) -> Iterator[Reason]:
-    """Who is in the group may be elected. Unless it is registered, Router does not find it, and no recovery reads it.
+    """Refuse group members that are neither read nor registered.
 
-    :param registered: the UUIDs of those that stay in the metadata.
+    Any member of the group may be elected. If it is not registered, Router does not find it and no recovery reads it.
+
+    :param registered: the UUIDs of the members that stay in the metadata.
     """
     unread = [p.address for p in source.view if not snapshot.by_uuid(p.server_uuid) and p.server_uuid not in registered]
     if unread:
         yield Reason(
             "members_unread",
-            f"{', '.join(unread)} run in the group, were not read, and would not be in the metadata",
+            f"{', '.join(unread)} are running in the group, but were not read and would not be in the metadata",
             {"members": unread},
-            "Name them among the members, also to remove them; or stop their mysqld.",
+            "Add them to the members, even to remove them, or stop their mysqld.",
         )
 
 
 def nobody_answers(snapshot: Snapshot) -> Reason:
-    """Of those that are silent."""
+    """Return one reason that lists all unreachable members."""
     return Reason(
         "member_does_not_answer",
         "; ".join(each.message for each in snapshot.silent.values()),
@@ -178,20 +208,22 @@ def nobody_answers(snapshot: Snapshot) -> Reason:
 
 
 def of_tables(tables: Tables, mode: str) -> Iterator[Reason]:
-    """The group refuses every change of these (error 3098)."""
+    """Yield the tables to which Group Replication refuses every change (error 3098)."""
     if tables.without_key:
-        yield _tables("tables_without_primary_key", "without a primary key", tables.without_key, "Give each one.")
+        yield _tables(
+            "tables_without_primary_key", "without a primary key", tables.without_key, "Add a primary key to each."
+        )
     if tables.not_innodb:
         yield _tables("tables_not_innodb", "that are not InnoDB", tables.not_innodb, "ALTER TABLE ... ENGINE=InnoDB.")
     if tables.cascading and mode == MULTI_PRIMARY:
-        how = "Stay with one primary, or let the application do what they do."
+        how = "Keep a single primary, or let the application perform the cascading changes."
         yield _tables("tables_with_cascades", "whose foreign keys cascade", tables.cascading, how)
 
 
 def of_the_way_back(tables: Tables) -> Iterator[Reason]:
-    """Semi-sync would refuse these when all servers are read-only, and nobody can change them."""
+    """Yield the tables that semi-sync would refuse after a dissolution, when no server is writable to fix them."""
     if names := tables.unfit_for_semi_sync:
-        message = f"semi-sync needs InnoDB and a primary key, for which a unique one does not do: {listed(names)}"
+        message = f"semi-sync requires InnoDB and a primary key (a unique key is not enough): {listed(names)}"
         yield Reason("tables_without_primary_key", message, {"tables": list(names)}, "Change them first.")
 
 
@@ -200,29 +232,31 @@ def _tables(code: str, what: str, names: Sequence[str], next_step: str) -> Reaso
 
 
 def of_isolation(node: Node) -> Iterator[Reason]:
-    """With several primaries."""
+    """Check the isolation level for multi-primary mode."""
     if node.variables["transaction_isolation"] == "SERIALIZABLE":
-        yield _about(
+        yield _member_reason(
             "isolation_serializable",
             node,
-            "has SERIALIZABLE as its isolation level, in which several primaries commit nothing",
+            "uses the isolation level SERIALIZABLE, in which a multi-primary group commits nothing",
             "Use READ-COMMITTED, or one primary.",
         )
 
 
-def _about(code: str, node: Node, message: str, next_step: str) -> Reason:
+def _member_reason(code: str, node: Node, message: str, next_step: str) -> Reason:
     return Reason(code, f"{node.name} {message}", {"member": node.name, "server_uuid": node.uuid}, next_step)
 
 
 def of_filters(node: Node) -> Iterator[Reason]:
-    """The group hears only of what is logged."""
+    """Refuse binlog filters: the group replicates only what is written to the binlog."""
     if node.filters:
-        message = f"has {', '.join(node.filters)}: what it does not log is acknowledged, and reaches no other member"
-        yield _about("replication_filters", node, message, "Take that out of its option file, and restart it.")
+        message = f"has {', '.join(node.filters)}: filtered commits are acknowledged but reach no other member"
+        yield _member_reason(
+            "replication_filters", node, message, "Remove the filter from its option file, and restart it."
+        )
 
 
 def drift(node: Node) -> list[str]:
-    """From the settings that safety rests on."""
+    """Describe the member's drift from the settings that safety depends on."""
     return [
         f"{each.name}={each.actual} (must be {each.expected})"
         for each in server_settings.drift(node.server.settings, "memory")
@@ -231,77 +265,81 @@ def drift(node: Node) -> list[str]:
 
 
 def of_server(node: Node, source: Node) -> Iterator[Reason]:
-    """One that is to join the source, or is the source and starts the group."""
+    """Check a server that will join the source, or that is the source and will bootstrap the group."""
     wrong = drift(node)
     equal = {name: source.variables[name] for name in ("lower_case_table_names", "default_table_encryption")}
     equal["report_port"] = node.variables["port"]
     wrong += [f"{name}={node.variables[name]} (must be {to})" for name, to in settings.differing(node, equal).items()]
     if wrong:
-        yield _about("settings_drift", node, f"has {', '.join(wrong)}", "Correct its option file, and restart it.")
+        yield _member_reason(
+            "settings_drift", node, f"has {', '.join(wrong)}", "Correct its option file, and restart it."
+        )
     channels = [name for name in node.server.other_channels if name != PROBE_CHANNEL]
     if channels:
-        yield _about("other_channels", node, f"has the channels {', '.join(channels)}", "Remove them.")
+        yield _member_reason("other_channels", node, f"has the channels {', '.join(channels)}", "Remove them.")
     lowest = min(_release(each) for each in [source.server.version, *(p.version for p in source.view if p.version)])
     if version_tuple(node.server.version) < OLDEST or _release(node.server.version) < lowest:
         needed = ".".join(map(str, max(OLDEST, lowest)))
-        yield _about("member_too_old", node, f"runs {node.server.version}, and needs {needed}", "Upgrade it first.")
+        yield _member_reason(
+            "member_too_old", node, f"runs {node.server.version}, but needs {needed}", "Upgrade it first."
+        )
     for where in {node.name: node, source.name: source}.values():
         for user in sorted({node.recovery_user, source.recovery_user}.difference(where.accounts.locked)):
             how = "Run the role server on all members, with mysql_ha_innodb_cluster=true."
-            yield _about("recovery_account_missing", where, f"has no account {user}", how)
+            yield _member_reason("recovery_account_missing", where, f"has no account {user}", how)
 
 
 def _release(version: str) -> tuple[int, ...]:
-    """As far as a group tells releases apart: from 8.4 on, those of a series mix."""
+    """Return the part of a version that a group compares. From 8.4 on, releases of one series can be mixed."""
     numbers = version_tuple(version)
     return numbers if numbers < (8, 4) else numbers[:2]
 
 
-def _was_given_up(node: Node, source: Node, snapshot: Snapshot) -> bool:
-    """It was removed unread, and its mark (``Instance.trusted``) with it: the lock on its account is what is left."""
+def _was_removed_unread(node: Node, source: Node, snapshot: Snapshot) -> bool:
+    """Return whether it was removed while unreachable. ``Instance.trusted`` is then gone; the account lock remains."""
     was = node.metadata.instance(node.uuid) if node.metadata else None
     removed = snapshot.metadata is not None and not snapshot.metadata.instance(node.uuid)
     return bool(was and removed and source.accounts.locked.get(was.recovery_user))
 
 
 def errant(node: Node, source: Node, snapshot: Snapshot) -> GtidSet:
-    if _was_given_up(node, source, snapshot):
+    if _was_removed_unread(node, source, snapshot):
         return node.holds
     trusted = snapshot.trusted(node.uuid)
     return recovery.surplus(node.holds, source) if trusted is None else node.holds - trusted
 
 
 def why_cloned(node: Node, source: Node, snapshot: Snapshot) -> str:
-    """Empty where the binary logs can bring it up to date."""
-    if _was_given_up(node, source, snapshot):
-        return "it was removed while it was away, and its GTIDs may stand for other transactions than the group's"
+    """Return why the server must be cloned, or "" if the binlogs can bring it up to date."""
+    if _was_removed_unread(node, source, snapshot):
+        return "it was removed while unreachable, and its GTIDs may stand for other transactions than the group's"
     own = errant(node, source, snapshot)
     if own:
-        return f"only it has {own}"
+        return f"it has errant transactions {own}"
     if not node.holds and node.tables.count:
-        return f"it has {node.tables.count} tables that no transaction made"
+        return f"it has {node.tables.count} tables but no GTIDs"
     if source.server.purged - node.holds:
-        return f"it lacks {source.server.purged - node.holds}, which is in no binary log any more"
-    # What was loaded without logging is in no binary log.
+        return f"it lacks {source.server.purged - node.holds}, which was purged from the binlogs"
+    # Data that was loaded without logging is in no binlog.
     return "it is empty" if source.tables.count and not node.holds else ""
 
 
-def of_data(node: Node, source: Node, snapshot: Snapshot, wish: Wish) -> Iterator[Reason]:
-    """That nothing of a joining server is thrown away unasked, and that it can be cloned if it has to be."""
+def of_data(node: Node, source: Node, snapshot: Snapshot, desired: Wish) -> Iterator[Reason]:
+    """Check that no data of a joining server is overwritten without consent, and that it can be cloned if needed."""
     why = why_cloned(node, source, snapshot)
     if not why:
         return
-    if node.name not in wish.expendable:
-        how = f"If they may go, name {node.name} expendable: it is cloned then."
+    if node.name not in desired.expendable:
+        how = f"If its data may be overwritten, list {node.name} in expendable (mysql_ha_expendable) to clone it."
         if errant(node, source, snapshot):
             how = f"Archive them (mysql_binlog_archive). {how}"
-            yield _about("errant_transactions", node, f"cannot join: {why}", how)
+            yield _member_reason("errant_transactions", node, f"cannot join: {why}", how)
         elif node.tables.count and not node.holds:
-            yield _about("data_without_transactions", node, f"cannot join: {why}", how)
+            yield _member_reason("data_without_transactions", node, f"cannot join: {why}", how)
     if not Dialect(version_tuple(node.server.version)).clone_compatible(version_tuple(source.server.version)):
-        yield _about(
+        yield _member_reason(
             "member_cannot_be_cloned",
             node,
-            f"runs {node.server.version} and cannot copy {source.server.version}, but {why}",
-            "Install the group's release there.",
+            f"runs {node.server.version} and cannot clone from {source.server.version}, but {why}",
+            "Install the group's MySQL release on it.",
         )

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Asking the members of a group, all at once. Changes nothing."""
+"""Read-only polling of all members of a group in parallel."""
 
 from __future__ import annotations
 
@@ -23,12 +23,12 @@ from .writers import EVERYWHERE
 
 APPLIER, RECOVERY = "group_replication_applier", "group_replication_recovery"
 TABLES_WITHIN = 300.0
-"""Seconds for the definitions of all tables."""
+"""Timeout in seconds for reading the definitions of all tables."""
 
 _VARIABLES = f"""SELECT LOWER(VARIABLE_NAME) AS name, VARIABLE_VALUE AS value FROM performance_schema.global_variables
     WHERE VARIABLE_NAME IN {settings.OF_THE_SERVER} OR VARIABLE_NAME LIKE '{PREFIX}%'
     AND SUBSTRING(VARIABLE_NAME, {len(PREFIX) + 1}) NOT IN {settings.OF_THE_SERVER}"""
-"""``auto_increment_increment`` exists with and without the prefix. The server's is the one that counts."""
+"""``auto_increment_increment`` exists with and without the prefix. The one without it takes effect."""
 _VIEW = """SELECT MEMBER_ID AS uuid, MEMBER_HOST AS host, MEMBER_PORT AS port, MEMBER_STATE AS state,
     MEMBER_ROLE AS role, MEMBER_VERSION AS version, VIEW_ID AS view
     FROM performance_schema.replication_group_members
@@ -49,12 +49,12 @@ _ERRORS = " UNION ".join(
 
 
 def pool(members: Sequence[Member], login: Login, *, connect_within: float) -> Pool:
-    """Its sessions are not held up while a new primary applies its backlog."""
+    """Return a connection pool whose sessions do not block while a new primary applies its backlog."""
     return Pool(members, login, settings={f"{PREFIX}consistency": "EVENTUAL"}, connect_within=connect_within)
 
 
 def node(session: Session, *, within: float) -> Node:
-    """But for its tables and accounts."""
+    """Read a member's state, except its tables and accounts."""
     deadline = Deadline(within)
     view = session.query(_VIEW, within=deadline.left)
     work = session.one(_WORK, within=deadline.left)
@@ -84,13 +84,16 @@ def node(session: Session, *, within: float) -> Node:
 def snapshot(
     members: Pool, cluster: str, *, within: float, more: Optional[Callable[[Session, Node], Node]] = None
 ) -> Snapshot:
-    """:param more: adds what takes long to the answer of each."""
+    """Read all members.
+
+    :param more: adds the slow-to-read details to each member's state.
+    """
     began = time.monotonic()
     nodes: dict[str, Node] = {}
     silent: dict[str, NoAnswer] = {}
 
-    def ask(names: Sequence[str], question: Callable[[Session], Node], seconds: float) -> None:
-        for name, answer in members.on_each(names, question, within=seconds).items():
+    def poll(names: Sequence[str], read_node: Callable[[Session], Node], seconds: float) -> None:
+        for name, answer in members.on_each(names, read_node, within=seconds).items():
             if isinstance(answer, Node):
                 nodes[name] = answer
                 continue
@@ -100,37 +103,37 @@ def snapshot(
             elif isinstance(answer, HaError):
                 raise answer
             else:
-                silent[name] = NoAnswer(name, TIMED_OUT, f"{name}: no answer within {seconds:g} s")
+                silent[name] = NoAnswer(name, TIMED_OUT, f"{name}: no response within {seconds:g} s")
 
-    ask([each.name for each in members.members], functools.partial(node, within=within), within)
+    poll([each.name for each in members.members], functools.partial(node, within=within), within)
     if not all(each.active for each in nodes.values()):
-        # Who goes on is read after those that stand still: otherwise they could seem to be ahead.
+        # Read the running members again after the stopped ones, which could otherwise appear to be ahead.
         moving = [name for name, each in nodes.items() if each.active or each.server.writable]
-        ask(moving, functools.partial(node, within=within), within)
+        poll(moving, functools.partial(node, within=within), within)
     if more:
-        ask(list(nodes), lambda session: more(session, nodes[session.name]), TABLES_WITHIN)
+        poll(list(nodes), lambda session: more(session, nodes[session.name]), TABLES_WITHIN)
     return Snapshot(cluster, members.members, nodes, silent)
 
 
-_THEIRS = f"NOT IN {'mysql', 'sys', 'information_schema', 'performance_schema', SCHEMA, METADATA}"
+_USER_SCHEMAS = f"NOT IN {'mysql', 'sys', 'information_schema', 'performance_schema', SCHEMA, METADATA}"
 _NAMED = "SELECT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) AS name"
-_TABLES = f"{_NAMED}, ENGINE AS engine FROM information_schema.TABLES WHERE TABLE_SCHEMA {_THEIRS}"
-# A unique key without NULL does as well as a primary one.
-_KEYED = f"""{_NAMED} FROM information_schema.STATISTICS WHERE TABLE_SCHEMA {_THEIRS} AND NOT NON_UNIQUE
+_TABLES = f"{_NAMED}, ENGINE AS engine FROM information_schema.TABLES WHERE TABLE_SCHEMA {_USER_SCHEMAS}"
+# A unique key without NULL is as good as a primary key.
+_KEYED = f"""{_NAMED} FROM information_schema.STATISTICS WHERE TABLE_SCHEMA {_USER_SCHEMAS} AND NOT NON_UNIQUE
     GROUP BY TABLE_SCHEMA, TABLE_NAME, INDEX_NAME
     HAVING MIN(INDEX_NAME = 'PRIMARY') OR NOT SUM(NULLABLE = 'YES' OR SUB_PART IS NOT NULL OR COLUMN_NAME IS NULL)"""
-_PRIMARY = f"{_NAMED} FROM information_schema.STATISTICS WHERE TABLE_SCHEMA {_THEIRS} AND INDEX_NAME = 'PRIMARY'"
-_COLUMNS = f"{_NAMED} FROM information_schema.COLUMNS WHERE TABLE_SCHEMA {_THEIRS}"
+_PRIMARY = f"{_NAMED} FROM information_schema.STATISTICS WHERE TABLE_SCHEMA {_USER_SCHEMAS} AND INDEX_NAME = 'PRIMARY'"
+_COLUMNS = f"{_NAMED} FROM information_schema.COLUMNS WHERE TABLE_SCHEMA {_USER_SCHEMAS}"
 _MARKED = f"{_COLUMNS} AND COLUMN_KEY = 'PRI'"
 _ACTS = ("CASCADE", "SET NULL", "SET DEFAULT")
 _CASCADING = f"""SELECT CONCAT(CONSTRAINT_SCHEMA, '.', TABLE_NAME) AS name
-    FROM information_schema.REFERENTIAL_CONSTRAINTS WHERE CONSTRAINT_SCHEMA {_THEIRS}
+    FROM information_schema.REFERENTIAL_CONSTRAINTS WHERE CONSTRAINT_SCHEMA {_USER_SCHEMAS}
     AND (UPDATE_RULE IN {_ACTS} OR DELETE_RULE IN {_ACTS})"""
-_COUNTING = f"{_MARKED} AND EXTRA = 'auto_increment'"
+_AUTO_INCREMENT = f"{_MARKED} AND EXTRA = 'auto_increment'"
 
 
 def with_tables(session: Session, known: Node) -> Node:
-    """Those that the account sees."""
+    """Add the application tables that the account can see."""
     deadline = Deadline(TABLES_WITHIN)
 
     def names(sql: str) -> tuple[str, ...]:
@@ -143,27 +146,28 @@ def with_tables(session: Session, known: Node) -> Node:
     fit = {name for name in names(_PRIMARY) if engines.get(name) == "InnoDB"}
     keyed = set(names(_KEYED))
     if keyed - fit:
-        # One on a virtual column does not do, and is not marked. An account may see a table, and none of its columns.
+        # A unique key on a virtual column does not qualify, and is not marked PRI. An account may see a table but none
+        # of its columns.
         keyed -= set(names(f"{_COLUMNS} AND ORDINAL_POSITION = 1")).difference(names(_MARKED), fit)
     tables = Tables(
         count=len(engines),
         without_key=tuple(sorted(set(engines) - keyed)),
         not_innodb=tuple(sorted(name for name, engine in engines.items() if engine != "InnoDB")),
         cascading=names(_CASCADING),
-        auto_increment_keys=names(_COUNTING),
+        auto_increment_keys=names(_AUTO_INCREMENT),
         unfit_for_semi_sync=tuple(sorted(set(engines) - fit)),
     )
     return dataclasses.replace(known, tables=tables)
 
 
 def with_filters(session: Session, known: Node, *, within: float) -> Node:
-    """Those of replication do not apply to a group's channels; those of the binary log do."""
+    """Add the binlog filters. Unlike replication filters, they affect a group."""
     _file, rules = read_log(session, within=within)
     return dataclasses.replace(known, filters=tuple(f"{key.rpartition('.')[2]}={rules[key]}" for key in rules))
 
 
 def with_events(session: Session, known: Node, *, within: float) -> Node:
-    """Those that the account sees."""
+    """Add the scheduled events that the account can see."""
     rows = session.query(
         "SELECT CONCAT(EVENT_SCHEMA, '.', EVENT_NAME) AS name, STATUS AS status FROM information_schema.EVENTS",
         within=within,
@@ -180,7 +184,7 @@ _LOGIN = f"""SELECT User_name AS user FROM mysql.slave_master_info
 
 
 def accounts(session: Session, recovery_password: str, *, within: float) -> Accounts:
-    """What a role is granted counts for those that have the role."""
+    """Read the accounts and their write privileges. A role's privileges count for the accounts that have the role."""
     users = session.query(
         "SELECT User AS user, MIN(account_locked) AS locked FROM mysql.user GROUP BY 1", within=within
     )
@@ -188,11 +192,11 @@ def accounts(session: Session, recovery_password: str, *, within: float) -> Acco
     for row in session.query("SELECT FROM_USER AS role, TO_USER AS user FROM mysql.role_edges", within=within):
         holders.setdefault(row["role"], set()).add(row["user"])
 
-    def behind(name: str, seen: frozenset[str] = frozenset()) -> set[str]:
-        return {user for each in holders.get(name, set()) - seen for user in behind(each, seen | {name})} or {name}
+    def grantees(name: str, seen: frozenset[str] = frozenset()) -> set[str]:
+        return {user for each in holders.get(name, set()) - seen for user in grantees(each, seen | {name})} or {name}
 
     writers: dict[str, frozenset[str]] = {}
     for row in session.query(_WRITERS, within=within):
-        writers[row["pattern"]] = writers.get(row["pattern"], frozenset()) | behind(row["user"])
+        writers[row["pattern"]] = writers.get(row["pattern"], frozenset()) | grantees(row["user"])
     login = session.query(_LOGIN, (recovery_password,), within=within, secret=True)
     return Accounts({row["user"]: row["locked"] == "Y" for row in users}, writers, login[0]["user"] if login else "")

@@ -1,17 +1,17 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""From which member a group goes on that has no quorum, or does not run at all, and what proves it. Pure.
+"""The choice of the member from which a group without quorum, or a stopped group, is restarted, with its proof. Pure.
 
-A commit is acknowledged when a majority has it in memory, and the member that took it has it on disk. So after a power
-cut it may be on that one disk alone, and nothing on the others says which disk that is. Therefore:
+A commit is acknowledged when a majority has it in memory and the member that accepted it has it on disk. After a power
+loss it may therefore be on that one disk only, and the others cannot tell which disk that is. Therefore:
 
-* every member is read: those that are given, and those that the newest metadata name. No majority stands in for them;
-* the group goes on from a member that holds all that each of them holds. A name only decides between equals.
+* Every member is read: those that are given, and those in the newest metadata. A majority is not enough.
+* The group restarts from a member that has every transaction of all the others. A requested name only breaks ties.
 
-A person may do without either. Then the group gives GTIDs a second time that somebody left out may have, and comparing
-sets would not show it: so those are marked (``Instance.trusted``), and their recovery accounts locked.
+An operator may waive either rule. The group then reuses GTIDs that an omitted member may have, which a comparison of
+GTID sets would not show. Such members are therefore marked (``Instance.trusted``), and their recovery accounts locked.
 
-A member that does not sync its commits may have lost what it acknowledged. Waiting brings nothing of that back, so the
-group goes on, but unproven.
+A member that does not sync its commits may have lost acknowledged transactions. Waiting would not bring them back, so
+the group restarts, but zero loss is unproven.
 """
 
 from __future__ import annotations
@@ -31,9 +31,11 @@ _SYNCS = ("sync_binlog", "innodb_flush_log_at_trx_commit", "innodb_flush_method"
 
 @dataclasses.dataclass(frozen=True)
 class Choice:
-    """``unread``: why not, by name or address. ``beyond``: by name, what somebody holds that the seed does not.
+    """The member to restart the group from (``seed``), and the evidence.
 
-    ``unsynced``: by name, the settings under which a commit is not on disk when it is acknowledged.
+    * ``unread``: why each member could not be read, by name or address.
+    * ``beyond``: the GTIDs that each member has and the seed lacks, by name.
+    * ``unsynced``: the settings under which a member's commits are not on disk when they are acknowledged, by name.
     """
 
     seed: Node
@@ -56,24 +58,24 @@ class Choice:
         }
 
 
-def choose(snapshot: Snapshot, wish: Wish) -> Choice:
-    """Among those that answer; there is at least one."""
+def choose(snapshot: Snapshot, desired: Wish) -> Choice:
+    """Choose the seed, the new primary of a recovered group, among the reachable members. There is at least one."""
     nodes = [each for each in snapshot.nodes.values() if snapshot.trusted(each.uuid) is None]
-    held = {each.name: _counted(each, snapshot, wish) for each in nodes}
+    held = {each.name: _counted(each, snapshot, desired) for each in nodes}
 
     def rank(node: Node) -> tuple[Any, ...]:
         # An older server cannot join a newer one.
         older = tuple(-number for number in version_tuple(node.server.version))
         serves = node.server.writable and bool(node.tables.count or node.server.term) and not snapshot.formed
-        kept = node.name not in wish.expendable | wish.remove
+        kept = node.name not in desired.expendable | desired.remove
         of_the_group = len(node.holds.of(_origins(snapshot)))
         data = (len(held.get(node.name, ())), bool(node.tables.count))
-        return (serves, of_the_group, kept, *data, node.state == ONLINE, older, node.name == wish.primary)
+        return (serves, of_the_group, kept, *data, node.state == ONLINE, older, node.name == desired.primary)
 
     seed = max(nodes or snapshot.nodes.values(), key=rank)
     beyond = {name: surplus(gtids, seed) for name, gtids in held.items()}
     beyond = {name: gtids for name, gtids in beyond.items() if gtids}
-    unsynced = {each.name: said for each in nodes if (said := _unsynced(each))}
+    unsynced = {each.name: drifted for each in nodes if (drifted := _unsynced(each))}
     return Choice(seed, dict(_unread(snapshot)), beyond, held, unsynced)
 
 
@@ -83,53 +85,60 @@ def _unsynced(node: Node) -> str:
 
 
 def surplus(held: GtidSet, source: Node) -> GtidSet:
-    """What the source lacks of these. A semi-sync primary sends its own transactions before it commits them."""
+    """Return those of the GTIDs that the source lacks.
+
+    A semi-sync primary's own GTIDs do not count: it sends its transactions before it commits them.
+    """
     found = held - source.holds
     return found - found.of([source.uuid]) if source.server.writable and not source.active else found
 
 
 def _origins(snapshot: Snapshot) -> set[str]:
-    """Under which the group's transactions stand."""
+    """Return the UUIDs under which the group's transactions are logged."""
     metadata = snapshot.metadata
     return {metadata.group_name} if metadata else {each.group_name for each in snapshot.nodes.values()}
 
 
-def _counted(node: Node, snapshot: Snapshot, wish: Wish) -> GtidSet:
-    """That a server's data may go does not give up what the group has acknowledged."""
-    return node.holds.of(_origins(snapshot)) if node.name in wish.expendable else node.holds
+def _counted(node: Node, snapshot: Snapshot, desired: Wish) -> GtidSet:
+    """Return the member's GTIDs that must be kept. Even on an expendable server, the group's transactions count."""
+    return node.holds.of(_origins(snapshot)) if node.name in desired.expendable else node.holds
 
 
 def _unread(snapshot: Snapshot) -> Iterator[tuple[str, str]]:
     instances = snapshot.metadata.instances if snapshot.metadata else ()
     for each in instances:
         if each.trusted is None and not snapshot.by_uuid(each.server_uuid):
-            yield each.name or each.address, f"{each.address} is registered, and nobody answers as {each.server_uuid}"
+            yield (
+                each.name or each.address,
+                f"{each.address} is registered, but no reachable server has the UUID {each.server_uuid}",
+            )
     if snapshot.formed and not snapshot.metadata:
-        # Nothing else says who belongs to a group without metadata.
+        # Without metadata, only the group seeds show which servers belong to the group.
         nodes = snapshot.nodes.values()
         read = {where for each in nodes for where in (each.address, each.variables.get("local_address"))}
         seeds = {where.strip() for each in nodes for where in each.variables.get("group_seeds", "").split(",")}
         for where in sorted(seeds - read - {""}):
-            yield where, f"{where} is among the group's seeds, and no member that answers has this address"
-    given_up = {each.name for each in instances if each.trusted is not None}
-    yield from ((name, silent.message) for name, silent in snapshot.silent.items() if name not in given_up)
+            yield where, f"{where} is among the group's seeds, but no reachable member has this address"
+    accepted_as_lost = {each.name for each in instances if each.trusted is not None}
+    yield from ((name, silent.message) for name, silent in snapshot.silent.items() if name not in accepted_as_lost)
 
 
 def objections(choice: Choice) -> Iterator[Reason]:
-    """Why the group is not to go on."""
-    otherwise = "Otherwise a person takes the loss upon themselves, by name: accept_data_loss."
+    """Yield the reasons against restarting the group."""
+    otherwise = "Otherwise accept possible data loss: set accept_data_loss (mysql_ha_accept_data_loss) to your name."
     if choice.unread:
         yield Reason(
             "members_unread",
             f"{', '.join(choice.unread)} may hold acknowledged transactions that {choice.seed.name} lacks, or still run"
             f" as a group: {'; '.join(choice.unread.values())}",
             choice.as_result(),
-            f"Start mysqld there, and run again. If they are gone for good, make sure that they stay off. {otherwise}",
+            f"Start mysqld on them and run again. If they are permanently lost, make sure they stay off. {otherwise}",
         )
     if choice.beyond:
         yield Reason(
             "no_member_holds_everything",
             "; ".join(f"{name} has {gtids}, which {choice.seed.name} lacks" for name, gtids in choice.beyond.items()),
             choice.as_result(),
-            f"Archive them (mysql_binlog_archive). If they are not the group's, name it expendable. {otherwise}",
+            "Archive them (mysql_binlog_archive). If they are not the group's transactions, list the member in"
+            f" expendable (mysql_ha_expendable). {otherwise}",
         )

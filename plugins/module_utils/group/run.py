@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""One run on a group: look, plan, do, and look again until nothing is left; under the lock, with a journal."""
+"""The entry point for InnoDB Cluster: poll, plan and execute until nothing is left, locked and journaled."""
 
 from __future__ import annotations
 
@@ -26,14 +26,14 @@ from .state import MULTI_PRIMARY, Node, Snapshot
 from .wish import ABSENT, PRESENT, Wish
 
 _ROUNDS = 8
-"""Plans of one run at most, waiting apart."""
-_DOUBT = "distrust"
+"""The maximum number of plans in one run, not counting waits."""
+_DISTRUST_RECORD = "distrust"
 _LONGEST_PASSWORD = 32
 
 
 @dataclasses.dataclass(frozen=True)
 class Cluster:
-    """Which one, and how it is reached. ``lock_wait``: seconds for another run to end."""
+    """A cluster's name and how to connect to it. ``lock_wait``: seconds to wait for another run to end."""
 
     name: str
     members: Sequence[Member]
@@ -48,7 +48,7 @@ class Cluster:
 
 @dataclasses.dataclass
 class Report:
-    """``plan``: what was done, or would be."""
+    """The result of a run. ``plan``: the steps that were executed, or would be in check mode."""
 
     before: Snapshot
     after: Snapshot
@@ -79,7 +79,7 @@ def lines(snapshot: Snapshot) -> list[str]:
 
 
 def look(cluster: Cluster, *, within: float) -> status.Status:
-    """Changes nothing."""
+    """Read the cluster's status without changing anything."""
 
     def more(session: Session, node: Node) -> Node:
         if node.has_quorum:
@@ -90,40 +90,43 @@ def look(cluster: Cluster, *, within: float) -> status.Status:
         return status.judge(read.snapshot(pool, cluster.name, within=within, more=more))
 
 
-def converge(cluster: Cluster, wish: Wish, means: Means, *, check_only: bool = False) -> Report:
-    """:raises HaError: refused, with all reasons; or a step failed, and the next run goes on from there."""
-    if len(means.recovery_password.encode()) > _LONGEST_PASSWORD:
+def converge(cluster: Cluster, desired: Wish, options: Means, *, check_only: bool = False) -> Report:
+    """Converge the cluster to the desired state.
+
+    :raises HaError: the run was refused, with all reasons; or a step failed, and the next run continues from there.
+    """
+    if len(options.recovery_password.encode()) > _LONGEST_PASSWORD:
         raise HaError(
             "cluster_option_invalid",
-            f"recovery_password is longer than the {_LONGEST_PASSWORD} bytes that a member can log in with",
+            f"recovery_password is longer than the {_LONGEST_PASSWORD} bytes that a replication channel accepts",
             next_step="Choose a shorter one (mysql_ha_replication_password). Nothing was changed.",
         )
     with cluster.pool() as pool:
-        return _Run(cluster, pool, wish, means).run(check_only)
+        return _Run(cluster, pool, desired, options).run(check_only)
 
 
 class _Run:
-    def __init__(self, cluster: Cluster, pool: Pool, wish: Wish, means: Means) -> None:
-        self._cluster, self._pool, self._wish, self._means = cluster, pool, wish, means
+    def __init__(self, cluster: Cluster, pool: Pool, desired: Wish, options: Means) -> None:
+        self._cluster, self._pool, self._desired, self._options = cluster, pool, desired, options
         self._began = time.monotonic()
         self._new_name = str(uuid.uuid4())
-        self._locks = Locks(pool, cluster.name, within=means.statement)
-        # Beside those of failovers, which the manager takes up.
+        self._locks = Locks(pool, cluster.name, within=options.statement)
+        # Separate from the failover journals, which the manager resumes.
         self._journal = Journal(cluster.journal_directory, f"{cluster.name}.group", new_run_id())
-        seen = self._look()
+        seen = self._poll()
         self._report = Report(seen, seen)
 
-    def _look(self) -> Snapshot:
+    def _poll(self) -> Snapshot:
         def more(session: Session, node: Node) -> Node:
-            accounts = read.accounts(session, self._means.recovery_password, within=self._means.statement)
-            if self._wish.state == PRESENT:
-                node = read.with_filters(session, node, within=self._means.statement)
+            accounts = read.accounts(session, self._options.recovery_password, within=self._options.statement)
+            if self._desired.state == PRESENT:
+                node = read.with_filters(session, node, within=self._options.statement)
             return dataclasses.replace(read.with_tables(session, node), accounts=accounts)
 
-        return read.snapshot(self._pool, self._cluster.name, within=self._means.statement, more=more)
+        return read.snapshot(self._pool, self._cluster.name, within=self._options.statement, more=more)
 
     def _plan(self) -> Plan:
-        plan = decide(self._report.after, self._wish, self._new_name)
+        plan = decide(self._report.after, self._desired, self._new_name)
         if isinstance(plan, Refusal):
             raise plan.as_error()
         self._report.warnings = plan.warnings
@@ -143,44 +146,46 @@ class _Run:
             finally:
                 self._locks.release()
                 self._journal.release()
-        if self._wish.state != ABSENT and not check_only:
-            gone, after = self._wish.remove, report.after
+        if self._desired.state != ABSENT and not check_only:
+            gone, after = self._desired.remove, report.after
             report.after = dataclasses.replace(after, members=tuple(m for m in after.members if m.name not in gone))
         return report
 
-    def _locked_look(self) -> None:
-        """Whoever is counted on is locked first."""
+    def _lock_and_poll(self) -> None:
+        """Lock the reachable members and poll again, until every member in the snapshot is locked."""
         while True:
-            answering = list(self._report.after.nodes)
-            self._locks.take(answering, len(answering), wait=self._cluster.lock_wait)
-            self._report.after = self._look()
-            if set(self._report.after.nodes) <= set(answering):
+            reachable = list(self._report.after.nodes)
+            self._locks.take(reachable, len(reachable), wait=self._cluster.lock_wait)
+            self._report.after = self._poll()
+            if set(self._report.after.nodes) <= set(reachable):
                 return
 
     def _rounds(self) -> None:
-        self._locked_look()
-        wish = self._wish
-        self._journal.write(BEGIN, request={"state": wish.state, "accept_data_loss": wish.accept_data_loss})
+        self._lock_and_poll()
+        desired = self._desired
+        self._journal.write(BEGIN, request={"state": desired.state, "accept_data_loss": desired.accept_data_loss})
         self._report.journal = self._journal.path
-        self._take_up()
+        self._resume()
         rounds, moved = 0, time.monotonic()
         while (plan := self._plan()).steps:
-            if rounds == _ROUNDS or time.monotonic() - moved > self._means.stall:
+            if rounds == _ROUNDS or time.monotonic() - moved > self._options.stall:
                 raise HaError(
                     "group_does_not_settle",
-                    f"still to do: {'; '.join(each.sentence for each in plan.steps)}",
-                    next_step="See the playbook status, and the members' error logs; then run again.",
+                    f"the group did not converge; remaining steps: {'; '.join(each.sentence for each in plan.steps)}",
+                    next_step="Check the playbook lossless.mysql_ha.status and the error logs, then run again.",
                 )
             if isinstance(plan.steps[0], steps.Wait):
                 self._effects().do(plan.steps[0])
             else:
                 self._do(plan)
                 rounds, moved = rounds + 1, time.monotonic()
-            self._locked_look()
+            self._lock_and_poll()
         self._journal.write(END)
 
     def _effects(self) -> Effects:
-        return Effects(self._pool, self._locks, self._report.after, self._means, self._wish.ca, self._journal.run_id)
+        return Effects(
+            self._pool, self._locks, self._report.after, self._options, self._desired.ca, self._journal.run_id
+        )
 
     def _do(self, plan: Plan) -> None:
         if plan.recovery:
@@ -188,7 +193,7 @@ class _Run:
             self._journal.write("recovery", proof=plan.recovery.as_result())
         for step in plan.steps:
             if isinstance(step, steps.Distrust):
-                self._journal.write(_DOUBT, servers=step.servers, trusted=str(step.trusted))
+                self._journal.write(_DISTRUST_RECORD, servers=step.servers, trusted=str(step.trusted))
         for step in plan.steps:
             self._locks.check()
             self._journal.write("step", sentence=step.sentence)
@@ -196,19 +201,19 @@ class _Run:
             done = self._effects().do(step)
             reach(f"group:{type(step).__name__}")
             if isinstance(step, steps.Distrust):
-                self._journal.write(_DOUBT, servers=())
+                self._journal.write(_DISTRUST_RECORD, servers=())
             self._report.plan.append(done)
             start, took = began - self._began, time.monotonic() - began
             self._report.phases.append(
                 {"name": step.sentence, "start_ms": round(start * 1000), "duration_ms": round(took * 1000)}
             )
 
-    def _take_up(self) -> None:
-        """What the servers do not show: who was left out by a run that ended before it had marked them."""
-        while left := self._journal.unfinished():
-            doubt, source = left.last(_DOUBT), self._report.after.source
-            outside = tuple(each for each in doubt["servers"] if not source.peer(each)) if doubt and source else ()
-            if doubt and source and outside:
-                self._do(Plan((steps.Distrust(source.name, outside, GtidSet.parse(doubt["trusted"])),)))
-                self._locked_look()
-            self._journal.close_other(left, "taken up")
+    def _resume(self) -> None:
+        """Mark the members that an interrupted run omitted but had not marked yet. Only its journal records them."""
+        while unfinished := self._journal.unfinished():
+            record, source = unfinished.last(_DISTRUST_RECORD), self._report.after.source
+            outside = tuple(each for each in record["servers"] if not source.peer(each)) if record and source else ()
+            if record and source and outside:
+                self._do(Plan((steps.Distrust(source.name, outside, GtidSet.parse(record["trusted"])),)))
+                self._lock_and_poll()
+            self._journal.close_other(unfinished, "taken up")

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""After each start of a member's mysqld: ``python3 -m ...group.service``. It ends when that member serves again.
+"""The service that runs after each start of a member's mysqld, until that member is serving again.
 
-MySQL can join a group at its start, but not start one: after a power cut all would wait for a person. This does what
-``mysql_cluster`` does with ``state: recovered``, and never goes on without a member.
+Run it as ``python3 -m ...group.service``. MySQL can join a group at startup but cannot bootstrap one, so after a power
+loss all members would wait for an operator. This service does what ``mysql_cluster`` does with ``state: recovered``,
+and never restarts the group without reading every member.
 """
 
 from __future__ import annotations
@@ -23,33 +24,33 @@ from .run import Cluster, converge
 from .wish import RECOVERED, Wish
 
 EXIT_CONFIG = 78
-_SOON, _LATER = 1.0, 15.0
-"""Seconds between two attempts: at first, and at most."""
+_MIN_PAUSE, _MAX_PAUSE = 1.0, 15.0
+"""The initial and the maximum number of seconds between two attempts."""
 _KEYS = {"members": list, **dict.fromkeys(("cluster", "name", "user", "password", "recovery_password", "ca"), str)}
 
 
-def attempt(cluster: Cluster, name: str, means: Means) -> Optional[str]:
-    """What keeps that member from serving; None when there is nothing more to do."""
+def attempt(cluster: Cluster, name: str, options: Means) -> Optional[str]:
+    """Try once to recover the member. Return a message for the log, or None if nothing is left to do."""
     try:
         with cluster.pool() as pool:
-            seen = read.snapshot(pool, cluster.name, within=means.statement)
+            seen = read.snapshot(pool, cluster.name, within=options.statement)
         own = seen.nodes.get(name)
         if own is None:
             return seen.silent[name].message
         if not seen.metadata or not seen.metadata.instance(own.uuid) or (own.has_quorum and not own.server.fenced):
             return None
-        report = converge(cluster, Wish(RECOVERED, ca=cluster.login.ca), means)
+        report = converge(cluster, Wish(RECOVERED, ca=cluster.login.ca), options)
     except HaError as error:
         return str(error)
     return "; ".join([*report.plan, *report.warnings])
 
 
 def main(arguments: Optional[Sequence[str]] = None) -> int:
-    parser = argparse.ArgumentParser(description="Brings this host's server back into its InnoDB Cluster.")
+    parser = argparse.ArgumentParser(description="Rejoin this host's MySQL server to its InnoDB Cluster.")
     parser.add_argument("--config", required=True)
     path = parser.parse_args(arguments).config
     how = "Run the playbook lossless.mysql_ha.innodb_cluster: it writes this file."
-    pause, last = _SOON, ""
+    pause, last = _MIN_PAUSE, ""
     while True:
         try:
             document = Document(read_private(path, how), path, how)
@@ -60,13 +61,13 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
             return EXIT_CONFIG
         login = Login(values["user"], values["password"], ca=values["ca"])
         cluster = Cluster(values["cluster"], members, login, lock_wait=0)
-        said = attempt(cluster, values["name"], Means(values["recovery_password"]))
-        if said is None:
+        message = attempt(cluster, values["name"], Means(values["recovery_password"]))
+        if message is None:
             return 0
-        if said != last:
-            sys.stderr.write(f"{said}\n")
-        pause, last = min(pause * 1.5, _LATER) if said == last else _SOON, said
-        # By chance, so that hosts that have booted together come apart.
+        if message != last:
+            sys.stderr.write(f"{message}\n")
+        pause, last = min(pause * 1.5, _MAX_PAUSE) if message == last else _MIN_PAUSE, message
+        # Add jitter, so that hosts that booted together do not retry in step.
         time.sleep(pause * random.uniform(0.5, 1.0))
 
 

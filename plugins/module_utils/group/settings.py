@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The variables that a member is given, without their prefix ``group_replication_``. Pure.
+"""The Group Replication variables of a member, named without the prefix ``group_replication_``. Pure.
 
-They are persisted, as MySQL Shell has them: an option file could not follow a change of the mode or of the members.
+They are set with SET PERSIST, as MySQL Shell does: an option file could not follow a change of the mode or the members.
 """
 
 from __future__ import annotations
@@ -23,25 +23,25 @@ OF_THE_SERVER = (
     "default_table_encryption",
     "transaction_isolation",
 )
-"""Those that have no prefix."""
+"""The server variables, which have no prefix."""
 
 DEFAULTS: Mapping[str, str] = {
-    # Suspicions are looked at when they arise, and then every 15 s: any other value costs those 15 s.
+    # Suspicions are checked when they arise and then every 15 s, so any other value adds 15 s.
     "member_expel_timeout": "0",
-    # So a member is expelled for a pause of 5 s. It comes back by itself, and tries for a week.
+    # A member is thus expelled after a pause of 5 s. It rejoins by itself, and keeps trying for a week.
     "autorejoin_tries": "2016",
-    # A new primary shows nobody a state that lacks what the old one has acknowledged. Not the default of 8.0.
+    # A new primary serves no reads before it has applied what the old one acknowledged. Not the default in 8.0.
     "consistency": "BEFORE_ON_PRIMARY_FAILOVER",
-    # Nobody reads old data from a server that has given up. Not the default of 8.0.
+    # Prevents stale reads from a server that has left the group. Not the default in 8.0.
     "exit_state_action": "OFFLINE_MODE",
     "start_on_boot": "ON",
 }
-"""Of a new group."""
+"""The defaults of a new group."""
 
-_WORDS: Mapping[str, tuple[str, ...]] = {
+_ENUMS: Mapping[str, tuple[str, ...]] = {
     "consistency": ("EVENTUAL", "BEFORE_ON_PRIMARY_FAILOVER", "BEFORE", "AFTER", "BEFORE_AND_AFTER"),
     "exit_state_action": ("ABORT_SERVER", "OFFLINE_MODE", "READ_ONLY"),
-    # The last is Percona Server's.
+    # MAJORITY exists only in Percona Server.
     "flow_control_mode": ("DISABLED", "QUOTA", "MAJORITY"),
     "start_on_boot": ("ON", "OFF"),
 }
@@ -55,8 +55,8 @@ _NUMBERS: Mapping[str, tuple[int, int]] = {
     "transaction_size_limit": (0, 2**31 - 1),
     "unreachable_majority_timeout": (0, 31536000),
 }
-TUNABLE = tuple(sorted({*_WORDS, *_NUMBERS}))
-"""What a user may set: each can be changed while the group runs."""
+TUNABLE = tuple(sorted({*_ENUMS, *_NUMBERS}))
+"""The variables that a user may set. Each can be changed while the group runs."""
 
 _SHARED = (
     *TUNABLE,
@@ -76,7 +76,7 @@ _SHARED = (
     "view_change_uuid",
 )
 _STEP = 7
-"""Between two values of AUTO_INCREMENT that one of several primaries gives, as MySQL has it."""
+"""The auto_increment_increment in multi-primary mode, as MySQL has it by default."""
 
 
 def variable(name: str) -> str:
@@ -84,25 +84,25 @@ def variable(name: str) -> str:
 
 
 def given(values: Mapping[str, object]) -> dict[str, str]:
-    """What a person wrote, as the server shows it."""
+    """Normalize user-supplied names and values to the form in which the server shows them."""
     named = {name.lower().replace("-", "_").removeprefix(PREFIX): value for name, value in values.items()}
-    return {name: _shown(name, value) for name, value in named.items()}
+    return {name: _normalize_value(name, value) for name, value in named.items()}
 
 
-def _shown(name: str, value: object) -> str:
-    said = str(value).strip().upper()
+def _normalize_value(name: str, value: object) -> str:
+    text = str(value).strip().upper()
     if name == "start_on_boot":
-        return {"TRUE": "ON", "YES": "ON", "1": "ON", "FALSE": "OFF", "NO": "OFF", "0": "OFF"}.get(said, said)
-    if said[:-1].isdecimal() and said[-1] in "KMG":
-        return str(int(said[:-1]) << 10 * (1 + "KMG".index(said[-1])))
-    return str(int(said)) if said.isdecimal() else said
+        return {"TRUE": "ON", "YES": "ON", "1": "ON", "FALSE": "OFF", "NO": "OFF", "0": "OFF"}.get(text, text)
+    if text[:-1].isdecimal() and text[-1] in "KMG":
+        return str(int(text[:-1]) << 10 * (1 + "KMG".index(text[-1])))
+    return str(int(text)) if text.isdecimal() else text
 
 
 def impossible(values: Mapping[str, str]) -> Iterator[str]:
-    """Those that a server would refuse in the middle of a run, or replace by the nearest that it has."""
+    """Yield the values that a server would reject in the middle of a run, or round to the nearest valid value."""
     for name, value in values.items():
-        if name in _WORDS and value not in _WORDS[name]:
-            yield f"{name}={value} (must be one of {', '.join(_WORDS[name])})"
+        if name in _ENUMS and value not in _ENUMS[name]:
+            yield f"{name}={value} (must be one of {', '.join(_ENUMS[name])})"
         if name in _NUMBERS:
             least, most = _NUMBERS[name]
             if not (value.isdecimal() and least <= int(value) <= most):
@@ -110,7 +110,10 @@ def impossible(values: Mapping[str, str]) -> Iterator[str]:
 
 
 def of_new_group(group_name: str, ca: str) -> dict[str, str]:
-    """Members speak through the clients' port, with an account and TLS: no further port, no list of addresses."""
+    """Return the settings of a new group.
+
+    Members communicate over the client port, with an account and TLS, so no extra port or allowlist is needed.
+    """
     return {
         **DEFAULTS,
         "group_name": group_name,
@@ -125,7 +128,7 @@ def of_new_group(group_name: str, ca: str) -> dict[str, str]:
 
 
 def of_group(member: Node) -> dict[str, str]:
-    """What a server needs to be as this member is."""
+    """Return the settings that a joining server must share with this member."""
     return {name: member.variables[name] for name in _SHARED if name in member.variables}
 
 
@@ -136,14 +139,14 @@ def local_address(node: Node, shared: Mapping[str, str]) -> str:
 
 
 def weight(priority: int) -> str:
-    """The usual priority, 100, is the usual weight."""
+    """Convert a priority to member_weight. The default priority, 100, gives the default weight."""
     return str(min(max(priority // 2, 0), 100))
 
 
 def auto_increment(nodes: Sequence[Node], members: int, mode: str) -> dict[str, dict[str, str]]:
-    """By name. Each of several primaries gets an offset of its own, and keeps the one that it has.
+    """Return the auto-increment settings by member name. Each primary gets a unique offset, and keeps an existing one.
 
-    MySQL would take the server_id for it, which is of no use once it is larger than the step.
+    MySQL would use the server_id as the offset, which does not work once it exceeds the increment.
     """
     if mode != MULTI_PRIMARY:
         return {each.name: {"auto_increment_increment": "1", "auto_increment_offset": "1"} for each in nodes}
@@ -161,5 +164,5 @@ def auto_increment(nodes: Sequence[Node], members: int, mode: str) -> dict[str, 
     }
 
 
-def differing(node: Node, wanted: Mapping[str, str]) -> dict[str, str]:
-    return {name: value for name, value in wanted.items() if node.variables.get(name) != value}
+def differing(node: Node, desired: Mapping[str, str]) -> dict[str, str]:
+    return {name: value for name, value in desired.items() if node.variables.get(name) != value}

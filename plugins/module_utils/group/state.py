@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What the servers of a replication group say of themselves and of each other at one moment, as values. Pure."""
+"""Value types for the state that the members of a replication group report at one moment. Pure."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ ONLINE, RECOVERING, OFFLINE, ERROR, UNREACHABLE = "ONLINE", "RECOVERING", "OFFLI
 SINGLE_PRIMARY, MULTI_PRIMARY = "single_primary", "multi_primary"
 PREFIX = "group_replication_"
 RECOVERY_PREFIX = "mysql_innodb_cluster_"
-"""With its server_id the name of a member's recovery account. MySQL Shell replaces an account of any other name."""
+"""A member's recovery account is this prefix and its server_id. MySQL Shell replaces an account of any other name."""
 
 
 def address(host: str, port: object) -> str:
@@ -22,7 +22,7 @@ def address(host: str, port: object) -> str:
 
 @dataclasses.dataclass(frozen=True)
 class Peer:
-    """A member in somebody's view of the group."""
+    """A member as it appears in one server's view of the group."""
 
     server_uuid: str
     address: str
@@ -35,9 +35,9 @@ class Peer:
 class Instance:
     """A member in the metadata.
 
-    :param name: as the inventory calls it; empty where somebody else has registered it.
-    :param trusted: the group went on without it, and without proof, when it held these. Whatever this server has beyond
-        them is not the group's, even under a GTID that the group has by now.
+    :param name: its inventory name; empty if another tool registered it.
+    :param trusted: the GTIDs that the group had when it continued without this member and without a zero-loss proof.
+        Anything else on this server is errant, even under a GTID that the group has used since.
     """
 
     server_uuid: str
@@ -50,7 +50,7 @@ class Instance:
 
 @dataclasses.dataclass(frozen=True)
 class Metadata:
-    """What Router and MySQL Shell know the cluster by. Of a version that is not understood, only that."""
+    """The InnoDB Cluster metadata that Router and MySQL Shell read. For an unsupported version, only the version."""
 
     version: tuple[int, ...]
     cluster: str = ""
@@ -65,7 +65,7 @@ class Metadata:
 
 @dataclasses.dataclass(frozen=True)
 class Tables:
-    """The applications' tables: how many, and by name those that a group has trouble with."""
+    """The number of application tables, and the names of those that are a problem for Group Replication."""
 
     count: int = 0
     without_key: tuple[str, ...] = ()
@@ -77,10 +77,11 @@ class Tables:
 
 @dataclasses.dataclass(frozen=True)
 class Accounts:
-    """``locked``: by user, whether nobody can log in as that.
+    """The accounts on one server.
 
-    :param writers: by schema, or by a pattern of schemas, who is granted to change rows; ``*``: everywhere.
-    :param recovery_user: as whom this server logs in at the others; empty unless with the password that is in force.
+    :param locked: whether all accounts of a user name are locked, by user name.
+    :param writers: the users that may change rows, by schema or schema pattern; ``*`` means all schemas.
+    :param recovery_user: the user of this server's recovery channel; empty unless it has the current password.
     """
 
     locked: Mapping[str, bool] = dataclasses.field(default_factory=dict)
@@ -90,15 +91,15 @@ class Accounts:
 
 @dataclasses.dataclass(frozen=True)
 class Node:
-    """One server's answer.
+    """The state that one server reports.
 
-    :param variables: those of Group Replication, without their prefix, and ``settings.OF_THE_SERVER``.
-    :param view_number: grows with each change of the membership.
-    :param received: from the group, into its relay log.
-    :param joining: it tries to join by itself: after its start, or after it was expelled.
-    :param lag: seconds since the oldest transaction that it is applying was committed.
-    :param filters: of its binary log, as ``option=value``.
-    :param events: the status of each scheduled event, by its name. That is not the same on all members.
+    :param variables: the Group Replication variables without their prefix, and ``settings.OF_THE_SERVER``.
+    :param view_number: increases with each membership change.
+    :param received: the GTIDs that it received from the group into its relay log.
+    :param joining: it is trying to join by itself, after startup or after it was expelled.
+    :param lag: seconds since the commit of the oldest transaction that it is applying.
+    :param filters: its binlog filters, as ``option=value``.
+    :param events: the status of each scheduled event, by name. It differs between members.
     """
 
     server: ServerState
@@ -125,7 +126,7 @@ class Node:
 
     @property
     def host(self) -> str:
-        """As it tells the others."""
+        """Return the host name that it reports to the other members."""
         return self.variables.get("report_host") or self.variables["hostname"]
 
     @property
@@ -171,13 +172,13 @@ class Node:
 
     @property
     def holds(self) -> GtidSet:
-        """Executed, or in a relay log."""
+        """Return the GTIDs that it has executed or has in a relay log."""
         return self.server.received | self.received
 
 
 @dataclasses.dataclass(frozen=True)
 class Snapshot:
-    """All members of the cluster of that name, asked at once."""
+    """The state of all members of the named cluster, polled at once."""
 
     cluster: str
     members: tuple[Member, ...]
@@ -192,7 +193,7 @@ class Snapshot:
 
     @property
     def source(self) -> Optional[Node]:
-        """Whose word counts: a member with quorum and the newest view, a primary that writes if there is one."""
+        """Return the authoritative member: one with quorum and the newest view, preferably a writable primary."""
         return max(
             (each for each in self.nodes.values() if each.has_quorum),
             key=lambda each: (self._is_ours(each), each.view_number, each.primary, each.server.writable),
@@ -201,7 +202,7 @@ class Snapshot:
 
     @property
     def metadata(self) -> Optional[Metadata]:
-        """The newest that anybody has."""
+        """Return the newest metadata that any member has."""
         if self.source:
             return self.source.metadata
         known = [each for each in self.nodes.values() if each.metadata]
@@ -213,12 +214,12 @@ class Snapshot:
 
     @property
     def formed(self) -> bool:
-        """Whether these servers are a group, running or not."""
+        """Return whether these servers form a group, running or not."""
         return any(each.metadata or each.server.in_group for each in self.nodes.values())
 
     @property
     def apart(self) -> tuple[Node, ...]:
-        """Who has a quorum of its own under the name of the source's group: a split brain."""
+        """Return the members that have a separate quorum under the source's group name: a split brain."""
         source = self.source
         return tuple(
             each
@@ -230,6 +231,6 @@ class Snapshot:
         )
 
     def trusted(self, server_uuid: str) -> Optional[GtidSet]:
-        """See ``Instance``."""
+        """Return the GTID set up to which a member is trusted; see ``Instance``."""
         instance = self.metadata.instance(server_uuid) if self.metadata else None
         return instance.trusted if instance else None

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""A cluster in the words of MySQL Shell's ``cluster.status()``, and in a few lines. Pure."""
+"""A cluster's status, in the format of MySQL Shell's ``cluster.status()`` and as a short summary. Pure."""
 
 from __future__ import annotations
 
@@ -16,16 +16,16 @@ SERVING = (OK, OK_PARTIAL, OK_NO_TOLERANCE, OK_NO_TOLERANCE_PARTIAL)
 STATES = (*SERVING, NO_QUORUM, OFFLINE, UNREACHABLE, SPLIT_BRAIN)
 MISSING = "(MISSING)"
 _STOPPED = {
-    NO_QUORUM: "The members that are left are no majority: commits wait.",
-    OFFLINE: "Group Replication runs on no member that answers.",
-    UNREACHABLE: "No member answers.",
-    SPLIT_BRAIN: "Two groups of one name take writes.",
+    NO_QUORUM: "The remaining members have no quorum: commits block.",
+    OFFLINE: "Group Replication is not running on any reachable member.",
+    UNREACHABLE: "No member is reachable.",
+    SPLIT_BRAIN: "Split brain: two groups with the same name accept writes.",
 }
 
 
 @dataclasses.dataclass(frozen=True)
 class Row:
-    """One member. ``peer``: as the group sees it; ``node``: as it says itself."""
+    """One member's status. ``peer``: as the group sees it; ``node``: as the member itself reports it."""
 
     name: str
     address: str
@@ -50,9 +50,10 @@ class Row:
 
 @dataclasses.dataclass(frozen=True)
 class Status:
-    """``tolerates``: how many more members may fail at once. ``witness``: whose view this is.
+    """A cluster's status.
 
-    ``tables``: what is wrong with the applications' tables and events.
+    ``tolerates``: how many more members may fail at once. ``witness``: the member whose view this is. ``tables``:
+    problems with the application tables and events.
     """
 
     cluster: str
@@ -64,18 +65,18 @@ class Status:
 
     @property
     def primary(self) -> Optional[Row]:
-        """Of several, the first."""
+        """Return the primary, or the first one in multi-primary mode."""
         return next((each for each in self.rows if each.role == "PRIMARY" and each.state == ONLINE), None)
 
     @property
     def text(self) -> str:
-        away = sum(each.state != ONLINE for each in self.rows)
-        said = _STOPPED.get(self.state) or f"Online; {self.tolerates or 'no'} more of its members may fail."
-        return said + (f" {away} of {len(self.rows)} are not online." if away else "")
+        not_online = sum(each.state != ONLINE for each in self.rows)
+        headline = _STOPPED.get(self.state) or f"Online; {self.tolerates or 'no'} more of its members may fail."
+        return headline + (f" {not_online} of {len(self.rows)} are not online." if not_online else "")
 
     @property
     def reasons(self) -> list[str]:
-        """All that is not as it should be."""
+        """Return all problems."""
         members = [f"{each.name}: {error}" for each in self.rows for error in each.errors]
         return [*([self.text] if self.state != OK else []), *members, *self.tables]
 
@@ -97,7 +98,10 @@ def judge(snapshot: Snapshot) -> Status:
 
 
 def _events(snapshot: Snapshot) -> Iterator[str]:
-    """An event is enabled, or disabled on purpose, only where that was said; a clone copies that."""
+    """Yield warnings about scheduled events that run on no primary, or on several.
+
+    An event is ENABLED or DISABLED only on the member where that statement ran. A clone copies the status.
+    """
     online = [each for each in snapshot.nodes.values() if each.has_quorum]
     if not snapshot.source or not snapshot.source.primary:
         return
@@ -126,25 +130,25 @@ def _rows(snapshot: Snapshot, witness: Optional[Node]) -> Iterator[Row]:
         left.pop(where, None)
         yield Row(member.name, where, peers.get(where), node, tuple(errors))
     for where in left:
-        yield Row(where, where, peers.get(where), None, ("it belongs to the cluster, and is not among the members",))
+        yield Row(where, where, peers.get(where), None, ("it belongs to the cluster, but is not among the members",))
 
 
 def _errors(node: Node, snapshot: Snapshot) -> Iterator[str]:
     source, metadata = snapshot.source, snapshot.metadata
     if node.state != ONLINE:
-        yield f"it is {node.state}" + (", and tries to join" if node.joining else "")
+        yield f"it is {node.state}" + (", and is trying to join" if node.joining else "")
         yield from node.errors
     own = preflight.errant(node, source, snapshot) if source and not node.active else None
     if own:
-        yield f"only it has {own}"
+        yield f"it has errant transactions {own}"
     if node.server.writable and not node.primary:
-        yield "it is no primary of the group, and not read-only"
+        yield "it is writable, but is not a primary of the group"
     if node.state == ONLINE and node.server.offline_mode:
-        yield "offline_mode keeps applications out"
+        yield "offline_mode blocks application connections"
     if node.active and metadata and metadata.cluster and not metadata.instance(node.uuid):
-        yield "it is not in the metadata, so Router sends it nothing"
+        yield "it is not in the metadata, so Router sends it no traffic"
     if node.server.channels:
-        yield "it has a replication channel beside the group's"
+        yield "it has a replication channel in addition to the group's"
     if wrong := [*preflight.drift(node), *(f"{each} (must be no filter)" for each in node.filters)]:
         yield f"it has {', '.join(wrong)}"
 
@@ -190,7 +194,7 @@ def summary(status: Status) -> list[str]:
 
 
 def as_result(status: Status) -> dict[str, Any]:
-    """What ``mysql_topology_info`` says of a group."""
+    """Build the result of ``mysql_topology_info`` for a group."""
     primary = status.primary
     return {
         "verdict": f"group_{status.state.lower()}",

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What can be done to a group, as values; ``effects.py`` does it. Pure."""
+"""The steps that can be applied to a group, which ``effects.py`` executes. Pure.
+
+The class names select the executor's method and name the fault injection points, so they must not change.
+"""
 
 from __future__ import annotations
 
@@ -12,15 +15,15 @@ from .state import Instance
 
 @dataclasses.dataclass(frozen=True)
 class Step:
-    """``on``: the member where it is done."""
+    """A step. ``on``: the member on which it is executed. ``template``: the format of its description."""
 
     on: str
-    says: ClassVar[str]
+    template: ClassVar[str]
 
     @property
     def sentence(self) -> str:
         values = {name: _listed(value) for name, value in vars(self).items()}
-        return f"{self.on}: {self.says.format(**values)}"
+        return f"{self.on}: {self.template.format(**values)}"
 
 
 def _listed(value: object) -> object:
@@ -32,146 +35,146 @@ def _listed(value: object) -> object:
 @dataclasses.dataclass(frozen=True)
 class Wait(Step):
     why: str
-    says = "wait, for {why}"
+    template = "wait, because {why}"
 
 
 @dataclasses.dataclass(frozen=True)
 class Probe(Step):
     others: tuple[str, ...]
-    says = "see that it reaches {others} under the names that they report"
+    template = "check that it can connect to {others} at their reported addresses"
 
 
 @dataclasses.dataclass(frozen=True)
 class ProbeLogin(Step):
     users: tuple[str, ...]
-    says = "see that it takes the recovery password for {users}"
+    template = "check that it accepts the recovery password for {users}"
 
 
 @dataclasses.dataclass(frozen=True)
 class Prepare(Step):
     settings: Mapping[str, str]
-    says = "install Group Replication, with the group's settings"
+    template = "install Group Replication, with the group's settings"
 
 
 @dataclasses.dataclass(frozen=True)
 class Configure(Step):
     settings: Mapping[str, str]
-    says = "set {settings}"
+    template = "set {settings}"
 
 
 class SetRecoveryLogin(Step):
-    says = "log in at the others with its own recovery account"
+    template = "set its own recovery account on the recovery channel"
 
 
 @dataclasses.dataclass(frozen=True)
 class CatchUp(Step):
     source: str
-    says = "wait until it has executed what {source} has"
+    template = "wait until it has executed the transactions of {source}"
 
 
 class Stop(Step):
-    says = "stop Group Replication"
+    template = "stop Group Replication"
 
 
 class Close(Step):
-    says = "take no writes, and no applications"
+    template = "block writes and application connections"
 
 
 class Open(Step):
-    says = "let applications in"
+    template = "allow application connections"
 
 
 @dataclasses.dataclass(frozen=True)
 class Bootstrap(Step):
-    """``others``: read once more, when nothing moves any more: none may run a group, or hold more."""
+    """Bootstrap the group. ``others`` are read again once all is stopped: none may run a group or have more GTIDs."""
 
     others: tuple[str, ...]
     start_on_boot: str
-    says = "start the group"
+    template = "bootstrap the group"
 
 
 @dataclasses.dataclass(frozen=True)
 class ForceQuorum(Step):
-    """``others``: as of ``Bootstrap``."""
+    """Force quorum with the surviving members. ``others`` is as in ``Bootstrap``."""
 
     survivors: tuple[str, ...]
     others: tuple[str, ...]
-    says = "go on as a group of {survivors}"
+    template = "force quorum with {survivors}"
 
 
 @dataclasses.dataclass(frozen=True)
 class Distrust(Step):
     servers: tuple[str, ...]
     trusted: GtidSet
-    says = "keep {servers} from joining before their transactions were compared"
+    template = "prevent {servers} from joining until their transactions are compared"
 
 
 @dataclasses.dataclass(frozen=True)
 class Trust(Step):
     member: str
-    says = "let {member} join again"
+    template = "allow {member} to join again"
 
 
 @dataclasses.dataclass(frozen=True)
 class Clone(Step):
     donor: str
     why: str
-    says = "replace its data by a clone of {donor}, for {why}"
+    template = "replace its data with a clone of {donor}, because {why}"
 
 
 @dataclasses.dataclass(frozen=True)
 class Join(Step):
     start_on_boot: str
-    says = "join the group"
+    template = "join the group"
 
 
 class AwaitOnline(Step):
-    says = "wait until it has recovered"
+    template = "wait until it has recovered"
 
 
 class WriteMetadata(Step):
-    says = "write the metadata that Router and MySQL Shell know the cluster by"
+    template = "write the InnoDB Cluster metadata for Router and MySQL Shell"
 
 
 @dataclasses.dataclass(frozen=True)
 class Register(Step):
     instance: Instance
-    says = "register {instance.name} as {instance.address}"
+    template = "register {instance.name} as {instance.address}"
 
 
 @dataclasses.dataclass(frozen=True)
 class Unregister(Step):
     instance: Instance
-    says = "take {instance.address} out of the metadata"
+    template = "remove {instance.address} from the metadata"
 
 
 @dataclasses.dataclass(frozen=True)
 class SetPrimary(Step):
     primary: str
-    says = "make {primary} the primary"
+    template = "make {primary} the primary"
 
 
 @dataclasses.dataclass(frozen=True)
 class SwitchMode(Step):
     mode: str
-    says = "switch the group to {mode}"
+    template = "switch the group to {mode}"
 
 
 @dataclasses.dataclass(frozen=True)
 class LockAccount(Step):
     user: str
-    says = "lock the account {user}, on this member alone"
+    template = "lock the account {user} on this member only"
 
 
 @dataclasses.dataclass(frozen=True)
 class UnlockAccount(Step):
     user: str
-    says = "unlock the account {user}, on this member alone"
+    template = "unlock the account {user} on this member only"
 
 
 class HandBack(Step):
-    says = "remove the metadata, and be the primary of record"
+    template = "remove the metadata and become the primary of record"
 
 
 class Leave(Step):
-    says = "leave the group for good, read-only"
+    template = "leave the group permanently and stay read-only"

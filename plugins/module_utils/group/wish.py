@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What is asked of a cluster; the options of ``mysql_cluster`` say what each value means. Pure."""
+"""The desired state of an InnoDB Cluster. The options of ``mysql_cluster`` document each value. Pure."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ PRESENT, RECOVERED, ABSENT = "present", "recovered", "absent"
 
 @dataclasses.dataclass(frozen=True)
 class Writer:
-    """The one account that changes these schemas, and the one member where it can log in; empty: any."""
+    """The only account that writes these schemas, and the only member on which it can log in (empty: any member)."""
 
     user: str
     schemas: Sequence[str]
@@ -20,7 +20,7 @@ class Writer:
 
 @dataclasses.dataclass(frozen=True)
 class Wish:
-    """What is empty stays as it is. ``ca``: the file on the servers by which they verify each other."""
+    """The desired state. An empty value leaves that aspect unchanged. ``ca``: the CA file on the members."""
 
     state: str = PRESENT
     mode: str = ""

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Who writes which schema, and on which member. Pure.
+"""Write ownership in multi-primary mode: which account writes which schema, on which member. Pure.
 
-Several primaries do not wait for each other's locks: of two that change a row one is rolled back, and DDL on one beside
-writes on another can make their data differ. Neither happens to a schema that one account writes, on one member.
+Primaries do not wait for each other's locks. If two change the same row, one is rolled back, and DDL on one during
+writes on another can make their data diverge. Neither happens to a schema that one account writes on one member.
 """
 
 from __future__ import annotations
@@ -19,13 +19,13 @@ EVERYWHERE = "*"
 
 
 def _covers(pattern: str, schema: str) -> bool:
-    """As GRANT reads the name of a schema."""
+    """Match a schema name against a pattern as GRANT does."""
     parts = ({"%": ".*", "_": "."}.get(part) or re.escape(part[-1]) for part in re.findall(r"\\?.", pattern))
     return bool(re.fullmatch("".join(parts), schema))
 
 
 def objections(source: Node, writers: Sequence[Writer]) -> Iterator[Reason]:
-    """Accounts that may write everywhere and are not named count as administrators."""
+    """Yield the conflicts with existing grants. Unlisted accounts with global write access count as administrators."""
     granted = source.accounts.writers
     for each in writers:
         if each.user not in source.accounts.locked:
@@ -36,14 +36,14 @@ def objections(source: Node, writers: Sequence[Writer]) -> Iterator[Reason]:
             if users - {each.user}:
                 yield Reason(
                     "schema_has_other_writers",
-                    f"{schema} is for {each.user} to write, and {', '.join(sorted(users - {each.user}))} may too",
+                    f"{schema} belongs to {each.user}, but {', '.join(sorted(users - {each.user}))} may write too",
                     {"schema": schema, "writers": sorted(users)},
                     "Revoke INSERT, UPDATE and DELETE from the others.",
                 )
 
 
 def locks(nodes: Sequence[Node], writers: Sequence[Writer], mode: str) -> list[steps.Step]:
-    """Locking comes first: an account that moves never writes on two members."""
+    """Return the account lock steps, locks before unlocks, so that a moving account never writes on two members."""
     found: list[steps.Step] = []
     for each in writers:
         for node in nodes:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The cluster as a Router sees it: by its account, from its host, through the clients' port."""
+"""Reading the cluster as a Router sees it: with its account, from its host, over the client port."""
 
 from __future__ import annotations
 
@@ -26,11 +26,11 @@ def connect(address: str, login: Login, within: float) -> contextlib.closing[Ses
 
 
 def look(members: Sequence[Member], login: Login, sidecar: Sidecar, *, connect_within: float) -> Cluster:
-    """By the first member that has a quorum.
+    """Read the cluster from the first member that has quorum.
 
     :raises HaError: ``cluster_does_not_serve``.
     """
-    said = []
+    errors = []
     for member in members:
         try:
             with connect(f"{member.host}:{member.replication_port}", login, connect_within) as session:
@@ -39,14 +39,14 @@ def look(members: Sequence[Member], login: Login, sidecar: Sidecar, *, connect_w
                 own = session.one(f"SELECT 1 {_OWN}", (sidecar.report_host, sidecar.name), within=_WITHIN)
                 grants = [line for row in session.query("SHOW GRANTS", within=_WITHIN) for line in row.values()]
         except HaError as error:
-            said.append(error.message)
+            errors.append(error.message)
             continue
         online = [row for row in rows if row["state"] == "ONLINE"]
         primaries = [row["address"] for row in online if row["role"] == "PRIMARY"]
         if not primaries or 2 * sum(row["state"] == "UNREACHABLE" for row in rows) >= len(rows):
-            said.append(f"{member.name} is in no group with a quorum")
+            errors.append(f"{member.name} is not in a group that has quorum")
             continue
-        reached = {row["address"]: _why_not(row["address"], login, connect_within) for row in online}
+        reached = {row["address"]: _connect_error(row["address"], login, connect_within) for row in online}
         return Cluster(
             name=cluster["cluster_name"],
             identity=f"{cluster['cluster_id']} {cluster['group_name']}",
@@ -59,12 +59,12 @@ def look(members: Sequence[Member], login: Login, sidecar: Sidecar, *, connect_w
         )
     raise HaError(
         "cluster_does_not_serve",
-        "; ".join(said),
+        "; ".join(errors),
         next_step="Run the playbook lossless.mysql_ha.innodb_cluster, with mysql_ha_router_password set.",
     )
 
 
-def _why_not(address: str, login: Login, within: float) -> str:
+def _connect_error(address: str, login: Login, within: float) -> str:
     try:
         with connect(address, login, within):
             return ""

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Whether a Router leads to a primary: ``python3 -m ...router.health DIRECTORY``. Ends with 0 if it does.
+"""The Router health check, ``python3 -m ...router.health DIRECTORY``. It exits with 0 if Router reaches a primary.
 
-It logs in, on each route. That a port is open says nothing of what is behind it.
+It logs in through each route, because an open port does not show that a server is behind it.
 """
 
 from __future__ import annotations
@@ -22,13 +22,13 @@ from .plan import READ_ONLY, READ_WRITE
 from .run import RECORD
 
 _WITHIN = 3.0
-_WHO = """SELECT CONCAT(MEMBER_HOST, ':', MEMBER_PORT) AS address, MEMBER_STATE AS state, MEMBER_ROLE AS role,
+_SERVER_STATE = """SELECT CONCAT(MEMBER_HOST, ':', MEMBER_PORT) AS address, MEMBER_STATE AS state, MEMBER_ROLE AS role,
     @@GLOBAL.super_read_only AS read_only FROM performance_schema.replication_group_members
     WHERE MEMBER_ID = @@GLOBAL.server_uuid"""
 
 
 def check(route: str, endpoint: str, login: Login) -> tuple[bool, str]:
-    """Whether it serves, and who is behind it or why not."""
+    """Return whether the route works, and the server behind it or the error."""
     try:
         if endpoint.startswith("/"):
             local = dataclasses.replace(login, unix_socket=endpoint)
@@ -36,16 +36,18 @@ def check(route: str, endpoint: str, login: Login) -> tuple[bool, str]:
         else:
             opened = cluster.connect(endpoint, login, _WITHIN)
         with opened as session:
-            who = session.one(_WHO, within=_WITHIN)
+            server = session.one(_SERVER_STATE, within=_WITHIN)
     except HaError as error:
         return False, error.message
-    serves = who.get("state") == "ONLINE" and not (route == READ_WRITE and who["read_only"])
-    return serves, " ".join(str(who.get(key, "?")) for key in ("address", "state", "role"))
+    serves = server.get("state") == "ONLINE" and not (route == READ_WRITE and server["read_only"])
+    return serves, " ".join(str(server.get(key, "?")) for key in ("address", "state", "role"))
 
 
 def main(arguments: Optional[Sequence[str]] = None) -> int:
-    parser = argparse.ArgumentParser(prog="mysql-ha-router-check", description="Logs in through a MySQL Router.")
-    parser.add_argument("directory", help="of the instance")
+    parser = argparse.ArgumentParser(
+        prog="mysql-ha-router-check", description="Check a MySQL Router by logging in through it."
+    )
+    parser.add_argument("directory", help="the directory of the Router instance")
     path = os.path.join(parser.parse_args(arguments).directory, RECORD)
     try:
         record = json.loads(read_private(path, "Run this as root, with the name of an instance."))
@@ -54,9 +56,9 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
         return 2
     login = Login(record["user"], record["password"], ca=record["ca"])
     found = {route: check(route, record["endpoints"][route], login) for route in (READ_WRITE, READ_ONLY)}
-    for route, (serves, said) in found.items():
-        sys.stdout.write(f"{'ok  ' if serves else 'FAIL'} {route} {record['endpoints'][route]}: {said}\n")
-    return 0 if all(serves for serves, _said in found.values()) else 1
+    for route, (serves, detail) in found.items():
+        sys.stdout.write(f"{'ok  ' if serves else 'FAIL'} {route} {record['endpoints'][route]}: {detail}\n")
+    return 0 if all(serves for serves, _detail in found.values()) else 1
 
 
 if __name__ == "__main__":

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""How one instance of MySQL Router is bootstrapped, whether it has to be, and whether it may. Pure."""
+"""The planner for one MySQL Router instance: whether it may and must be bootstrapped, and with which options. Pure."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ _SPLITS = (8, 2)
 
 @dataclasses.dataclass(frozen=True)
 class Sidecar:
-    """The options of ``mysql_router`` say what each value means."""
+    """A Router instance on an application host. The options of ``mysql_router`` document each value."""
 
     name: str
     directory: str
@@ -34,10 +34,11 @@ class Sidecar:
 
 @dataclasses.dataclass(frozen=True)
 class Cluster:
-    """As Router's account sees it, from Router's host.
+    """The cluster as Router's account sees it from Router's host.
 
-    :param primary: where Router registers itself. :param newest: the highest release among the members.
-    :param unreached: by address, why a member that is online cannot be used from here.
+    :param primary: the address at which Router registers itself.
+    :param newest: the highest release among the members.
+    :param unreached: why an online member cannot be used from this host, by address.
     :param administers: the account has global privileges.
     """
 
@@ -52,21 +53,29 @@ class Cluster:
 
 
 def objections(sidecar: Sidecar, router: Sequence[int], cluster: Cluster, name: str) -> Iterator[Reason]:
-    """:param router: its release. :param name: of the cluster that is meant."""
+    """Yield the reasons against bootstrapping this Router.
+
+    :param router: Router's release.
+    :param name: the name of the expected cluster.
+    """
     if cluster.name != name:
         message = f"these servers are the cluster {cluster.name}, not {name}"
-        yield Reason("member_of_another_cluster", message, next_step="See that they are the right ones.")
+        yield Reason("member_of_another_cluster", message, next_step="Check that they are the right servers.")
     if tuple(router[:2]) < cluster.newest[:2]:
         ours, theirs = (".".join(map(str, each)) for each in (router, cluster.newest))
-        yield Reason("router_too_old", f"Router is {ours}, and a member {theirs}", next_step="Upgrade Routers first.")
+        yield Reason(
+            "router_too_old", f"Router {ours} is older than a member ({theirs})", next_step="Upgrade Routers first."
+        )
     for address, why in cluster.unreached.items():
-        how = "The members' report_host has to resolve on this host, and stand in their certificates."
+        how = "Each member's report_host must resolve on this host and be in its certificate."
         yield Reason("member_not_reached", why, {"address": address}, how)
     if cluster.administers:
-        message = "the account has global privileges, and Router would keep its password on this host"
-        yield Reason("router_account_too_strong", message, next_step="Log in with an account of the duty router.")
+        message = "the account has global privileges, and Router would store its password on this host"
+        yield Reason(
+            "router_account_too_strong", message, next_step="Set login_user to an account with the duty router."
+        )
     if not _is_loopback(sidecar.bind_address):
-        message = f"{sidecar.bind_address} is no loopback address"
+        message = f"{sidecar.bind_address} is not a loopback address"
         yield Reason("router_not_local", message, next_step="Give each application host a Router of its own.")
 
 
@@ -78,7 +87,7 @@ def _is_loopback(address: str) -> bool:
 
 
 def endpoints(sidecar: Sidecar, router: Sequence[int]) -> dict[str, str]:
-    """Where applications connect: a path, or host:port."""
+    """Return the endpoints for applications by route: a socket path, or host:port."""
     return {
         route: f"{sidecar.socket_directory}/{file}"
         if sidecar.socket_directory
@@ -89,7 +98,7 @@ def endpoints(sidecar: Sidecar, router: Sequence[int]) -> dict[str, str]:
 
 
 def arguments(sidecar: Sidecar, router: Sequence[int], account: str, ca: str) -> list[str]:
-    """Of ``mysqlrouter --bootstrap``, but for the server that is asked."""
+    """Return the arguments of ``mysqlrouter --bootstrap``, except the server to bootstrap from."""
     found = [f"--directory={sidecar.directory}", f"--user={sidecar.owner}", f"--name={sidecar.name}"]
     found += [f"--report-host={sidecar.report_host}", f"--account={account}", "--account-create=never"]
     found += ["--strict", "--force", "--disable-rest", "--client-ssl-mode=PREFERRED", "--server-ssl-mode=REQUIRED"]
@@ -106,9 +115,9 @@ def arguments(sidecar: Sidecar, router: Sequence[int], account: str, ca: str) ->
         found += [f"--client-ssl-cert={sidecar.tls_cert}", f"--client-ssl-key={sidecar.tls_key}"]
     options = {
         "DEFAULT.max_total_connections": sidecar.max_connections,
-        # All clients have one address: a hundred probes that do not log in would lock the application out.
+        # All clients share one address, so a hundred probes that do not log in would lock the application out.
         "DEFAULT.max_connect_errors": 4294967295,
-        # A primary that hangs keeps Router from asking the others for so long. The defaults are 5 and 30.
+        # A hung primary keeps Router from querying the others for this long. The defaults are 5 and 30.
         "metadata_cache:bootstrap.connect_timeout": 1,
         "metadata_cache:bootstrap.read_timeout": 1,
         "logger.sinks": "consolelog",
@@ -117,16 +126,16 @@ def arguments(sidecar: Sidecar, router: Sequence[int], account: str, ca: str) ->
     return found + [f"--conf-set-option={name}={value}" for name, value in options.items()]
 
 
-def why_bootstrap(wanted: str, made_for: str, cluster: Cluster, remembered: Sequence[str]) -> str:
-    """Empty when it need not be: Router follows changes of the members by itself.
+def why_bootstrap(desired_digest: str, current_digest: str, cluster: Cluster, remembered: Sequence[str]) -> str:
+    """Return why Router must be bootstrapped, or "" if not. Router tracks membership changes by itself.
 
-    :param wanted, made_for: digests of cluster, arguments, password and release.
-    :param remembered: the members that it asks when it starts.
+    :param desired_digest, current_digest: digests of the cluster, arguments, password and release.
+    :param remembered: the members that Router queries at startup.
     """
-    if not made_for:
+    if not current_digest:
         return "it is new"
-    if made_for != wanted:
-        return "the cluster, its options, its password or its release is another one"
+    if current_digest != desired_digest:
+        return "the cluster, its options, its password or its release has changed"
     if not cluster.registered:
-        return "the cluster does not know it"
-    return "" if set(remembered) & set(cluster.addresses) else "it knows none of today's members"
+        return "it is not registered in the cluster"
+    return "" if set(remembered) & set(cluster.addresses) else "it knows none of the current members"

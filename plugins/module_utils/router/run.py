@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""One instance of MySQL Router on this host: bootstrapped when it has to be, or removed. Starting it is systemd's."""
+"""Bootstrapping or removing one MySQL Router instance on this host. systemd starts it."""
 
 from __future__ import annotations
 
@@ -25,28 +25,31 @@ from .plan import Sidecar
 
 CONFIG, PID = "mysqlrouter.conf", "mysqlrouter.pid"
 RECORD = "lossless.json"
-"""Private: what it was bootstrapped for, and what the health check logs in with."""
+"""A private file with the digest of the last bootstrap and the credentials for the health check."""
 _WITHIN = 300.0
 
 
 @dataclasses.dataclass(frozen=True)
 class Target:
-    """The cluster, and Router's account there."""
+    """The cluster, and Router's account in it."""
 
     name: str
     members: Sequence[Member]
     login: Login
     connect_within: float
 
-    def look(self, sidecar: Sidecar) -> plan.Cluster:
+    def read_cluster(self, sidecar: Sidecar) -> plan.Cluster:
         return cluster.look(self.members, self.login, sidecar, connect_within=self.connect_within)
 
 
 def present(sidecar: Sidecar, target: Target, program: str, *, check_only: bool) -> dict[str, Any]:
-    """:raises HaError: refused; ``router_failed``, and what was there is as it was."""
+    """Bootstrap the instance if it needs it.
+
+    :raises HaError: a refusal, or ``router_failed``, which leaves an existing instance unchanged.
+    """
     program, login = shutil.which(program) or program, target.login
-    release = version_tuple("".join(re.findall(r"Ver (\S+)", _router(program, ["--version"]))))
-    seen = target.look(sidecar)
+    release = version_tuple("".join(re.findall(r"Ver (\S+)", _run_router(program, ["--version"]))))
+    seen = target.read_cluster(sidecar)
     reasons = tuple(plan.objections(sidecar, release, seen, target.name))
     if reasons:
         raise Refusal(reasons).as_error()
@@ -55,51 +58,55 @@ def present(sidecar: Sidecar, target: Target, program: str, *, check_only: bool)
     config, record = (os.path.join(sidecar.directory, name) for name in (CONFIG, RECORD))
     state = _json(os.path.join(sidecar.directory, "data", "state.json")).get("metadata-cache", {})
     remembered = [each.removeprefix("mysql://") for each in state.get("cluster-metadata-servers", ())]
-    made_for = _json(record).get("digest", "") if os.path.exists(config) else ""
-    why, endpoints = plan.why_bootstrap(digest, made_for, seen, remembered), plan.endpoints(sidecar, release)
+    current_digest = _json(record).get("digest", "") if os.path.exists(config) else ""
+    why, endpoints = plan.why_bootstrap(digest, current_digest, seen, remembered), plan.endpoints(sidecar, release)
     if why and not check_only:
         server = f"--bootstrap=mysql://{urllib.parse.quote(login.user, safe='')}@{seen.primary}"
-        # It asks for the password of who bootstraps, then for that of its account.
-        _router(program, [server, *arguments], f"{login.password}\n" * 2)
-        said = {"digest": digest, "endpoints": endpoints, "user": login.user, "password": login.password}
-        durable_file.replace(record, json.dumps({**said, "ca": login.ca if sidecar.tls_cert else ""})).close()
+        # mysqlrouter prompts for the bootstrap user's password, then for that of its own account.
+        _run_router(program, [server, *arguments], f"{login.password}\n" * 2)
+        values = {"digest": digest, "endpoints": endpoints, "user": login.user, "password": login.password}
+        durable_file.replace(record, json.dumps({**values, "ca": login.ca if sidecar.tls_cert else ""})).close()
     newest = max(map(_changed_at, (config, program, login.ca, sidecar.tls_cert)))
     restart = bool(why) or newest > _changed_at(os.path.join(sidecar.directory, PID))
     return {"bootstrapped": why, "restart": restart, "endpoints": endpoints, "version": ".".join(map(str, release))}
 
 
 def absent(sidecar: Sidecar, target: Target, warn: Callable[[str], None], *, check_only: bool) -> bool:
-    """Whether there was anything. A directory that is no Router's stays."""
+    """Remove the instance, and return whether it existed. A directory that is not a Router's is kept."""
     registered = False
     try:
-        seen = target.look(sidecar)
+        seen = target.read_cluster(sidecar)
         registered = seen.registered
         if registered and not check_only:
             cluster.unregister(seen, target.login, sidecar)
     except HaError as error:
-        warn(f"if the cluster is still there, its metadata go on listing this Router: {error.message}")
-    there = os.path.exists(os.path.join(sidecar.directory, CONFIG))
-    if there and not check_only:
+        warn(
+            f"cannot unregister this Router; if the cluster still exists, its metadata still lists it: {error.message}"
+        )
+    exists = os.path.exists(os.path.join(sidecar.directory, CONFIG))
+    if exists and not check_only:
         shutil.rmtree(sidecar.directory)
-    return there or registered
+    return exists or registered
 
 
-def _router(program: str, arguments: Sequence[str], typed: str = "") -> str:
+def _run_router(program: str, arguments: Sequence[str], stdin: str = "") -> str:
     try:
-        # Without a terminal, for it would ask that for the passwords.
+        # Run it without a terminal, from which it would otherwise read the passwords.
         done = subprocess.run(
             [program, *arguments],
-            input=typed.encode(),
+            input=stdin.encode(),
             capture_output=True,
             timeout=_WITHIN,
             check=False,
             start_new_session=True,
         )
     except (OSError, subprocess.TimeoutExpired) as error:
-        raise HaError("router_failed", f"{program}: {error}", next_step="Is MySQL Router installed?") from None
+        raise HaError(
+            "router_failed", f"{program}: {error}", next_step="Check that MySQL Router is installed."
+        ) from None
     if done.returncode:
-        said = " ".join(done.stderr.decode(errors="replace").split())[-600:]
-        raise HaError("router_failed", f"{program}: {said}", next_step="Mend what it says, then run again.")
+        stderr = " ".join(done.stderr.decode(errors="replace").split())[-600:]
+        raise HaError("router_failed", f"{program}: {stderr}", next_step="Fix the reported error, then run again.")
     return done.stdout.decode(errors="replace")
 
 
@@ -110,5 +117,5 @@ def _json(path: str) -> dict[str, Any]:
 
 
 def _changed_at(path: str) -> float:
-    """On this host: a package brings its files with the time at which they were built."""
+    """Return when the file changed on this host (ctime). A package installs files with their build time as mtime."""
     return os.stat(path).st_ctime if os.path.exists(path) else 0.0

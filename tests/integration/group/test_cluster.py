@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""An InnoDB Cluster on real servers, as one story: from a primary with replicas, through faults, and back."""
+"""An InnoDB Cluster on real servers, as one ordered scenario: migration from semi-sync, faults, and dissolution."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ PASSWORD = "group'\\canary%s"
 META = "mysql_innodb_cluster_metadata"
 
 
-class Story:
+class Scenario:
     def __init__(self, semi_sync, journal):
         self.semi_sync, self.servers, self.journal = semi_sync, semi_sync.servers, journal
         self.rows = itertools.count(1)
@@ -58,24 +58,24 @@ class Story:
         connect = functools.partial(native.Native, self.login("stream"), 99)
         return source.find(self.semi_sync.members(), connect, current).name
 
-    def converge(self, *state, servers=None, name="scratch", check=False, **wish):
-        # On a busy machine a member may stand still for 5 s.
-        wish.setdefault("settings", {"start_on_boot": "OFF", "member_expel_timeout": "5"})
-        wanted = Wish(*state, ca="/scratch/ca.pem", **wish)
+    def converge(self, *state, servers=None, name="scratch", check=False, **desired):
+        # On a busy machine a member may pause for 5 s.
+        desired.setdefault("settings", {"start_on_boot": "OFF", "member_expel_timeout": "5"})
+        wanted = Wish(*state, ca="/scratch/ca.pem", **desired)
         return run.converge(self.cluster(servers, name), wanted, Means(PASSWORD), check_only=check)
 
-    def refused(self, *state, **wish):
+    def refused(self, *state, **desired):
         with pytest.raises(HaError) as raised:
-            self.converge(*state, **wish)
+            self.converge(*state, **desired)
         return {each["code"] for each in raised.value.evidence.get("reasons", [{"code": raised.value.code}])}
 
-    def look(self):
+    def read_status(self):
         return run.look(self.cluster(), within=5)
 
     def until(self, state):
         ends = time.monotonic() + 60
-        while self.look().state != state:
-            assert time.monotonic() < ends, status.summary(self.look())
+        while self.read_status().state != state:
+            assert time.monotonic() < ends, status.summary(self.read_status())
             time.sleep(0.3)
 
     def write(self, server):
@@ -91,16 +91,16 @@ class Story:
 
 @pytest.fixture(scope="module")
 def before(farm, new_cluster, tmp_path_factory):
-    return Story(new_cluster(farm, farm.fresh(3)), tmp_path_factory.mktemp("journal"))
+    return Scenario(new_cluster(farm, farm.fresh(3)), tmp_path_factory.mktemp("journal"))
 
 
 @pytest.fixture
-def story(before):
+def scenario(before):
     before.converge(migrate=True, mode="single_primary", primary="s1")
     return before
 
 
-def test_a_migration_is_refused_with_all_reasons_or_foretold_and_nothing_changes(before):
+def test_refused_migration_and_check_mode_change_nothing(before):
     s1, _s2, s3 = before.servers
     s1.sql("CREATE TABLE bank.`no key` (a INT UNIQUE)", "CREATE TABLE bank.keyed (a INT NOT NULL UNIQUE)")
     s3.sql("SET GLOBAL default_table_encryption = ON")
@@ -109,18 +109,18 @@ def test_a_migration_is_refused_with_all_reasons_or_foretold_and_nothing_changes
     s3.sql("SET GLOBAL default_table_encryption = OFF")
     before.everywhere(s1)
     was = scratch.everything(before.servers)
-    assert "s1: start the group" in before.converge(migrate=True, check=True).plan
+    assert "s1: bootstrap the group" in before.converge(migrate=True, check=True).plan
     before.semi_sync.farm.certify(3, "-other", authority=scratch.Authority("other"))
     wrong = Wish(migrate=True, ca="/scratch/ca-other.pem")
     with pytest.raises(HaError, match="member_not_reached"):
         run.converge(before.cluster(), wrong, Means(PASSWORD))
-    with pytest.raises(HaError, match="does not take recovery_password"):
+    with pytest.raises(HaError, match="rejects recovery_password"):
         run.converge(before.cluster(), Wish(migrate=True, ca="/scratch/ca.pem"), Means("another"))
     assert scratch.everything(before.servers) == was
     assert [each.status("Rpl_semi_sync_replica_status") for each in before.servers[1:]] == ["ON", "ON"]
 
 
-def test_a_migration_that_is_interrupted_after_every_kind_of_step_ends_as_one_group(before, monkeypatch):
+def test_migration_interrupted_after_each_kind_of_step_ends_as_one_group(before, monkeypatch):
     row, seen = before.write(before.servers[0]), set()
 
     def reach(point):
@@ -134,41 +134,41 @@ def test_a_migration_that_is_interrupted_after_every_kind_of_step_ends_as_one_gr
             before.converge(migrate=True)
             break
     assert {"group:Close", "group:Bootstrap", "group:Join", "group:WriteMetadata"} <= seen
-    found = before.look()
+    found = before.read_status()
     assert (found.state, found.primary.name, found.reasons) == ("OK", "s1", [])
     assert row in before.everywhere(before.servers[0]) and not before.converge().plan
     assert not any("canary" in path.read_text() for path in before.journal.rglob("*.jsonl"))
 
 
-def test_what_is_not_this_cluster_is_refused_and_so_is_semi_sync(story):
-    s1 = story.servers[0]
-    assert story.refused(name="other") == {"member_of_another_cluster"}
-    assert story.refused(group_name="6f1a3c58-0000-4000-8000-6c61622d6772") == {"group_name_differs"}
+def test_foreign_cluster_and_semi_sync_convergence_are_refused(scenario):
+    s1 = scenario.servers[0]
+    assert scenario.refused(name="other") == {"member_of_another_cluster"}
+    assert scenario.refused(group_name="6f1a3c58-0000-4000-8000-6c61622d6772") == {"group_name_differs"}
     version = f"CREATE OR REPLACE VIEW {META}.schema_version AS SELECT 2 major, %s minor, 0 patch"
     minor = s1.value(f"minor FROM {META}.schema_version")
     s1.sql(version % 9)
-    assert story.refused() == {"metadata_not_understood"}
+    assert scenario.refused() == {"metadata_not_understood"}
     s1.sql(version % minor, "CREATE TABLE bank.late (a INT)")
     s1.sql("CREATE TABLE bank.unreal (a INT, b INT AS (a) VIRTUAL NOT NULL UNIQUE)")
-    assert story.look().reasons == ["tables without a primary key cannot be written: bank.late, bank.unreal"]
+    assert scenario.read_status().reasons == ["tables without a primary key cannot be written: bank.late, bank.unreal"]
     s1.sql("DROP TABLE bank.late, bank.unreal")
     with pytest.raises(HaError, match="Group Replication is set up"):
-        story.semi_sync.converge()
+        scenario.semi_sync.converge()
 
 
-def test_backups_and_comparisons_go_by_the_election_and_a_secondary_may_be_behind(story):
-    s1, s2, s3 = story.servers
+def test_backups_and_consistency_checks_follow_the_election_and_tolerate_lag(scenario):
+    s1, s2, s3 = scenario.servers
     s1.sql("CREATE EVENT bank.fees ON SCHEDULE EVERY 1 DAY DO DO 1")
-    story.converge(primary="s2")
-    found = run.look(dataclasses.replace(story.cluster(), login=story.semi_sync.login), within=5)
+    scenario.converge(primary="s2")
+    found = run.look(dataclasses.replace(scenario.cluster(), login=scenario.semi_sync.login), within=5)
     s2.sql("DROP EVENT bank.fees")
     assert found.reasons == ["events that are enabled on no primary do not run: bank.fees"]
-    members, login = story.semi_sync.members(), story.login("reconcile")
+    members, login = scenario.semi_sync.members(), scenario.login("reconcile")
     with contextlib.closing(Members(members, login)) as pool:
-        assert story.streamed("s1") == primary_of_record(pool.observe(within=10))[0] == "s2"
+        assert scenario.streamed("s1") == primary_of_record(pool.observe(within=10))[0] == "s2"
     with s3.connected() as holder:
         holder.query("LOCK TABLES bank.entry READ")
-        story.write(s2)
+        scenario.write(s2)
         release = threading.Timer(2, holder.query, ["UNLOCK TABLES"])
         release.start()
         found = comparison.run(comparison.Request("scratch", members, login, include=("bank.entry",)))
@@ -176,115 +176,120 @@ def test_backups_and_comparisons_go_by_the_election_and_a_secondary_may_be_behin
     assert (found["verdict"], found["primary"]) == ("pass", "s2"), found
 
 
-def test_with_several_primaries_an_account_writes_its_schema_on_its_member(story):
-    s1, s2, _s3 = story.servers
+def test_multi_primary_account_writes_its_schema_on_its_member_only(scenario):
+    s1, s2, _s3 = scenario.servers
     s1.sql("CREATE USER teller, clerk", "CREATE ROLE staff", "GRANT staff TO clerk")
     s1.sql("GRANT INSERT ON bank.* TO teller", "GRANT UPDATE ON `ba%`.* TO staff")
     s1.sql("CREATE TABLE bank.child (id INT PRIMARY KEY, FOREIGN KEY (id) REFERENCES entry (id) ON DELETE CASCADE)")
     writers = (Writer("teller", ["bank"], "s2"),)
-    assert story.refused(mode="multi_primary", writers=writers) == {"tables_with_cascades", "schema_has_other_writers"}
+    assert scenario.refused(mode="multi_primary", writers=writers) == {
+        "tables_with_cascades",
+        "schema_has_other_writers",
+    }
     s1.sql("DROP TABLE bank.child", "DROP ROLE staff")
     s1.sql("CREATE TABLE bank.child (id INT PRIMARY KEY, FOREIGN KEY (id) REFERENCES entry (id) ON UPDATE SET DEFAULT)")
-    assert story.refused(mode="multi_primary") == {"tables_with_cascades"}
+    assert scenario.refused(mode="multi_primary") == {"tables_with_cascades"}
     s1.sql("DROP TABLE bank.child")
-    assert story.converge(mode="multi_primary", writers=writers).as_result()["auto_increment_keys"] == ["bank.entry"]
-    assert [each.value("@@auto_increment_offset") for each in story.servers] == [1, 2, 3]
-    assert [each.value("@@auto_increment_increment") for each in story.servers] == [7, 7, 7]
-    assert (story.streamed(), story.streamed("s3")) == ("s1", "s3")
+    assert scenario.converge(mode="multi_primary", writers=writers).as_result()["auto_increment_keys"] == ["bank.entry"]
+    assert [each.value("@@auto_increment_offset") for each in scenario.servers] == [1, 2, 3]
+    assert [each.value("@@auto_increment_increment") for each in scenario.servers] == [7, 7, 7]
+    assert (scenario.streamed(), scenario.streamed("s3")) == ("s1", "s3")
     with s2.connected("teller", port=3306), pytest.raises(pymysql.Error, match="locked"):
         s1.connected("teller", port=3306).__enter__()
-    story.converge(mode="single_primary", primary="s3", writers=writers)
+    scenario.converge(mode="single_primary", primary="s3", writers=writers)
     with s1.connected("teller", port=3306):
-        assert [each.mode for each in story.look().rows] == ["R/O", "R/O", "R/W"]
+        assert [each.mode for each in scenario.read_status().rows] == ["R/O", "R/O", "R/W"]
 
 
-def test_a_member_whose_password_mysql_shell_has_chosen_comes_back_and_gets_ours_again(story):
-    s1, s2, _s3 = story.servers
+def test_member_with_a_password_set_by_mysql_shell_rejoins_and_is_reset(scenario):
+    s1, s2, _s3 = scenario.servers
     s1.sql("ALTER USER mysql_innodb_cluster_2 IDENTIFIED BY 'By-chance-1'")
-    story.everywhere(s1)
+    scenario.everywhere(s1)
     s2.sql("CHANGE REPLICATION SOURCE TO SOURCE_PASSWORD = 'By-chance-1' FOR CHANNEL 'group_replication_recovery'")
     s2.sql("STOP GROUP_REPLICATION")
-    assert "s2: join the group" in story.converge(RECOVERED).plan
-    assert story.converge().plan == ["s2: log in at the others with its own recovery account"]
-    login = dataclasses.replace(story.cluster().login, user="mysql_innodb_cluster_2")
+    assert "s2: join the group" in scenario.converge(RECOVERED).plan
+    assert scenario.converge().plan == ["s2: set its own recovery account on the recovery channel"]
+    login = dataclasses.replace(scenario.cluster().login, user="mysql_innodb_cluster_2")
     Session.connect(s1.name, s1.address, 3306, login, within=30).close()
 
 
-def test_after_an_outage_it_starts_from_who_has_everything_and_not_before_all_answer(story):
-    s1, _s2, s3 = story.servers
-    story.converge(primary="s3")
+def test_recovery_needs_every_member_and_starts_from_the_most_advanced(scenario):
+    s1, _s2, s3 = scenario.servers
+    scenario.converge(primary="s3")
     s1.sql("STOP GROUP_REPLICATION")
-    row = story.write(s3)
-    for each in story.servers[1:]:
+    row = scenario.write(s3)
+    for each in scenario.servers[1:]:
         each.kill()
-    story.servers[1].start()
-    assert story.refused(RECOVERED) == story.refused(RECOVERED, servers=story.servers[:2]) == {"members_unread"}
+    scenario.servers[1].start()
+    assert (
+        scenario.refused(RECOVERED) == scenario.refused(RECOVERED, servers=scenario.servers[:2]) == {"members_unread"}
+    )
     with pytest.raises(HaError, match="primary_unknown"):
-        story.streamed()
+        scenario.streamed()
     s3.start()
-    done = story.converge(RECOVERED, primary="s1").as_result()
+    done = scenario.converge(RECOVERED, primary="s1").as_result()
     assert done["zero_loss"] == "proven" and done["proof"]["seed"] != "s1"
-    assert row in story.everywhere(s3) and story.look().state == "OK"
+    assert row in scenario.everywhere(s3) and scenario.read_status().state == "OK"
 
 
 @pytest.mark.long
-def test_who_was_left_out_without_proof_is_not_taken_back_by_its_gtids(story):
-    s1, s2, s3 = story.servers
+def test_member_omitted_without_proof_is_not_readmitted_by_gtid_comparison(scenario):
+    s1, s2, s3 = scenario.servers
     s3.sql("STOP GROUP_REPLICATION")
-    lost = story.write(s1)
+    lost = scenario.write(s1)
     s1.kill()
     s2.kill()
-    assert story.refused(RECOVERED, accept_data_loss="no") == {"loss_accepted_by_nobody"}
-    assert story.converge(RECOVERED, accept_data_loss="on call").as_result()["zero_loss"] == "unproven"
-    kept = story.write(s3)
+    assert scenario.refused(RECOVERED, accept_data_loss="no") == {"loss_accepted_by_nobody"}
+    assert scenario.converge(RECOVERED, accept_data_loss="on call").as_result()["zero_loss"] == "unproven"
+    kept = scenario.write(s3)
     s1.start()
     s2.start()
     assert s1.value(f"GTID_SUBSET(@@gtid_executed, '{s3.value('@@gtid_executed')}')"), "sets alone would let it in"
-    assert story.refused() == {"errant_transactions"}
-    story.converge(expendable=frozenset({"s1", "s2"}))
-    assert story.everywhere(s3) & {lost, kept} == {kept} and not story.converge().plan
+    assert scenario.refused() == {"errant_transactions"}
+    scenario.converge(expendable=frozenset({"s1", "s2"}))
+    assert scenario.everywhere(s3) & {lost, kept} == {kept} and not scenario.converge().plan
 
 
 @pytest.mark.long
-def test_quorum_is_restored_once_the_lost_members_were_read(story):
-    s1, s2, s3 = story.servers
-    row = story.write(s1)
+def test_quorum_is_restored_once_the_lost_members_are_read(scenario):
+    s1, s2, s3 = scenario.servers
+    row = scenario.write(s1)
     s2.kill()
     s3.kill()
-    story.until("NO_QUORUM")
-    assert story.refused(RECOVERED) == {"members_unread"}
+    scenario.until("NO_QUORUM")
+    assert scenario.refused(RECOVERED) == {"members_unread"}
     s2.start()
     s3.start()
-    assert "s1: go on as a group of s1" in story.converge(RECOVERED).plan
-    assert row in story.everywhere(s1) and story.look().state == "OK"
+    assert "s1: force quorum with s1" in scenario.converge(RECOVERED).plan
+    assert row in scenario.everywhere(s1) and scenario.read_status().state == "OK"
 
 
 @pytest.mark.long
-def test_a_group_without_metadata_is_adopted_and_a_fourth_member_comes_and_goes(story):
-    s1, s4 = story.servers[0], story.semi_sync.farm.servers[4]
+def test_group_without_metadata_is_adopted_and_a_member_is_added_and_removed(scenario):
+    s1, s4 = scenario.servers[0], scenario.semi_sync.farm.servers[4]
     s1.sql(f"DROP DATABASE {META}")
-    assert len(story.converge().plan) == 4
+    assert len(scenario.converge().plan) == 4
     s4.create()
     s4.wait()
-    story.make_accounts(s4)
-    four, row = [*story.servers, s4], story.write(s1)
-    assert "s4: replace its data by a clone of s2" in str(story.converge(servers=four, primary="s4").plan)
+    scenario.make_accounts(s4)
+    four, row = [*scenario.servers, s4], scenario.write(s1)
+    assert "s4: replace its data with a clone of s2" in str(scenario.converge(servers=four, primary="s4").plan)
     assert s4.sql(f"SELECT 1 FROM bank.entry WHERE id = {row}")
-    story.converge(servers=four, remove=frozenset({"s4"}))
-    assert story.look().reasons == [] and s4.variable("super_read_only") == "ON"
-    assert not story.converge(servers=four, remove=frozenset({"s4"})).plan
+    scenario.converge(servers=four, remove=frozenset({"s4"}))
+    assert scenario.read_status().reasons == [] and s4.variable("super_read_only") == "ON"
+    assert not scenario.converge(servers=four, remove=frozenset({"s4"})).plan
 
 
-def test_dissolved_it_is_a_lossless_cluster_again_with_the_primary_that_it_had_last(story):
-    s2 = story.servers[1]
-    story.converge(primary="s2")
-    row = story.write(s2)
-    story.servers[0].sql("SET PERSIST super_read_only = ON")
+def test_dissolved_cluster_returns_to_semi_sync_with_its_last_primary(scenario):
+    s2 = scenario.servers[1]
+    scenario.converge(primary="s2")
+    row = scenario.write(s2)
+    scenario.servers[0].sql("SET PERSIST super_read_only = ON")
     s2.sql("CREATE TABLE IF NOT EXISTS bank.keyed (a INT NOT NULL UNIQUE)")
-    assert story.refused(ABSENT) == {"tables_without_primary_key"}
+    assert scenario.refused(ABSENT) == {"tables_without_primary_key"}
     s2.sql("ALTER TABLE bank.keyed ADD PRIMARY KEY (a)")
-    story.converge(ABSENT)
-    assert not story.converge(ABSENT).plan
-    story.semi_sync.converge()
-    assert {row, story.write(s2)} <= story.everywhere(s2)
-    assert s2.status("Rpl_semi_sync_source_clients") == "2" and story.streamed() == "s2"
+    scenario.converge(ABSENT)
+    assert not scenario.converge(ABSENT).plan
+    scenario.semi_sync.converge()
+    assert {row, scenario.write(s2)} <= scenario.everywhere(s2)
+    assert s2.status("Rpl_semi_sync_source_clients") == "2" and scenario.streamed() == "s2"

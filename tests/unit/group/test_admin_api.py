@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""When MySQL Shell is used and what it is told, with a program that answers as Shell was seen to."""
+"""When MySQL Shell is used and with which arguments, using a script that replays Shell's observed output."""
 
 from __future__ import annotations
 
@@ -14,34 +14,34 @@ GRANTED = "GRANT REPLICATION SLAVE, CREATE USER ON *.* TO `g`@`%`"
 
 @pytest.fixture
 def shell(tmp_path):
-    def doing(script):
+    def make_shell(script):
         path = tmp_path / "mysqlsh"
         path.write_text(f"#!/bin/sh\ncd {tmp_path}\n{script}\n")
         path.chmod(0o700)
         return str(path)
 
-    return doing
+    return make_shell
 
 
 @pytest.mark.parametrize(
-    ("version", "name", "option", "said"),
+    ("version", "name", "option", "expected"),
     [
         ("9.7.0", "ledger", " WITH GRANT OPTION", ""),
-        ("8.4.8", "ledger", " WITH GRANT OPTION", "it is 8.4.8, and the servers are 9.7.4"),
-        ("9.7.0", "--force", " WITH GRANT OPTION", "it takes no cluster of the name --force"),
+        ("8.4.8", "ledger", " WITH GRANT OPTION", "its version is 8.4.8, but the servers run 9.7.4"),
+        ("9.7.0", "--force", " WITH GRANT OPTION", "it does not accept the cluster name --force"),
         ("9.7.0", "ledger", "", "its account needs CREATE USER, REPLICATION SLAVE, GRANT OPTION"),
     ],
 )
-def test_it_is_used_only_where_it_can_finish(version, name, option, said):
+def test_shell_is_used_only_with_a_suitable_version_name_and_account(version, name, option, expected):
     program = f"mysqlsh   Ver {version} for Linux on x86_64 - for MySQL 9.7.4"
-    assert admin_api.unfit(program, "9.7.4", name, [GRANTED + option]) == said
+    assert admin_api.unfit(program, "9.7.4", name, [GRANTED + option]) == expected
 
 
 def adopt(program):
     admin_api.adopt(program, "ledger", Member("db1", "db1.example"), Login("g", "canary \xe4", "/ca.pem"), "%", True)
 
 
-def test_the_password_goes_through_standard_input_alone(shell, tmp_path):
+def test_password_is_passed_on_standard_input_only(shell, tmp_path):
     adopt(shell('cat >typed; echo "$@" >told; env >>told'))
     told = (tmp_path / "told").read_text()
     assert (tmp_path / "typed").read_text() == "canary \xe4\n" and "canary" not in told
@@ -49,13 +49,13 @@ def test_the_password_goes_through_standard_input_alone(shell, tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("script", "said"),
+    ("script", "expected"),
     [
         ("""echo '{"info":"x"}'; echo '{"error":"No quorum"}'; exit 1""", r"No quorum \(status 1"),
         ("""echo '{"error":{"code":1045,"message":"Access denied"}}' >&2; exit 1""", r": Access denied \("),
         ("kill -9 $$", "status -9"),
     ],
 )
-def test_a_failure_has_shells_words(shell, script, said):
-    with pytest.raises(HaError, match=said):
+def test_failure_includes_the_shell_error_message(shell, script, expected):
+    with pytest.raises(HaError, match=expected):
         adopt(shell(script))

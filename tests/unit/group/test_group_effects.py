@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Steps on a server whose plugin is busy at first, whatever it is told."""
+"""Group steps on a server whose plugin is busy at the first attempt of every statement."""
 
 from __future__ import annotations
 
@@ -25,15 +25,15 @@ class Busy:
 @pytest.mark.parametrize(
     ("step", "last"),
     [
-        # Broken off here, the survivor stayed offline, and those that were given up were not marked.
+        # A failure here would leave the survivor offline, and the omitted members unmarked.
         (steps.ForceQuorum("db1", ("db1",), ()), "SET GLOBAL group_replication_force_members = ''"),
         (steps.Configure("db1", {"member_weight": "50"}), "SET PERSIST group_replication_member_weight = %s"),
     ],
 )
-def test_an_option_is_set_once_the_plugin_has_time(monkeypatch, step, last):
+def test_set_variable_is_retried_while_the_plugin_is_busy(monkeypatch, step, last):
     server = Busy()
-    monkeypatch.setattr(effects, "_EVERY", 0)
-    monkeypatch.setattr(effects.Effects, "_still_holds_everything", lambda *_asked: None)
+    monkeypatch.setattr(effects, "_POLL_EVERY", 0)
+    monkeypatch.setattr(effects.Effects, "_require_seed_has_everything", lambda *_asked: None)
     monkeypatch.setattr(effects.Effects, "_primary", lambda *_asked: server)
     seen = SimpleNamespace(nodes={"db1": SimpleNamespace(variables={"local_address": "db1:3306"})})
     effects.Effects(SimpleNamespace(session=lambda _name: server), None, seen, effects.Means(""), "", "run").do(step)

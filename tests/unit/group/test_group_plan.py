@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What is decided about a group, and said of it, from answers that are made up."""
+"""The InnoDB Cluster and Router planners and the cluster status, on constructed snapshots."""
 
 from __future__ import annotations
 
@@ -58,12 +58,12 @@ def node(n, executed=9, view=(), *, version="9.7.4", own=EMPTY, variables=(), ca
     server = ServerState(
         f"db{n}", uuid(n), n, version, upto(executed) | own, super_read_only=n != primary, settings=carried
     )
-    said = {**dict.fromkeys(settings.OF_THE_SERVER, "1"), **settings.of_new_group(GROUP, ""), "member_weight": "50"}
-    said.update(report_host=f"db{n}", port="3306", report_port="3306")
-    said.update(variables, group_seeds=",".join(f"db{m}:3306" for m in ALL if m != n))
+    expected = {**dict.fromkeys(settings.OF_THE_SERVER, "1"), **settings.of_new_group(GROUP, ""), "member_weight": "50"}
+    expected.update(report_host=f"db{n}", port="3306", report_port="3306")
+    expected.update(variables, group_seeds=",".join(f"db{m}:3306" for m in ALL if m != n))
     peers = tuple(Peer(uuid(m), f"db{m}:3306", view[m], m == primary, "9.7.4") for m in view)
     accounts = Accounts({f"mysql_innodb_cluster_{m}": False for m in range(11)}, {}, f"mysql_innodb_cluster_{n}")
-    return Node(server, said, peers, **{"metadata": metadata(), "accounts": accounts, **more})
+    return Node(server, expected, peers, **{"metadata": metadata(), "accounts": accounts, **more})
 
 
 def seen(*nodes, silent=()):
@@ -77,7 +77,7 @@ def changed(of, **server):
 
 
 def fresh(n, **more):
-    """It has never been in a group."""
+    """Return a server that has never been in a group."""
     return node(n, metadata=None, **more)
 
 
@@ -92,8 +92,8 @@ ALONE = node(1, view={1: "ONLINE", 2: "UNREACHABLE", 3: "UNREACHABLE"})
 SPLIT = seen(*TWO, node(3, view={3: "ONLINE"}))
 
 
-def done(snapshot, *state, **wish):
-    found = decide(snapshot, Wish(*state, **wish), GROUP)
+def done(snapshot, *state, **desired):
+    found = decide(snapshot, Wish(*state, **desired), GROUP)
     return set(found.codes) if isinstance(found, Refusal) else [f"{type(s).__name__} {s.on}" for s in found.steps]
 
 
@@ -103,7 +103,7 @@ def done(snapshot, *state, **wish):
     primary=st.sampled_from(["", "db1", "db2", "db3"]),
     expendable=st.frozensets(st.sampled_from(["db1", "db2", "db3"])),
 )
-def test_no_option_starts_a_group_that_lacks_anything(held, silent, primary, expendable):
+def test_no_option_bootstraps_a_group_that_lacks_transactions(held, silent, primary, expendable):
     nodes = {n: node(n, executed, received=upto(received)) for n, (executed, received) in enumerate(held, 1)}
     snapshot = seen(*(each for n, each in nodes.items() if n not in silent), silent=silent)
     plan = decide(snapshot, Wish(RECOVERED, primary=primary, expendable=expendable), GROUP)
@@ -117,7 +117,7 @@ def test_no_option_starts_a_group_that_lacks_anything(held, silent, primary, exp
 
 
 @pytest.mark.parametrize(
-    ("snapshot", "wish", "code"),
+    ("snapshot", "desired", "code"),
     [
         (seen(*WHOLE, *(node(n, 0, metadata=None) for n in range(4, 11))), {}, "too_many_members"),
         (seen(*WHOLE), {"primary": "db9"}, "unknown_member"),
@@ -151,11 +151,11 @@ def test_no_option_starts_a_group_that_lacks_anything(held, silent, primary, exp
         (seen(*TWO, changed(node(3), server_id=2)), {}, "duplicate_server_id"),
         (seen(*TWO, node(3, variables={"report_port": "13306"})), {}, "settings_drift"),
         (seen(node(1, metadata=dataclasses.replace(metadata(), in_cluster_set=True))), {}, "metadata_not_understood"),
-        # db3 runs in the group, and is not read: it is removed, or was never registered.
+        # db3 runs in the group but is not read: it is being removed, or was never registered.
         (seen(*WHOLE[:2]), {"remove": frozenset({"db3"})}, "members_unread"),
         (seen(*WHOLE[:2], silent=[3]), {"remove": frozenset({"db3"})}, "members_unread"),
         (seen(*(fresh(n, view=ALL, carries={"@group": "1"}) for n in (1, 2))), {}, "members_unread"),
-        # A group without metadata has stopped, and only its seeds tell of db3.
+        # A group without metadata has stopped, and only its seeds mention db3.
         (seen(*(fresh(n, carries={"@group": "0"}) for n in (1, 2))), {}, "members_unread"),
         (SPLIT, {}, "split_brain"),
         (seen(*TWO, silent=[3]), {"state": ABSENT}, "cluster_not_whole"),
@@ -167,17 +167,17 @@ def test_no_option_starts_a_group_that_lacks_anything(held, silent, primary, exp
         ),
     ],
 )
-def test_refusals(snapshot, wish, code):
-    assert done(snapshot, **wish) == {code}
+def test_refusals(snapshot, desired, code):
+    assert done(snapshot, **desired) == {code}
 
 
-def test_a_member_that_is_away_or_cannot_join_keeps_nothing_from_serving():
+def test_unreachable_or_unjoinable_member_does_not_block_recovery():
     assert done(seen(*WHOLE)) == done(seen(*TWO, silent=[3])) == []
     plan = decide(seen(*TWO, node(3, own=GtidSet.parse(f"{uuid(3)}:1"))), Wish(RECOVERED), GROUP)
-    assert not plan.steps and "only it has" in plan.warnings[0]
+    assert not plan.steps and "it has errant transactions" in plan.warnings[0]
 
 
-def test_a_minority_goes_on_only_if_it_holds_everything():
+def test_quorum_is_forced_only_if_the_minority_has_every_transaction():
     assert done(seen(ALONE, node(2), node(3)), RECOVERED) == ["Close db1", "ForceQuorum db1"]
     assert done(seen(ALONE, node(2, 10), node(3)), RECOVERED) == ["Stop db1"]
     assert done(seen(ALONE, silent=[2, 3]), RECOVERED, accept_data_loss="on call")[-1] == "Distrust db1"
@@ -187,7 +187,7 @@ def test_a_group_without_metadata_starts_when_all_its_seeds_were_read():
     assert "Bootstrap db1" in done(seen(*(fresh(n, carries={"@group": "0"}) for n in ALL)))
 
 
-def test_a_member_that_does_not_sync_its_commits_is_named_and_proves_nothing():
+def test_member_without_synced_commits_is_reported_and_voids_the_proof():
     lax = {"sync_binlog": "0"}
     running = seen(*WHOLE[:2], node(3, view=ALL, carries=lax, filters=FILTERED))
     assert status.judge(running).reasons == [
@@ -197,11 +197,11 @@ def test_a_member_that_does_not_sync_its_commits_is_named_and_proves_nothing():
     assert not choice.proven and choice.as_result()["unsynced"] == {"db3": "sync_binlog=0"}
 
 
-def test_a_filter_keeps_no_registered_member_from_coming_back():
+def test_binlog_filter_does_not_block_a_registered_member_from_rejoining():
     assert "Join db3" in done(seen(*TWO, node(3, filters=FILTERED)), RECOVERED)
 
 
-def test_who_is_removed_while_it_is_away_comes_back_only_as_a_clone():
+def test_member_removed_while_unreachable_rejoins_only_by_clone():
     assert done(seen(*TWO), remove=frozenset({"db3"}))[-2:] == ["Distrust db1", "Unregister db1"]
     assert "Distrust db1" not in done(seen(*WHOLE), remove=frozenset({"db3"}))
 
@@ -221,14 +221,14 @@ def test_the_recovery_password_is_tried_before_writes_stop():
         run.converge(run.Cluster("ledger", (), None), Wish(), Means("ä" * 17))
 
 
-def test_of_several_primaries_one_that_is_read_only_is_not_waited_for():
+def test_read_only_primary_is_not_waited_for_in_multi_primary_mode():
     view = tuple(dataclasses.replace(each, primary=True) for each in WHOLE[0].view)
     nodes = (changed(dataclasses.replace(each, view=view), super_read_only=each is WHOLE[0]) for each in WHOLE)
     assert done(seen(*nodes), RECOVERED) == []
 
 
 @pytest.mark.parametrize(
-    ("states", "primaries", "said"),
+    ("states", "primaries", "expected"),
     [
         (("ENABLED", "REPLICA_SIDE_DISABLED"), 1, ""),
         (("ENABLED", "ENABLED"), 1, ""),
@@ -239,14 +239,14 @@ def test_of_several_primaries_one_that_is_read_only_is_not_waited_for():
         (("ENABLED", "ENABLED"), 2, "run on each: bank.fees"),
     ],
 )
-def test_the_status_names_events_that_run_nowhere_or_twice(states, primaries, said):
+def test_the_status_names_events_that_run_nowhere_or_twice(states, primaries, expected):
     view = tuple(dataclasses.replace(each, primary=n < primaries) for n, each in enumerate(TWO[0].view))
     nodes = [dataclasses.replace(n, view=view, events={"bank.fees": s}) for n, s in zip(TWO, states, strict=True)]
     found = [each for each in status.judge(seen(*nodes)).reasons if "events" in each]
-    assert [each.endswith(said) for each in found] == [True] * bool(said)
+    assert [each.endswith(expected) for each in found] == [True] * bool(expected)
 
 
-def test_who_was_left_out_is_no_seed_however_much_it_has():
+def test_distrusted_member_is_never_the_seed():
     marked = [node(n, metadata=metadata(db3=upto(5))) for n in (1, 2)]
     found = done(seen(*marked, node(3, 50)), RECOVERED)
     assert "Bootstrap db1" in found and "Join db3" not in found
@@ -254,7 +254,7 @@ def test_who_was_left_out_is_no_seed_however_much_it_has():
 
 
 @given(st.lists(st.tuples(st.sampled_from("179"), st.integers(1, 12)), min_size=1, max_size=9))
-def test_several_primaries_never_count_alike_and_keep_their_offsets(had):
+def test_multi_primary_auto_increment_offsets_are_unique_and_kept(had):
     names = ("auto_increment_increment", "auto_increment_offset")
     nodes = [node(n, variables=dict(zip(names, map(str, each), strict=True))) for n, each in enumerate(had)]
     found = settings.auto_increment(nodes, len(nodes), "multi_primary")
@@ -265,7 +265,7 @@ def test_several_primaries_never_count_alike_and_keep_their_offsets(had):
 
 
 @pytest.mark.parametrize(("sees_columns", "named"), [(True, ("a.unreal",)), (False, ())])
-def test_a_unique_key_counts_unless_its_columns_are_seen_not_to_do(sees_columns, named):
+def test_unique_key_counts_unless_its_visible_columns_disqualify_it(sees_columns, named):
     def query(sql, within):
         found = [] if sql.endswith("'PRIMARY'") or "REFERENTIAL" in sql else ["a.keyed", "a.unreal"]
         if "information_schema.COLUMNS" in sql:
@@ -276,16 +276,16 @@ def test_a_unique_key_counts_unless_its_columns_are_seen_not_to_do(sees_columns,
     assert read.with_tables(session, node(1)).tables.without_key == named
 
 
-def test_settings_as_people_write_them():
-    said = {"Group-Replication-Start-On-Boot": False, "transaction_size_limit": "1g", "consistency": "after"}
-    assert settings.given(said) == {
+def test_settings_are_normalized():
+    expected = {"Group-Replication-Start-On-Boot": False, "transaction_size_limit": "1g", "consistency": "after"}
+    assert settings.given(expected) == {
         "start_on_boot": "OFF",
         "transaction_size_limit": str(1 << 30),
         "consistency": "AFTER",
     }
     numbers = settings.given({"start_on_boot": 0, "autorejoin_tries": "01"})
     assert numbers == {"start_on_boot": "OFF", "autorejoin_tries": "1"}
-    assert not list(settings.impossible({**settings.DEFAULTS, **settings.given(said)}))
+    assert not list(settings.impossible({**settings.DEFAULTS, **settings.given(expected)}))
 
 
 @pytest.mark.parametrize(
@@ -300,15 +300,15 @@ def test_settings_as_people_write_them():
         (SPLIT, "SPLIT_BRAIN", "person"),
     ],
 )
-def test_the_manager_says_it_as_the_shell_does_and_wakes_somebody_only_when_it_lasts(snapshot, state, later):
+def test_manager_reports_the_shell_status_and_alerts_only_if_it_persists(snapshot, state, later):
     assert status.as_shell(status.judge(snapshot))["defaultReplicaSet"]["status"] == state
     config = ClusterConfig("ledger", snapshot.members, None, None)
     first = groups.entry(config, snapshot, {}, 1000.0)
     assert urgency.look("ledger", first, 1000.0).level != "person"
-    said = {"manager": {"now": 2000.0}, "clusters": {"ledger": groups.entry(config, snapshot, first, 2000.0)}}
-    assert urgency.rows(said, 2000.0)[0].look.level == later
-    assert state in page.overview(said, [], 2000.0) and state in terminal.status(said, terminal.Pen())
-    assert f'needs_person{{cluster="ledger"}} {int(later == "person")}' in metrics.render(said, [], 2000.0)
+    expected = {"manager": {"now": 2000.0}, "clusters": {"ledger": groups.entry(config, snapshot, first, 2000.0)}}
+    assert urgency.rows(expected, 2000.0)[0].look.level == later
+    assert state in page.overview(expected, [], 2000.0) and state in terminal.status(expected, terminal.Pen())
+    assert f'needs_person{{cluster="ledger"}} {int(later == "person")}' in metrics.render(expected, [], 2000.0)
 
 
 SIDECAR = router.Sidecar("shop", "/srv/shop", "mysqlrouter", "app1")
