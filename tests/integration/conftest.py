@@ -46,7 +46,7 @@ _farms: list[scratch.Farm] = []
 
 @pytest.hookimpl(trylast=True)
 def pytest_runtest_teardown(item: pytest.Item) -> None:
-    """Servers that no test needs any more take nothing from those that follow."""
+    """Remove a group's servers after its last test, so that they do not slow down later tests."""
     # Each group (tests/conftest.py) has its own servers. This process may run another one afterwards.
     group = item.get_closest_marker("xdist_group")
     users = [each for each in item.session.items if "farm" in getattr(each, "fixturenames", ())]
@@ -71,7 +71,7 @@ def farm() -> Iterator[scratch.Farm]:
 
 
 class Cluster:
-    """The servers of one test, and converging them."""
+    """The servers of one test, with helpers that converge them."""
 
     def __init__(self, farm: scratch.Farm, servers: list[scratch.Server]) -> None:
         self.farm = farm
@@ -85,7 +85,7 @@ class Cluster:
         )
 
     def arguments(self, module: str, **more: Any) -> dict[str, Any]:
-        """What a module is given to act on these servers."""
+        """Return the arguments with which a module acts on these servers."""
         given: dict[str, Any] = {
             "cluster": "scratch",
             "members": [s.as_member(zone=f"z{s.number}", city="one") for s in self.servers],
@@ -99,27 +99,29 @@ class Cluster:
             given.update(clone_password=scratch.CLONE_PASSWORD)
         return {**given, **more}
 
-    def converge(self, servers: list[scratch.Server] | None = None, *, check: bool = False, **wish: Any) -> Report:
-        members = wish.pop("members", None) or self.members(servers)
-        means = dataclasses.replace(MEANS, replication_password=wish.pop("password", MEANS.replication_password))
-        return converge(members, self.login, Wish(members, ca=CA, **wish), means, cluster="scratch", check_only=check)
+    def converge(self, servers: list[scratch.Server] | None = None, *, check: bool = False, **desired: Any) -> Report:
+        members = desired.pop("members", None) or self.members(servers)
+        options = dataclasses.replace(MEANS, replication_password=desired.pop("password", MEANS.replication_password))
+        return converge(
+            members, self.login, Wish(members, ca=CA, **desired), options, cluster="scratch", check_only=check
+        )
 
     def maintain(self, operation: str, name: str, reason: str = "") -> Report:
-        """An operation on one member; see ``replication/member.py``."""
+        """Run an operation on one member; see ``replication/member.py``."""
         members = self.members()
-        request, wish = Request(operation, name, reason), Wish(members, ca=CA)
-        return maintain(members, self.login, request, wish, MEANS, cluster="scratch", connect_timeout=1.0)
+        request, desired = Request(operation, name, reason), Wish(members, ca=CA)
+        return maintain(members, self.login, request, desired, MEANS, cluster="scratch", connect_timeout=1.0)
 
 
 @pytest.fixture(scope="session")
 def new_cluster() -> type[Cluster]:
-    """For fixtures that outlive a test."""
+    """Return the ``Cluster`` class, for fixtures that outlive a test."""
     return Cluster
 
 
 @pytest.fixture
 def fresh(farm: scratch.Farm) -> Any:
-    """``fresh(3)``: a cluster of that many empty servers."""
+    """Return a factory: ``fresh(3)`` gives a cluster of three empty servers."""
 
     def make(count: int = 3, **options: Any) -> Cluster:
         return Cluster(farm, farm.fresh(count, **options))
@@ -132,13 +134,13 @@ _converged: dict[str, Any] = {}
 
 @pytest.fixture
 def lossless(farm: scratch.Farm) -> Cluster:
-    """Three servers, converged; made again only when another test used the servers in between."""
+    """Return three converged servers, rebuilt only if another test has replaced them."""
     if _converged.get("layout") != farm.layout:
         _converged["cluster"] = Cluster(farm, farm.fresh(3))
         _converged["layout"] = farm.layout
         _converged["cluster"].converge()
     primary, *replicas = _converged["cluster"].servers
-    # No test inherits the backlog of the one before.
+    # Do not let a test inherit the previous test's replication lag.
     for replica in replicas:
         threads = replica.replica()
         if threads.get("Replica_IO_Running") == threads.get("Replica_SQL_Running") == "Yes":

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Containers of the lab's image that tests make for themselves."""
+"""Helpers for tests that create their own containers from the lab's image."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from pathlib import Path
 WITHOUT_SYNC = ("--security-opt", f"seccomp={Path(__file__).with_name('without_sync.json')}")
 """Options of ``docker run`` with which fsync returns at once.
 
-A process that is killed leaves the page cache behind, so no test here could tell. The lab's hosts do sync.
+A killed process leaves the page cache intact, so no test here can see the difference. The lab's hosts do sync.
 """
 
 
@@ -23,6 +23,6 @@ def docker(*arguments: str, given: str | None = None, check: bool = True) -> str
 
 @functools.cache
 def image() -> str:
-    """Empty where there is none."""
+    """Return the name of the lab's image, or "" if there is none."""
     found = docker("images", "mysql-ha-lab", "--format", "{{.Repository}}:{{.Tag}}", check=False).split()
     return found[0] if found else ""

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A stand-in for the keeper."""
+"""Fakes of the keeper's two heartbeats."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session i
 
 
 class Heart:
-    """Commits the heartbeat row on one server until that server is gone: what the keeper does, and nothing else."""
+    """A thread that commits the heartbeat row on one server, as the keeper does, until that server is gone."""
 
     def __init__(self, cluster: Any, number: int, term: int) -> None:
         self._stop = threading.Event()
@@ -42,7 +42,7 @@ class Heart:
 
 
 class Mouth:
-    """Tells the acknowledgers what the heartbeat row would say, as the keeper does while no row can be committed."""
+    """A sender of out-of-band heartbeats to the semi-sync replicas, as the keeper is while commits are blocked."""
 
     ACCOUNT, PASSWORD = accounts.Account("lossless_keeper", "%", accounts.KEEPER), "keeper-canary"
 

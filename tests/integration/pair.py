@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A primary and its replica, by replication that is as plain as can be, with the account that compares them."""
+"""A primary and one plain asynchronous replica, with the account for consistency checks."""
 
 from __future__ import annotations
 
@@ -17,7 +17,10 @@ class Pair:
         self.primary, self.replica = servers
 
     def make(self, *tables: str) -> None:
-        """:param tables: statements that make them."""
+        """Set up the account, the tables and replication.
+
+        :param tables: the statements that create the tables.
+        """
         account = accounts.Account("lossless_reconcile", "%", accounts.RECONCILE)
         quoted = pymysql.converters.escape_string(PASSWORD)
         self.primary.sql(
@@ -39,5 +42,5 @@ class Pair:
         self.replica.catches_up(self.primary)
 
     def behind_its_back(self, *changes: str) -> None:
-        """On the replica, and no log is told."""
+        """Change data on the replica only, without writing to the binlog."""
         self.replica.sql("SET SESSION sql_log_bin = 0", "SET SESSION foreign_key_checks = 0", *changes)

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Modules as Ansible runs them: by ansible-playbook with -vvv and --diff, on this machine or inside a container.
+"""Running modules as Ansible does: with ansible-playbook -vvv --diff, on this machine or inside a container.
 
-Where a test is about what a module does and not about Ansible, ``run`` starts it as Ansible would, in a fraction of the
-time. Each run is checked for what holds of all modules: no password that was given is in anything that was printed.
+For tests of a module's behaviour rather than of Ansible, ``run`` starts the module directly, which is much faster.
+Every run is checked for a rule that applies to all modules: no given password appears in the output.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ _ENDED = re.compile(r"^(?:ok|changed|fatal): \[[^]]+\](?P<failed>: FAILED!)? => 
 
 @dataclasses.dataclass(frozen=True)
 class Call:
-    """One run of one module. ``host``: the container that it runs in; without one it runs here."""
+    """One run of one module. ``host``: the container that it runs in; by default it runs on this machine."""
 
     module: str
     arguments: Mapping[str, Any]
@@ -34,9 +34,9 @@ class Call:
 
 
 def play(*calls: Call) -> tuple[list[dict[str, Any]], str]:
-    """Run modules one after the other, whether they fail or not.
+    """Run modules in order with ansible-playbook, whether or not they fail.
 
-    :returns: the result of each, with ``failed``, and everything that was printed.
+    :returns: the result of each, with ``failed``, and the complete output.
     """
     with tempfile.TemporaryDirectory(prefix="play-") as directory:
         command = ["ansible-playbook", "-i", _inventory(calls, Path(directory)), "-vvv", "--diff"]
@@ -51,24 +51,24 @@ def play(*calls: Call) -> tuple[list[dict[str, Any]], str]:
         result, _end = json.JSONDecoder().raw_decode(done.stdout, ended.end())
         results.append(dict(result, failed=ended["failed"] is not None))
     assert len(results) == len(calls), printed[-5000:]
-    _no_secret_in(printed, calls)
+    _assert_no_secret(printed, calls)
     return results, printed
 
 
 def run(*calls: Call) -> list[dict[str, Any]]:
-    """The same on this machine, each a process of its own with its arguments on standard input."""
+    """Run modules on this machine without Ansible, each as a subprocess with its arguments on standard input."""
     results = []
     for call in calls:
         assert call.host == HERE
         out, errors = start(call).communicate(timeout=120)
-        _no_secret_in(out + errors, [call])
+        _assert_no_secret(out + errors, [call])
         assert out, errors
         results.append({"failed": False, **json.loads(out)})
     return results
 
 
 def start(call: Call, **environment: str) -> subprocess.Popen[str]:
-    """Start a module on this machine. Its result is what it prints."""
+    """Start a module on this machine. It prints its result."""
     process = subprocess.Popen(
         [sys.executable, str(ROOT / "plugins" / "modules" / f"{call.module}.py")],
         stdin=subprocess.PIPE,
@@ -84,16 +84,16 @@ def start(call: Call, **environment: str) -> subprocess.Popen[str]:
     return process
 
 
-def _no_secret_in(printed: str, calls: Sequence[Call]) -> None:
+def _assert_no_secret(printed: str, calls: Sequence[Call]) -> None:
     for secret in {secret for call in calls for secret in _secrets(call.arguments)}:
         for spelling in _spellings(secret):
-            assert spelling not in printed, f"{printed.count(spelling)} times a password in what was printed"
+            assert spelling not in printed, f"a password appears {printed.count(spelling)} times in the output"
 
 
 def run_module(
     module: str, arguments: Mapping[str, Any], *, check: bool = False, host: str = HERE, fails: bool = False
 ) -> tuple[dict[str, Any], str]:
-    """One run, which fails or does not, as said; its result and what was printed."""
+    """Run one module, assert that it fails or succeeds as ``fails`` says, and return its result and output."""
     (result,), printed = play(Call(module, arguments, check, host))
     assert result["failed"] == fails, result
     return result, printed
@@ -109,7 +109,8 @@ def _inventory(calls: Sequence[Call], directory: Path) -> str:
     for name in {call.host for call in calls}:
         python = sys.executable
         if name != HERE:
-            # With pipelining a module is piped into its interpreter, so this is all that it takes to get inside.
+            # With pipelining a module is piped into its interpreter, so this wrapper is enough to run it in the
+            # container.
             wrapper = directory / name
             wrapper.write_text(f'#!/bin/sh\nexec docker exec -i {name} python3 "$@"\n')
             inside = f"{name}:/usr/lib/python3/dist-packages/usercustomize.py"
@@ -141,6 +142,6 @@ def _secrets(arguments: Mapping[str, Any]) -> Iterator[str]:
 
 
 def _spellings(secret: str) -> set[str]:
-    """A secret as it is, and as JSON, Python and SQL write it."""
+    """Return a secret as it is, and as JSON, Python and SQL escape it."""
     sql = secret.replace("\\", "\\\\").replace("'", "\\'")
     return {secret, json.dumps(secret)[1:-1], repr(secret)[1:-1], sql, json.dumps(sql)[1:-1]}

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""mysqld servers of a test's own: containers of the lab's image that run mysqld and nothing else.
+"""Scratch mysqld servers for tests: containers of the lab's image that run only mysqld.
 
-They can be wiped, killed and drifted without disturbing the lab's hosts. A supervisor loop starts mysqld again when it
-asks for it (exit code 16, as after CLONE or RESTART), so they behave as under systemd.
+They can be wiped, killed and misconfigured without disturbing the lab's hosts. A supervisor loop restarts mysqld on
+exit code 16 (after CLONE or RESTART), as systemd would.
 """
 
 from __future__ import annotations
@@ -92,7 +92,7 @@ ssl_key=/scratch/key-{number}.pem
 """
 
 OWN_FIRST = f"PATH={installation.HERE}/bin:$PATH;"
-"""The user's own MySQL before the image's, where there is one."""
+"""Prefer the user's own MySQL installation, if there is one, to the image's."""
 
 PREPARED = (
     " cp /scratch/my-{n}.cnf /tmp/my.cnf; chmod 0644 /tmp/my.cnf; rm -f /tmp/mysqld.sock*; cd /var/lib/mysql;"
@@ -106,20 +106,20 @@ SUPERVISOR = f"""{OWN_FIRST} while :; do {PREPARED}
     find /var/lib/mysql /srv /dev/shm -mindepth 1 -delete; rm /tmp/anew
 done"""
 
-ANEW = "touch /tmp/anew; kill -9 $(pgrep -P 1); while [ -e /tmp/anew ]; do sleep .05; done; echo done"
-"""The supervisor begins again with the template: a new container costs as much as the start of mysqld."""
+RESET_TO_TEMPLATE = "touch /tmp/anew; kill -9 $(pgrep -P 1); while [ -e /tmp/anew ]; do sleep .05; done; echo done"
+"""Make the supervisor start over from the template. A new container would cost as much as starting mysqld."""
 
 UNSUPERVISED = OWN_FIRST + PREPARED + " unset MYSQLD_PARENT_PID; mysqld --defaults-file=/tmp/my.cnf"
-"""Nobody starts it again; its container stops with it, and ``Server.start`` is a person who starts it."""
+"""No supervisor: the container stops with mysqld, and ``Server.start`` stands for an operator starting it."""
 
 
 def of_installation() -> list[str]:
-    """Options of ``docker run`` that show a container the user's own MySQL (LAB_MYSQLD)."""
+    """Return the ``docker run`` options that mount the user's own MySQL (LAB_MYSQLD) in a container."""
     return [option for bind in installation.binds(config.load()) for option in ("-v", bind)]
 
 
 class Server:
-    """One scratch server, and independent eyes on it: plain PyMySQL, nothing of the code under test."""
+    """One scratch server, queried independently: with plain PyMySQL, not with the code under test."""
 
     def __init__(self, farm: Farm, number: int) -> None:
         self.farm = farm
@@ -129,7 +129,7 @@ class Server:
         self.volume = f"{farm.name}-data-{number}"
         self.address = farm.address(number)
         self._script = ""
-        """What its container runs; empty while there is none."""
+        """The command that its container runs; empty while there is no container."""
 
     @contextmanager
     def connected(self, user: str = "root", password: str = "", port: int = 33062) -> Iterator[Any]:
@@ -175,11 +175,11 @@ class Server:
         return rows[0] if rows else {}
 
     def catches_up(self, source: Server, stall: int = 20) -> None:
-        """Until it has what ``source`` has now. Its backlog is the machine's doing: what fails is standing still."""
+        """Wait until it has executed what ``source`` has now. Only a stall fails: lag depends on the machine."""
         wanted, had = source.value("@@GLOBAL.gtid_executed"), self.value("@@GLOBAL.gtid_executed")
         while self.value(f"WAIT_FOR_EXECUTED_GTID_SET('{wanted}', {stall})"):
             has = self.value("@@GLOBAL.gtid_executed")
-            assert has != had, f"{self.name} stands at {has}, short of {wanted}: {self.replica()}"
+            assert has != had, f"{self.name} is stalled at {has}, short of {wanted}: {self.replica()}"
             had = has
 
     def grants(self, account: accounts.Account) -> Any:
@@ -189,11 +189,11 @@ class Server:
         return str(self.value("@@server_uuid"))
 
     def create(self, *, extra: str = "", supervised: bool = True) -> None:
-        """An empty server with the collection's accounts."""
+        """Create an empty server with the collection's accounts."""
         config = CONFIG.format(number=self.number, address=self.address, extra=extra)
         (self.farm.files / f"my-{self.number}.cnf").write_text(config)
         script = (SUPERVISOR if supervised else UNSUPERVISED).format(n=self.number)
-        anew = ("exec", self.container, "timeout", "10", "sh", "-c", ANEW)
+        anew = ("exec", self.container, "timeout", "10", "sh", "-c", RESET_TO_TEMPLATE)
         if supervised and script == self._script and docker(*anew, check=False):
             return
         self.remove()
@@ -219,27 +219,27 @@ class Server:
                 return
             except pymysql.err.MySQLError:
                 if time.monotonic() > ends:
-                    raise AssertionError(f"{self.name} does not answer\n{self.says()}") from None
+                    raise AssertionError(f"{self.name} is unreachable\n{self.says()}") from None
                 time.sleep(0.2)
 
     @contextmanager
     def wearing(self, label: str) -> Iterator[None]:
-        """The server shows the certificate of that label (see ``Farm.certify``) to whoever connects meanwhile."""
+        """Present the certificate with this label (see ``Farm.certify``) for the duration of the block."""
 
-        def put_on(cursor: Any, which: str) -> None:
+        def load_certificate(cursor: Any, which: str) -> None:
             for what in (f"cert-{self.number}", f"key-{self.number}", "ca"):
                 cursor.execute(f"SET GLOBAL ssl_{what.partition('-')[0]} = '/scratch/{what}{which}.pem'")
             cursor.execute("ALTER INSTANCE RELOAD TLS")
 
         with self.connected() as connection, connection.cursor() as cursor:
-            put_on(cursor, label)
+            load_certificate(cursor, label)
             try:
                 yield
             finally:
-                put_on(cursor, "")
+                load_certificate(cursor, "")
 
     def says(self) -> str:
-        """The end of its container's log and of its own, also when it does not run."""
+        """Return the tail of its container log and error log, even if it is not running."""
         log = ("run", "--rm", "--entrypoint", "tail", "-v", f"{self.volume}:/from:ro", image(), "-n", "40")
         return docker("logs", "--tail", "20", self.container, check=False) + docker(
             *log, "/from/error.log", check=False
@@ -257,7 +257,7 @@ class Server:
 
 
 def everything(servers: Sequence[Server]) -> list[Any]:
-    """What a test compares to see that nothing was changed."""
+    """Return a snapshot of the servers, which a test compares to see that nothing changed."""
     return [
         (
             s.value("@@GLOBAL.gtid_executed"),
@@ -274,7 +274,7 @@ def everything(servers: Sequence[Server]) -> list[Any]:
 
 
 class Authority:
-    """A certificate authority that nobody else knows."""
+    """A private certificate authority."""
 
     def __init__(self, name: str = "scratch") -> None:
         self._key = ec.generate_private_key(ec.SECP256R1())
@@ -293,7 +293,7 @@ class Authority:
         return builder.sign(self._key, hashes.SHA256()).public_bytes(serialization.Encoding.PEM)
 
     def sign(self, name: str, address: str, seconds: float) -> tuple[bytes, bytes]:
-        """A server's certificate and its key, as PEM."""
+        """Return a server certificate and its key, as PEM."""
         key = ec.generate_private_key(ec.SECP256R1())
         names = x509.SubjectAlternativeName([x509.IPAddress(ipaddress.ip_address(address))])
         return self._signed(self._called(name), key, names, seconds), key.private_bytes(
@@ -311,14 +311,14 @@ class Farm:
         docker("network", "rm", name, check=False)
         self._network = self._free_network()
         self.layout = 0
-        """Grows whenever servers are made anew."""
+        """Increases whenever the servers are recreated."""
         self.servers = {number: Server(self, number) for number in range(1, LARGEST + 1)}
         self._certificates()
         self.dialect = Dialect(self._version())
         self._initialise()
 
     def _free_network(self) -> ipaddress.IPv4Network:
-        """Fixed addresses need a subnet that is named: the first that the engine accepts."""
+        """Return the first subnet that the engine accepts. Fixed addresses need an explicit subnet."""
         for third in range(200, 240):
             subnet = f"10.231.{third}.0/24"
             if docker("network", "create", "--subnet", subnet, self.name, check=False):
@@ -336,7 +336,7 @@ class Farm:
     def certify(
         self, number: int, label: str = "", *, authority: Authority | None = None, seconds: float = 172800
     ) -> None:
-        """Write ``cert-<number><label>.pem``, its key and ``ca<label>.pem``: by our own authority or another one."""
+        """Write ``cert-<number><label>.pem``, its key and ``ca<label>.pem``, signed by our own or another authority."""
         signer = authority or self._authority
         certificate, key = signer.sign(f"s{number}", self.address(number), seconds)
         (self.files / f"ca{label}.pem").write_bytes(signer.certificate)
@@ -351,7 +351,7 @@ class Farm:
         return tuple(int(part) for part in re.findall(r"Ver (\d+)\.(\d+)\.(\d+)", said)[0])
 
     def in_its_words(self, privileges: str) -> str:
-        """Before 8.2 one of them has another name."""
+        """Translate privileges to this server version's names: one has another name before 8.2."""
         return privileges.replace("SET_ANY_DEFINER", self.dialect.set_definer_privilege)
 
     def _initialise(self) -> None:
@@ -389,7 +389,7 @@ class Farm:
         )
 
     def fresh(self, count: int, *, extra: dict[int, str] | None = None) -> list[Server]:
-        """That many empty servers, running; the others are gone."""
+        """Return that many empty, running servers, and remove the others."""
         self.layout += 1
 
         def renew(server: Server) -> None:

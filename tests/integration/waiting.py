@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Waiting for what has to come true, however busy the machine is."""
+"""Polling for a condition, however busy the machine is."""
 
 from __future__ import annotations
 
@@ -8,13 +8,13 @@ from collections.abc import Callable
 from typing import Any
 
 PATIENCE = 60.0
-"""Seconds. Not how fast anything is: only when to give up."""
+"""The default timeout in seconds. It is not a performance expectation."""
 
 
 def eventually(holds: Callable[[], Any], within: float = PATIENCE, what: str = "it") -> Any:
-    """What ``holds`` returns as soon as that is true. ``what`` is said when it does not come true.
+    """Poll until ``holds`` returns a true value, and return that value. ``what`` names the condition on timeout.
 
-    Asking costs processor time that others need: the longer it takes, the less often.
+    Polling takes CPU time from the servers, so the interval grows with the wait.
     """
     began = time.monotonic()
     while not (found := holds()):
