@@ -65,6 +65,9 @@ def rebooted_primary(stage: BalancerStage, old: ServerState) -> list[Check]:
             held_until = time.time()
             if clients.ask(direct, stage.cluster.access.admin).replicating:
                 raise DrillError(f"{old.name} replicates although its rejoin was held back")
+            if any(one.server_uuid == old.server_uuid for one in answers):
+                # HAProxy routes wrongly, so waiting for its correct view would only hide this finding.
+                return [judge.reads(list(answers), old.server_uuid, held_from, held_until)]
         stage.ready()
         wait_until(lambda: any(one.server_uuid == old.server_uuid for one in answers), 30, f"a read on {old.name}")
     return [judge.reads(answers, old.server_uuid, held_from, held_until)]
