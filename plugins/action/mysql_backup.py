@@ -1,6 +1,6 @@
 # GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""How far a backup is, on the screen while it is taken; it is taken by a process of its own."""
+"""Action plugin that displays the progress of a backup, which runs in a detached process."""
 
 from __future__ import annotations
 
@@ -8,6 +8,6 @@ from ansible_collections.lossless.mysql_ha.plugins.plugin_utils.followed import 
 
 
 class ActionModule(Followed):
-    """Calls the module until the backup is there."""
+    """Calls the module repeatedly until the backup is complete."""
 
     WORD = "backup"

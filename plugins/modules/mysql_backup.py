@@ -8,48 +8,48 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: mysql_backup
-short_description: Take a full backup of a cluster, checked, into a repository on the backup host
+short_description: Take a verified full backup of a cluster into a repository on the backup host
 version_added: 0.2.0
 description:
   - >-
-    Copies one server of the cluster into the repository in O(directory). The module runs on the backup host, which
-    pulls; the database hosts need no access to it.
+    Backs up one server of the cluster into the repository in O(directory). The module runs on the backup host and
+    pulls the data; the database hosts need no access to the backup host.
   - >-
-    Takes a replica before the primary, and none that stands still or has transactions that nobody else has.
-    Looks at everything first and names all that speaks against it at once.
+    Prefers a replica to the primary, and never uses a replica with stopped replication or errant transactions.
+    Runs all checks first and reports all reasons for a refusal at once.
   - >-
-    Whatever the copying program says is checked. The backup's manifest names the transactions in it exactly, how many
-    rows each table has with a checksum of them, and every file with its digest. It is written last; what has none is no
-    backup, is listed nowhere, and is removed by the next run.
+    Does not rely on the backup tool's own report. The manifest records the exact GTID set, the row count and checksum
+    of each table, and the checksum of every file. It is written last. A directory without a manifest is not a backup,
+    is not listed, and is removed by the next run.
   - >-
-    Shows how far it is while it runs, as lines on the screen of C(ansible-playbook) and in the output of an AWX job. A
-    backup that is at work already is followed instead of beginning another one, also after its playbook was killed.
+    Displays progress in the output of C(ansible-playbook) and of an AWX job. If a backup is already running, the
+    module follows it instead of starting another one, even if the playbook that started it was killed.
 options:
   directory:
     description:
-      - The repository. It is made where there is nothing yet, and holds one cluster.
+      - The repository, which holds one cluster. It is created if it does not exist.
     type: path
     required: true
   method:
     description:
-      - V(clone) is a physical copy by MySQL's clone plugin, taken by a C(mysqld) of the backup host. Fast to take and
-        to restore.
-      - V(mydumper) writes statements with several threads, a file for each table and more for a large one, so that one
-        table can be restored alone.
-      - V(mysqldump) writes one file of statements with one thread.
-      - V(xtrabackup) has to run on the database host. It was built by its documentation, and was not run.
-      - V(mysqlpump) is refused, for what it writes is not consistent.
+      - V(clone) is a physical backup with MySQL's clone plugin, taken by a temporary C(mysqld) on the backup host. It
+        is fast to take and to restore.
+      - V(mydumper) is a parallel logical backup with one file per table, or several for a large table, so that a single
+        table can be restored.
+      - V(mysqldump) is a single-threaded logical backup in one file.
+      - V(xtrabackup) must run on the database host. It was implemented from its documentation and has never been run.
+      - V(mysqlpump) is always refused, because its dump is not consistent.
     type: str
     choices: [clone, mydumper, mysqldump, xtrabackup, mysqlpump]
     default: clone
   source:
     description:
-      - The member that is copied. By default it is chosen.
+      - The member to back up. By default it is chosen automatically.
     type: str
   program:
     description:
       - The path of C(mysqld), C(mydumper), C(mysqldump) or C(xtrabackup), whichever the method needs. By default it is
-        found by its name.
+        searched for by name.
     type: path
   compress:
     description:
@@ -58,66 +58,66 @@ options:
     default: true
   key_file:
     description:
-      - A private file on the backup host with 32 random bytes as base64 (C(openssl rand -base64 32)). With it every
+      - A private file on the backup host with 32 random bytes in base64 (C(openssl rand -base64 32)). If set, every
         file is encrypted (AES-256-GCM).
-      - Without that key no backup can be read. Keep a copy of it where the backups are not.
+      - No backup can be read without this key. Keep a copy of it separate from the backups.
     type: path
   checksums:
     description:
-      - Compute a checksum of each table's rows. Without it only their number is known.
-      - With V(clone) the backup host does it, otherwise the source.
+      - Compute a checksum of each table's rows. Otherwise only row counts are recorded.
+      - With V(clone) the backup host computes them, otherwise the source does.
     type: bool
     default: true
   threads:
     description:
-      - How many threads copy, read tables and compress.
+      - The number of threads that copy, read tables and compress.
     type: int
     default: 2
   data_bandwidth:
     description:
-      - MiB a second that are copied at most; V(0) for no limit.
+      - Limit for copying data, in MiB/s; V(0) for no limit.
     type: int
     default: 0
   network_bandwidth:
     description:
-      - With V(clone), MiB a second over the network at most; V(0) for no limit.
+      - With V(clone), limit for network traffic in MiB/s; V(0) for no limit.
     type: int
     default: 0
   progress_every:
     description:
-      - Seconds between two lines that say how far it is; V(0) for none.
+      - Seconds between two progress lines; V(0) for none.
     type: float
     default: 5.0
   statement_timeout:
     description:
-      - Seconds for one statement, or for looking at one server.
+      - Timeout in seconds for one statement, or for reading the state of one server.
     type: float
     default: 15.0
   catch_up_timeout:
     description:
-      - Seconds for a replica to execute what the primary has. One that needs more comes after the
-        others, and a warning says that the backup is a little older than it.
+      - Seconds for a replica to apply the primary's transactions. A replica that needs longer is ranked after the other
+        replicas. If it is used, a warning says that the backup is slightly older than the primary.
     type: float
     default: 10.0
   start_timeout:
     description:
-      - With V(clone), seconds for the backup host's C(mysqld) to start on the copy, and to shut down.
+      - With V(clone), timeout in seconds for the temporary C(mysqld) to start on the copy, and to shut down.
     type: float
     default: 600.0
   copy_timeout:
     description:
-      - Seconds for the copy, and for reading one table.
+      - Timeout in seconds for the copy, and for reading one table.
     type: float
     default: 86400.0
   pause_after:
     description:
-      - Seconds after which the module returns while the backup goes on; V(0) for not before its end.
-      - It is between the action plugin and the module, and is set by the plugin.
+      - Seconds after which the module returns while the backup continues; V(0) waits for the end.
+      - Internal. The action plugin sets it.
     type: float
     default: 0.0
   under_way:
     description:
-      - What the module returned when it paused, to go on from there. Likewise set by the plugin.
+      - The value that the module returned when it paused, used to resume. Internal. The action plugin sets it.
     type: dict
 extends_documentation_fragment:
   - lossless.mysql_ha.attributes
@@ -125,9 +125,9 @@ extends_documentation_fragment:
   - lossless.mysql_ha.members
 notes:
   - "Grants: those of the duty V(backup) of M(lossless.mysql_ha.mysql_account)."
-  - In check mode it looks, names everything that speaks against it, and returns the plan with the source that it would
-    take.
-  - Run it as the user whom the repository belongs to.
+  - In check mode it runs the checks, reports all reasons for a refusal, and returns the plan with the source that it
+    would use.
+  - Run it as the user that owns the repository.
 seealso:
   - module: lossless.mysql_ha.mysql_clone
   - module: lossless.mysql_ha.mysql_account
@@ -150,7 +150,7 @@ EXAMPLES = r"""
   become_user: lossless-mysql-backup
   run_once: true
 
-- name: One from which a single table can be restored, of a replica that is named
+- name: Take a logical backup of a specific replica, so that single tables can be restored
   lossless.mysql_ha.mysql_backup:
     directory: /var/lib/lossless-mysql-ha-backup
     method: mydumper
@@ -169,7 +169,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 backup:
-  description: The facts of the backup that was taken, as its manifest has them; empty in check mode.
+  description: A summary of the backup's manifest; empty in check mode.
   returned: success
   type: dict
   sample:
@@ -190,22 +190,22 @@ backup:
     compressed: true
     encrypted: true
 plan:
-  description: What was, or in check mode would be, done.
+  description: What was done, or would be done in check mode.
   returned: success
   type: list
   elements: str
   sample: ["back up db3 by clone, 4.8 GiB"]
 passed_over:
-  description: Better sources that could not be used, and why.
+  description: The candidate sources that were rejected, with the reasons.
   returned: success
   type: dict
-  sample: {db2: "db2: it did not execute in time what the primary has"}
+  sample: {db2: "db2: its applier is stopped"}
 finished:
-  description: Always true with the action plugin, which does not return before.
+  description: Always true with the action plugin, which waits for the end of the backup.
   returned: success
   type: bool
 progress:
-  description: The last line that was shown, as C(line).
+  description: The last progress line, as C(line).
   returned: success
   type: dict
   sample: {line: ""}
@@ -215,11 +215,11 @@ code:
   type: str
   sample: disk_space_short
 evidence:
-  description: On failure, what it rests on; on a refusal C(reasons) holds all reasons.
+  description: On failure, the supporting facts. On a refusal, C(reasons) lists all reasons.
   returned: failure
   type: dict
 next_step:
-  description: On failure, what to do now.
+  description: On failure, what to do next.
   returned: failure
   type: str
 """
@@ -259,7 +259,7 @@ SPEC = dict(
 
 
 def work(params, check_mode, warn):
-    """One full backup; see ``backup/full/run.py``."""
+    """Take one full backup; see ``backup/full/run.py``."""
     report = run.report(
         glue.members(params),
         glue.login(params),
@@ -272,8 +272,8 @@ def work(params, check_mode, warn):
             threads=params["threads"],
             program=params["program"] or "",
             throttle=Throttle(params["data_bandwidth"], params["network_bandwidth"], params["threads"]),
-            patience=Patience(params["statement_timeout"], params["start_timeout"], params["copy_timeout"]),
-            catch_up=params["catch_up_timeout"],
+            timeouts=Patience(params["statement_timeout"], params["start_timeout"], params["copy_timeout"]),
+            catch_up_timeout=params["catch_up_timeout"],
         ),
         check_only=check_mode,
         pause_after=params["pause_after"],

@@ -8,68 +8,68 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: mysql_binlog_stream
-short_description: Keep a live copy of a cluster's binary log on a backup host
+short_description: Archive a cluster's binlog continuously on a backup host
 version_added: 0.1.0
 description:
   - >-
-    The incremental half of a backup: a service on the backup host receives the primary's binary log by the replication
-    protocol, checks each event, and has it on disk a fifth of a second later at most. With a full backup and this
-    stream any second can be restored.
+    Controls the binlog archiver, the incremental part of a backup. This service on the backup host receives the
+    primary's binlog over the replication protocol, verifies each event, and syncs it to disk within 0.2 seconds. With
+    a full backup, the archived binlog allows point-in-time recovery (PITR) to any second.
   - Runs on the backup host. The role C(backup) installs the service and its configuration.
   - >-
-    The stream follows a failover by itself. It notices what nobody can give it any more (a gap), a log that was begun
-    anew, and transactions that only a dead primary had, and says so in its index.
+    The archiver follows a failover automatically. It detects transactions that were purged before they were archived
+    (a gap), a binlog reset, and unacknowledged transactions of an old primary, and records them in its index.
 options:
   state:
     description:
-      - With V(streaming) the service runs, and receives when the module returns.
-      - With V(stopped) it is stopped, and everything that it had received is on disk.
+      - V(streaming) starts the service and waits until it is receiving.
+      - V(stopped) stops the service. Everything that it had received is on disk.
       - >-
-        With V(verified) everything that was kept is read again. A byte that is not what the source sent is named with
-        its file and its place, and the module fails. The stream may run meanwhile.
+        V(verified) reads all archived files again. If a byte differs from what the source sent, the module fails and
+        reports the file and offset. The archiver may keep running.
       - >-
-        With V(searched) it is looked for what happened to O(table): definitions that were changed, a table that was
-        dropped or emptied, and the transactions that changed most of its rows; each with its time and its name, by
-        which M(lossless.mysql_ha.mysql_restore) ends before it.
+        V(searched) searches the archived binlog for changes to O(table). It finds DDL, including DROP and TRUNCATE, and
+        the transactions that changed the most rows. Each is reported with its time and GTID, which
+        M(lossless.mysql_ha.mysql_restore) can use to stop just before it.
     type: str
     choices: [streaming, stopped, verified, searched]
     default: streaming
   directory:
     description:
-      - The repository, as the role C(backup) made it.
+      - The repository, as created by the role C(backup).
     type: path
     required: true
   unit:
     description:
-      - The stream's systemd unit; needed for O(state=streaming) and O(state=stopped).
+      - The archiver's systemd unit; needed for O(state=streaming) and O(state=stopped).
     type: str
     default: lossless-mysql-ha-stream.service
   key_file:
     description:
-      - The file with the key, where the repository is encrypted; for O(state=verified) and O(state=searched).
+      - The key file of an encrypted repository; for O(state=verified) and O(state=searched).
     type: path
   table:
     description:
-      - The table, as C(schema.table); by default it is looked for any. For O(state=searched).
+      - The table to search for, as C(schema.table); by default all tables. For O(state=searched).
     type: str
   since:
     description:
-      - The moment to begin with, as V(2026-12-23 11:00:00) (UTC); by default the oldest that is kept.
+      - The start of the search, such as V(2026-12-23 11:00:00) (UTC); by default the oldest archived transaction.
     type: str
   until:
     description:
-      - The last moment; by default now.
+      - The end of the search; by default now.
     type: str
   thorough:
     description:
       - >-
-        Look for the table's rows in transactions of less than 8 KiB, too. That takes minutes for each GB of them, so
-        give O(since). In up to 64 MiB of log it is always done. Statements such as DROP are found either way.
+        Also search transactions smaller than 8 KiB for the table's rows. This takes minutes per GB of them, so set
+        O(since). It is always done for up to 64 MiB of binlog. Statements such as DROP are found either way.
     type: bool
     default: false
   within:
     description:
-      - For how many seconds is waited until something is received.
+      - Seconds to wait until the archiver is receiving.
     type: float
     default: 60.0
 extends_documentation_fragment:
@@ -84,19 +84,19 @@ author:
 """
 
 EXAMPLES = r"""
-- name: The stream runs
+- name: Start the binlog archiver
   lossless.mysql_ha.mysql_binlog_stream:
     directory: /var/lib/lossless-mysql-ha-backup
   register: stream
   become: true
 
-- name: Nothing that was kept has changed since
+- name: Verify the archived binlog
   lossless.mysql_ha.mysql_binlog_stream:
     directory: /var/lib/lossless-mysql-ha-backup
     state: verified
   become: true
 
-- name: Who dropped the orders?
+- name: Find the transaction that dropped a table
   lossless.mysql_ha.mysql_binlog_stream:
     directory: /var/lib/lossless-mysql-ha-backup
     state: searched
@@ -109,9 +109,9 @@ EXAMPLES = r"""
 RETURN = r"""
 status:
   description: >-
-    What the service says of itself: C(state), C(source), C(file) and C(position) there, C(durable) (the GTID set that
-    is on disk), C(durable_at) (when its last transaction was committed, in microseconds), C(lag_s), C(message), and
-    C(engine), who receives (V(native) or V(mysqlbinlog)).
+    The archiver's status. It has C(state), C(source), the C(file) and C(position) on the source, C(durable) (the GTID
+    set that is on disk), C(durable_at) (commit time of its last transaction, in microseconds), C(lag_s), C(message),
+    and C(engine) (V(native) or V(mysqlbinlog)).
   returned: always
   type: dict
   sample:
@@ -128,7 +128,7 @@ status:
     engine: native
     at: 1795230510.1
 verified:
-  description: What was read again, C(files), C(size) in bytes, C(transactions) and C(gtids).
+  description: What was verified, as C(files), C(size) in bytes, C(transactions) and C(gtids).
   returned: when O(state=verified)
   type: dict
   sample:
@@ -137,14 +137,14 @@ verified:
     transactions: 481233
     gtids: 3e11fa47-71ca-11e1-9e33-c80aa9429562:1-481233
 thorough:
-  description: Whether small transactions were looked into, too; see O(thorough).
+  description: Whether small transactions were searched too; see O(thorough).
   returned: when O(state=searched)
   type: bool
 found:
   description: >-
-    What happened, oldest first, with C(after), the number of transactions that came after it. C(rows) is how many were
-    changed, and nothing where that was not counted; with C(all_rows) false there are more. C(line) says it for a
-    person.
+    The matching transactions, oldest first. C(after) is the number of later transactions. C(rows) is the number of
+    changed rows, or null if they were not counted; if C(all_rows) is false, there are more. C(line) is a readable
+    summary.
   returned: when O(state=searched)
   type: list
   elements: dict
@@ -185,7 +185,7 @@ SPEC = {
 
 
 def work(params, check_mode, _warn):
-    """Start it, stop it, or read what it has kept."""
+    """Start or stop the binlog archiver, or verify or search the archived binlog."""
     unit, directory = params["unit"], params["directory"]
     if params["state"] == "verified":
         found = verified(directory, params["key_file"] or "")
@@ -200,15 +200,15 @@ def work(params, check_mode, _warn):
             thorough=params["thorough"],
         )
         return glue.Outcome(False, {"status": control.status(directory), **found})
-    before, wanted = control.runs(unit), params["state"] == "streaming"
-    if check_mode or not (before or wanted):
-        said = control.status(directory) if before else {}
-    elif wanted:
-        said = control.start(unit, directory, params["within"])
+    running, should_run = control.runs(unit), params["state"] == "streaming"
+    if check_mode or not (running or should_run):
+        status = control.status(directory) if running else {}
+    elif should_run:
+        status = control.start(unit, directory, params["within"])
     else:
-        said = control.stop(unit, directory)
+        status = control.stop(unit, directory)
     states = {True: "streaming\n", False: "stopped\n"}
-    return glue.Outcome(before != wanted, {"status": said}, states[before], states[wanted])
+    return glue.Outcome(running != should_run, {"status": status}, states[running], states[should_run])
 
 
 def main():

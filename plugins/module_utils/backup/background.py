@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""A backup that goes on by itself, and can be looked at: the process that asked for it may return, or be killed.
+"""Run a backup in a detached process, so that the caller may return or be killed.
 
-How far it is stands in a file beside the backups. Who asks while one is at work follows that one.
+Progress is written to a status file next to the backups. A caller that finds a backup running attaches to it.
 """
 
 from __future__ import annotations
@@ -20,17 +20,20 @@ from ..errors import HaError
 
 AT_WORK = "at_work.json"
 _LOG = "at_work.log"
-_WRITE_EVERY = 0.2
-_LOOK_EVERY = 0.1
+_WRITE_INTERVAL = 0.2
+_POLL_INTERVAL = 0.1
 
 Work = Callable[[Callable[[str], None]], Mapping[str, Any]]
-"""Takes what is told a line for a person; its result is what JSON knows."""
+"""The backup to run. It receives a progress callback and returns a JSON-serializable result."""
 
 
 @dataclasses.dataclass(frozen=True)
 class Seen:
-    """``run``: which one; ``line``: how far it is; ``result``: None until it has ended; ``joined``: somebody else
-    started it."""
+    """State of a background backup.
+
+    ``run``: its ID; ``line``: its progress; ``result``: None until it has finished; ``joined``: another caller started
+    it.
+    """
 
     run: str
     line: str
@@ -39,43 +42,43 @@ class Seen:
 
 
 def part(full: str, work: Work, *, run: str, seconds: float) -> Seen:
-    """Follow a backup for some time.
+    """Follow a background backup for up to ``seconds``.
 
     :param full: the directory of the full backups.
-    :param run: the one to go on with; empty: begin one, unless one is at work.
-    :raises HaError: what ended it; ``backup_interrupted``: it was killed.
+    :param run: the ID of the backup to follow; empty to start one, unless one is running.
+    :raises HaError: the backup's own error; ``backup_interrupted`` if it was killed.
     """
     path = os.path.join(full, AT_WORK)
     joined = False
     if not run:
-        said = _read(path)
-        joined = said.get("result", said.get("error")) is None and _lives(said)
-        run = str(said["run"]) if joined else _begin(full, work)
-    ends = time.monotonic() + seconds
+        status = _read(path)
+        joined = status.get("result", status.get("error")) is None and _is_running(status)
+        run = str(status["run"]) if joined else _start_detached(full, work)
+    deadline = time.monotonic() + seconds
     while True:
-        # Before it is read: a process that says its last word and ends in between is no dead one.
-        lives = _lives(_read(path))
-        said = _read(path)
-        if said.get("run") == run and said.get("error"):
-            error = said["error"]
+        # Check before reading the status: a process that writes its result and exits in between was not killed.
+        running = _is_running(_read(path))
+        status = _read(path)
+        if status.get("run") == run and status.get("error"):
+            error = status["error"]
             raise HaError(error["code"], error["msg"], evidence=error["evidence"], next_step=error["next_step"])
-        if said.get("run") == run and said.get("result") is not None:
-            return Seen(run, str(said["line"]), said["result"], joined)
-        if said.get("run") != run or not lives:
+        if status.get("run") == run and status.get("result") is not None:
+            return Seen(run, str(status["line"]), status["result"], joined)
+        if status.get("run") != run or not running:
             raise HaError(
                 "backup_interrupted",
-                "the process that took the backup was killed, or another one has begun since",
-                evidence={"log": os.path.join(full, _LOG), "last": said.get("line", "")},
-                next_step="Take it again; what is left of this one is cleared away then.",
+                "the backup process was killed, or another backup has started since",
+                evidence={"log": os.path.join(full, _LOG), "last": status.get("line", "")},
+                next_step="Run the backup again; it removes the remains of this one.",
             )
-        if time.monotonic() >= ends:
-            return Seen(run, str(said["line"]), None, joined)
-        time.sleep(_LOOK_EVERY)
+        if time.monotonic() >= deadline:
+            return Seen(run, str(status["line"]), None, joined)
+        time.sleep(_POLL_INTERVAL)
 
 
 def forget(full: str) -> None:
-    """Nothing is kept of the last one, unless it is at work."""
-    if _lives(_read(os.path.join(full, AT_WORK))):
+    """Delete the status file and log of the last backup, unless it is still running."""
+    if _is_running(_read(os.path.join(full, AT_WORK))):
         return
     for name in (AT_WORK, _LOG):
         with contextlib.suppress(FileNotFoundError):
@@ -83,35 +86,35 @@ def forget(full: str) -> None:
 
 
 def end(full: str, *, within: float) -> None:
-    """Nobody is at work any more; whoever follows it is told that it was killed.
+    """Kill the running backup, if any. Callers that follow it get ``backup_interrupted``.
 
-    :raises HaError: ``backup_interrupted``: it does not end.
+    :raises HaError: ``backup_interrupted`` if the process does not exit.
     """
     path = os.path.join(full, AT_WORK)
-    said, ends = _read(path), time.monotonic() + within
-    while _lives(said):
-        if time.monotonic() > ends:
+    status, deadline = _read(path), time.monotonic() + within
+    while _is_running(status):
+        if time.monotonic() > deadline:
             raise HaError(
                 "backup_interrupted",
-                f"process {said['pid']} is still at work, and was told to end",
-                evidence={"pid": said["pid"], "last": said.get("line", "")},
-                next_step="It waits for a disk. Run again.",
+                f"process {status['pid']} is still running after SIGKILL",
+                evidence={"pid": status["pid"], "last": status.get("line", "")},
+                next_step="It is waiting for disk I/O. Run this again.",
             )
-        # Its servers and programs end with it, and what it left is cleared away by the next one.
+        # Its mysqld and other child processes die with it, and the next backup removes its remains.
         with contextlib.suppress(ProcessLookupError):
-            os.kill(int(said["pid"]), signal.SIGKILL)
-        time.sleep(_LOOK_EVERY)
+            os.kill(int(status["pid"]), signal.SIGKILL)
+        time.sleep(_POLL_INTERVAL)
 
 
-def _begin(full: str, work: Work) -> str:
-    """Have another process do it, which is nobody's child."""
+def _start_detached(full: str, work: Work) -> str:
+    """Start the backup in a detached process (double fork) and return its ID."""
     run = f"{os.getpid()}.{time.time_ns()}"
-    _write(full, {"run": run, "line": "beginning", **_myself()})
+    _write(full, {"run": run, "line": "starting", **_own_identity()})
     child = os.fork()
     if child:
         os.waitpid(child, 0)
         return run
-    # From here on nothing returns to whoever called.
+    # The child never returns to the caller from here.
     try:
         os.setsid()
         if os.fork() == 0:
@@ -121,44 +124,44 @@ def _begin(full: str, work: Work) -> str:
         if sys.exc_info()[0] is not None:
             os.write(2, traceback.format_exc().encode())
         os._exit(0)
-    raise AssertionError("it has ended")
+    raise AssertionError("unreachable after os._exit")
 
 
 def _detach(log: str) -> None:
-    """Whoever waits for the end of our output waits for the other process alone."""
-    nothing = os.open(os.devnull, os.O_RDWR)
+    """Redirect the standard streams, so that a reader of the parent's output does not wait for this process."""
+    devnull = os.open(os.devnull, os.O_RDWR)
     errors = os.open(log, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_NOFOLLOW, 0o600)
-    for number, handle in enumerate((nothing, nothing, errors)):
+    for number, handle in enumerate((devnull, devnull, errors)):
         os.dup2(handle, number)
 
 
 def _work(full: str, run: str, work: Work) -> None:
-    myself = {"run": run, **_myself()}
+    identity = {"run": run, **_own_identity()}
     written = [0.0]
 
-    def say(line: str) -> None:
+    def report_progress(line: str) -> None:
         now = time.monotonic()
-        if now - written[0] >= _WRITE_EVERY:
+        if now - written[0] >= _WRITE_INTERVAL:
             written[0] = now
-            _write(full, {**myself, "line": line})
+            _write(full, {**identity, "line": line})
 
-    _write(full, {**myself, "line": "beginning"})
+    _write(full, {**identity, "line": "starting"})
     try:
-        result = work(say)
+        result = work(report_progress)
     except HaError as error:
-        _write(full, {**myself, "line": "", "error": error.as_result()})
+        _write(full, {**identity, "line": "", "error": error.as_result()})
     else:
-        _write(full, {**myself, "line": "", "result": result})
+        _write(full, {**identity, "line": "", "result": result})
 
 
-def _write(full: str, said: Mapping[str, Any]) -> None:
-    """Whole or not at all; after a power loss nobody asks for it."""
+def _write(full: str, status: Mapping[str, Any]) -> None:
+    """Replace the status file atomically. It is not synced: it is not needed after a power loss."""
     path = os.path.join(full, AT_WORK)
-    fresh = f"{path}.{os.getpid()}"
-    handle = os.open(fresh, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_NOFOLLOW, 0o600)
+    temporary = f"{path}.{os.getpid()}"
+    handle = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_NOFOLLOW, 0o600)
     with open(handle, "w", encoding="utf-8") as file:
-        json.dump(said, file)
-    os.replace(fresh, path)
+        json.dump(status, file)
+    os.replace(temporary, path)
 
 
 def _read(path: str) -> dict[str, Any]:
@@ -170,21 +173,23 @@ def _read(path: str) -> dict[str, Any]:
     return found if isinstance(found, dict) else {}
 
 
-def _myself() -> dict[str, Any]:
-    return {"pid": os.getpid(), "born": _born(os.getpid())}
+def _own_identity() -> dict[str, Any]:
+    return {"pid": os.getpid(), "born": _start_time(os.getpid())}
 
 
-def _lives(said: Mapping[str, Any]) -> bool:
-    born = _born(int(said.get("pid", 0)))
-    return bool(born) and born == said.get("born")
+def _is_running(status: Mapping[str, Any]) -> bool:
+    start_time = _start_time(int(status.get("pid", 0)))
+    return bool(start_time) and start_time == status.get("born")
 
 
-def _born(pid: int) -> str:
-    """When a process began, as the kernel counts; empty where there is none, or one that has ended and that nobody
-    asked about yet. Its number alone may be used again."""
+def _start_time(pid: int) -> str:
+    """Return the kernel's start time of a process, or "" if it does not exist or is a zombie.
+
+    A PID alone does not identify a process, because PIDs are reused.
+    """
     try:
         with open(f"/proc/{pid}/stat", encoding="utf-8", errors="replace") as file:
-            about = file.read().rpartition(")")[2].split()
-            return "" if about[0] in "ZX" else about[19]
+            fields = file.read().rpartition(")")[2].split()
+            return "" if fields[0] in "ZX" else fields[19]
     except (OSError, IndexError):
         return ""

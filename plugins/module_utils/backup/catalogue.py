@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The catalogue: which full backups there are, which seconds they and the stream cover, what is promised. Pure.
+"""The catalogue: the full backups, the time ranges that can be restored, and the state of the PITR window. Pure.
 
-A promise is a number of days: any second of the last so many can be restored. It is kept, or broken since a moment, or
-too young to be either; and what would mend it is said with it.
+The PITR window (``promise``) is a number of days within which any second can be restored. It is met (``kept``), not met
+since some time (``broken``), or longer than the backup history (``young``). If it is not met, the fix is reported with
+it.
 """
 
 from __future__ import annotations
@@ -21,15 +22,15 @@ KEPT, YOUNG, BROKEN = "kept", "young", "broken"
 STATES = (KEPT, YOUNG, BROKEN)
 
 ALLOWED_S = 60.0
-"""The stream may be so far behind: the newest seconds are not missing, they are on their way."""
+"""Tolerated lag of the binlog archiver in seconds: the newest transactions are in transit, not missing."""
 SILENT_S = 15.0
-"""The stream says how it is about once a second. After so long without a word it does not run."""
+"""The archiver writes its status about once a second. After this many seconds without one, it counts as down."""
 SILENT = "silent"
 
 
 @dataclasses.dataclass(frozen=True)
 class Gap:
-    """Seconds that cannot be restored. ``end``: None while it lasts. ``mend``: what would bring them back."""
+    """A time range that cannot be restored. ``end``: None while it is still open. ``mend``: how to fix it."""
 
     start: float
     end: Optional[float]
@@ -39,10 +40,10 @@ class Gap:
 
 @dataclasses.dataclass(frozen=True)
 class Promise:
-    """Any second of the last ``days``.
+    """The PITR window: any second of the last ``days`` can be restored. ``mend``: how to fix it.
 
-    :param since: when it began to be so.
-    :param until: when it will be kept by itself, if nothing else happens; None where it is kept, or never will be.
+    :param since: when it entered this state.
+    :param until: when it will be met without intervention; None if it is met, or will not be without intervention.
     """
 
     days: float
@@ -55,9 +56,9 @@ class Promise:
 
 @dataclasses.dataclass(frozen=True)
 class Entry:
-    """A full backup. ``start`` to ``end``: the seconds that can be restored from it; None where it has a problem.
+    """A full backup. ``start`` to ``end``: the range that can be restored from it; None if it has a problem.
 
-    ``proven_at``: when it was last restored; ``verdict``: what came of the last try.
+    ``proven_at``: when it last passed restore verification; ``verdict``: the result of the last attempt.
     """
 
     name: str
@@ -75,7 +76,11 @@ class Entry:
 
 @dataclasses.dataclass(frozen=True)
 class Streaming:
-    """How the stream is. ``through``: up to when it has everything; ``behind_s``: how long ago that is."""
+    """State of the binlog archiver.
+
+    ``said_at``: time of its last status; ``through``: the time up to which the archived binlog is complete;
+    ``behind_s``: the age of that time.
+    """
 
     state: str
     source: str
@@ -87,9 +92,9 @@ class Streaming:
 
 @dataclasses.dataclass(frozen=True)
 class Catalogue:
-    """Times are seconds since the epoch. Backups and gaps: oldest first.
+    """The catalogue of a repository. Times are Unix times. Backups and gaps are ordered oldest first.
 
-    :param failed: schedules whose last full backup was not taken.
+    :param failed: schedules whose last full backup failed.
     """
 
     cluster: str
@@ -108,16 +113,16 @@ class Catalogue:
 
 
 def catalogue(contents: Contents, days: float, now: float) -> Catalogue:
-    """What a repository holds at a moment. ``days``: what is promised."""
+    """Build the catalogue of a repository at time ``now``. ``days`` is the PITR window."""
     found = reaches(contents, Stream(contents))
     covered = union(reach.span for reach in found.values())
     streaming = _streaming(contents, now)
     gaps = _gaps(contents, covered, tuple(found.values()), streaming, now - days * DAY, now)
-    first = min((span.start for span in (*covered, *_past(contents, now - days * DAY))), default=None)
+    first = min((span.start for span in (*covered, *_expired_ranges(contents, now - days * DAY))), default=None)
     return Catalogue(
         cluster=contents.cluster,
         at=now,
-        promise=_promise(days, first, gaps, streaming, now),
+        promise=_pitr_window(days, first, gaps, streaming, now),
         covered=covered,
         gaps=gaps,
         fulls=tuple(_entry(full, found.get(full.name)) for full in _in_order(contents.fulls)),
@@ -133,15 +138,15 @@ def _in_order(fulls: Sequence[Full]) -> list[Full]:
 
 
 def _entry(full: Full, reach: Optional[Reach]) -> Entry:
-    about = full.manifest
+    manifest = full.manifest
     last = max(full.proofs, key=lambda proof: proof.at, default=None)
     return Entry(
-        name=about.name,
-        method=about.method,
-        source=about.source,
-        server_version=about.server_version,
-        finished_at=about.finished_at,
-        size=about.size,
+        name=manifest.name,
+        method=manifest.method,
+        source=manifest.source,
+        server_version=manifest.server_version,
+        finished_at=manifest.finished_at,
+        size=manifest.size,
         start=reach.span.start if reach else None,
         end=reach.span.end if reach else None,
         proven_at=full.proven_at,
@@ -165,8 +170,8 @@ def _streaming(contents: Contents, now: float) -> Optional[Streaming]:
     )
 
 
-def _past(contents: Contents, until: float) -> tuple[Span, ...]:
-    """What was covered by backups that retention removed. Of later seconds only what is there counts."""
+def _expired_ranges(contents: Contents, until: float) -> tuple[Span, ...]:
+    """Return the ranges that expired backups covered, up to ``until``. After that only existing backups count."""
     found = (within(Span(gone.start, gone.end), gone.start, until) for gone in contents.gone)
     return tuple(span for span in found if span is not None)
 
@@ -180,55 +185,62 @@ def _gaps(
     window: float,
     now: float,
 ) -> tuple[Gap, ...]:
-    known = union((*covered, *_past(contents, window)))
+    known = union((*covered, *_expired_ranges(contents, window)))
     if not known:
         return ()
     gaps = []
-    for hole in between(known, known[0].start, now):
-        lasts = hole.end >= now
-        if lasts and hole.end - hole.start <= ALLOWED_S:
+    for uncovered in between(known, known[0].start, now):
+        still_open = uncovered.end >= now
+        if still_open and uncovered.end - uncovered.start <= ALLOWED_S:
             continue
-        because = next((reach for reach in found if reach.span.end == hole.start and reach.why), None)
-        stands = (
-            "the stream does not go on" if lasts and _stands(streaming) else "the stream has no full backup to go on"
+        limiting = next((reach for reach in found if reach.span.end == uncovered.start and reach.why), None)
+        default_reason = (
+            "the binlog archiver is not making progress"
+            if still_open and _is_stalled(streaming)
+            else "no full backup precedes the archived binlog"
         )
-        why, mend = (because.why, because.mend) if because is not None else (stands, "")
-        gaps.append(Gap(hole.start, None if lasts else hole.end, why, mend))
+        why, mend = (limiting.why, limiting.mend) if limiting is not None else (default_reason, "")
+        gaps.append(Gap(uncovered.start, None if still_open else uncovered.end, why, mend))
     return tuple(gaps)
 
 
-def _stands(streaming: Optional[Streaming]) -> bool:
+def _is_stalled(streaming: Optional[Streaming]) -> bool:
     return streaming is None or streaming.behind_s > ALLOWED_S
 
 
-# --- the promise -----------------------------------------------------------------------------------------------------
-def _promise(
+# --- the PITR window -------------------------------------------------------------------------------------------------
+def _pitr_window(
     days: float, first: Optional[float], gaps: Sequence[Gap], streaming: Optional[Streaming], now: float
 ) -> Promise:
-    """Each gap breaks it from its first second until its last one is ``days`` old; so does what was before ``first``,
-    but for that nobody can do anything but wait."""
+    """Evaluate the PITR window.
+
+    A gap breaks it from the gap's start until its end is ``days`` old. The time before ``first`` is not covered either,
+    but the only remedy for that is to wait.
+    """
     if first is None:
-        return Promise(days, BROKEN, why="there is no full backup that can be restored", mend="Take a full backup now.")
+        return Promise(days, BROKEN, why="there is no restorable full backup", mend="Take a full backup now.")
     length = days * DAY
     ends = [(now if gap.end is None else gap.end) + length for gap in gaps]
-    whole = first + length
-    felt = [gap for gap, end in zip(gaps, ends) if end > now]
-    if not felt:
-        if whole > now:
-            return Promise(days, YOUNG, first, whole, f"the backups begin at {utc(first)}")
-        return Promise(days, KEPT, max((whole, *ends)))
-    since = felt[0].start
+    full_window_at = first + length
+    in_window = [gap for gap, end in zip(gaps, ends) if end > now]
+    if not in_window:
+        if full_window_at > now:
+            return Promise(days, YOUNG, first, full_window_at, f"the backups begin at {utc(first)}")
+        return Promise(days, KEPT, max((full_window_at, *ends)))
+    since = in_window[0].start
     for gap, end in reversed(list(zip(gaps, ends))):
         if gap.start < since <= end:
             since = gap.start
-    last = felt[-1]
+    last = in_window[-1]
     if last.mend:
         return Promise(days, BROKEN, since, None, last.why, last.mend)
     if last.end is not None:
-        until = max(whole, *ends)
-        mend = f"Nobody can bring these seconds back. Without another gap the promise is kept from {utc(until)} on."
+        until = max(full_window_at, *ends)
+        mend = f"This gap cannot be closed. Without another gap, the PITR window is met again from {utc(until)}."
         return Promise(days, BROKEN, since, until, last.why, mend)
-    if _stands(streaming):
-        mend = "Let the stream run again: its journal says why it stands. If transactions are missing by then, take a"
-        return Promise(days, BROKEN, since, None, last.why, f"{mend} full backup at once.")
-    return Promise(days, BROKEN, since, None, last.why, "Take a full backup now: the stream goes on from it.")
+    if _is_stalled(streaming):
+        mend = "Get the binlog archiver running again: journalctl -u lossless-mysql-ha-stream shows why it stopped."
+        return Promise(
+            days, BROKEN, since, None, last.why, f"{mend} If transactions are missing by then, take a full backup now."
+        )
+    return Promise(days, BROKEN, since, None, last.why, "Take a full backup now: PITR is possible again from it.")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What lies in a repository, as values. Pure: ``reading`` fills them."""
+"""The contents of a repository as plain values. Pure: the repository reader fills them in."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ from .manifest import Manifest, Proof
 from .schedule import Failed
 
 PASS = "pass"
-"""The verdict of a restore that worked."""
+"""The verdict of a successful restore verification."""
 
 
 @dataclasses.dataclass(frozen=True)
 class Damage:
-    """A part that cannot be read, by its path in the repository. The others are read all the same."""
+    """An unreadable part of the repository, by its relative path. The other parts are still read."""
 
     part: str
     code: str
@@ -27,7 +27,7 @@ class Damage:
 
 @dataclasses.dataclass(frozen=True)
 class Full:
-    """A full backup that is complete. ``problem``: why nobody can restore it all the same, or empty."""
+    """A completed full backup. ``problem``: why it cannot be restored nevertheless, or empty."""
 
     manifest: Manifest
     proofs: tuple[Proof, ...] = ()
@@ -39,14 +39,14 @@ class Full:
 
     @property
     def proven_at(self) -> Optional[float]:
-        """When it was last restored; None if that never was tried, or failed at the last try."""
+        """Return when it last passed restore verification; None if it was never tried or the last attempt failed."""
         last = max((proof for proof in self.proofs if proof.tried), key=lambda proof: proof.at, default=None)
         return last.at if last is not None and last.verdict == PASS else None
 
 
 @dataclasses.dataclass(frozen=True)
 class Gone:
-    """A full backup that retention removed, and the seconds that could be restored from it until then."""
+    """A full backup that retention removed, and the time range that could be restored from it until then."""
 
     name: str
     at: float
@@ -56,11 +56,12 @@ class Gone:
 
 @dataclasses.dataclass(frozen=True)
 class Status:
-    """What the stream last said of itself. ``durable``: what it has; ``at``: seconds since the epoch.
+    """The last status of the binlog archiver. ``durable``: the GTIDs on disk; ``at``: Unix time of the status.
 
-    ``durable_at``: when the last transaction of these was committed, microseconds since the epoch. ``lag_s``: at
-    ``at``, everything that had been committed so long before was there; None: not known. ``previous``: what the log
-    held before the open file; None: it does not say so. ``position``: bytes of that file that are here.
+    :param durable_at: commit time of the last durable transaction, in microseconds since the epoch.
+    :param lag_s: at ``at``, everything committed at least this long before was archived; None if unknown.
+    :param previous: the Previous_gtids of the open file; None if not reported.
+    :param position: bytes of the open file that have been received.
     """
 
     at: float
@@ -77,19 +78,19 @@ class Status:
 
     @property
     def through(self) -> float:
-        """Up to when everything is there, seconds since the epoch."""
+        """Return the Unix time up to which the archived binlog is complete."""
         known = self.durable_at / 1e6
         return known if self.lag_s is None else max(known, self.at - self.lag_s)
 
 
 @dataclasses.dataclass(frozen=True)
 class Offsite:
-    """What the last run of the copy off-site said. Times are seconds since the epoch.
+    """The status written by the last off-site copy. Times are Unix times.
 
-    :param whole_at: when everything that has to be there last was; None: it never was.
-    :param through: up to when everything can be restored from there alone; 0: nothing can.
-    :param behind: so many files of the stream and full backups are here, and not there yet.
-    :param trouble: what was wrong, or empty.
+    :param whole_at: when the off-site copy was last complete; None if it never was.
+    :param through: the latest time that can be restored from the off-site copy alone; 0 if none.
+    :param behind: the number of archived binlog files and full backups that are not off-site yet.
+    :param trouble: the error, or empty.
     """
 
     at: float
@@ -101,11 +102,11 @@ class Offsite:
 
 @dataclasses.dataclass(frozen=True)
 class Contents:
-    """A repository at one moment.
+    """A snapshot of a repository.
 
-    :param absent: files of the stream, as (epoch, stored name), that the index has and the disk has not.
-    :param failed: schedules whose last full backup was not taken.
-    :param offsite: None: it is copied nowhere.
+    :param absent: archived binlog files, as (epoch, stored name), that are in the index but not on disk.
+    :param failed: schedules whose last full backup failed.
+    :param offsite: None if there is no off-site copy.
     """
 
     cluster: str
@@ -124,14 +125,14 @@ class Contents:
 
     @property
     def removed(self) -> frozenset[tuple[str, str]]:
-        """Files of the stream that retention removed, as (epoch, the source's name)."""
+        """Return the binlog files that retention removed, as (epoch, name on the source)."""
         return frozenset((entry.epoch, entry.file) for entry in self.entries if isinstance(entry, Removed))
 
 
 def live(entries: Iterable[Entry]) -> tuple[Entry, ...]:
-    """An index without the files that were removed, but for the last one with transactions: what is kept goes on there.
+    """Drop removed files from an index, except the last one with transactions, where the retained binlog starts.
 
-    So an index of many years takes no more memory than what is there.
+    This keeps the memory for an index of many years proportional to the files that exist.
     """
     found: dict[tuple[str, str], Union[Epoch, Closed]] = {}
     last: Optional[Removed] = None
@@ -139,15 +140,15 @@ def live(entries: Iterable[Entry]) -> tuple[Entry, ...]:
         if isinstance(entry, Epoch):
             found[entry.name, ""] = entry
             continue
-        place = entry.epoch, entry.file
+        key = entry.epoch, entry.file
         if isinstance(entry, Closed):
-            found[place] = entry
+            found[key] = entry
             continue
-        going = found.get(place)
-        if not isinstance(going, Closed) or (last is not None and place == (last.epoch, last.file)):
+        removed_file = found.get(key)
+        if not isinstance(removed_file, Closed) or (last is not None and key == (last.epoch, last.file)):
             continue
-        if not going.gtids:
-            del found[place]
+        if not removed_file.gtids:
+            del found[key]
             continue
         if last is not None:
             del found[last.epoch, last.file]

@@ -1,13 +1,15 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Gives what is finished to the user who removes: whoever wrote it cannot change it any more, nor take it away.
+"""The ownership transfer service: hands finished backups over to the retention user.
 
-``python3 -m ...module_utils.backup.custody --config PATH --writer USER --readers GROUP``
+After the transfer, the user who wrote a backup can neither modify nor delete it. The unit lossless-mysql-ha-custody
+runs ``python3 -m ...module_utils.backup.custody --config PATH --writer USER --readers GROUP``.
 
-Three users share a repository. Its directories belong to the remover. The writer's group may make files in them, and by
-the sticky bit nobody but the remover takes away what is another's. Readers come in by the group of the whole.
+Three users share a repository. Its directories belong to the retention user. The writer's group may create files in
+them, and the sticky bit lets only the retention user delete another user's files. Readers get access through the group
+of the repository.
 
-This process runs as the remover, and may change owners (CAP_CHOWN): no other right is needed, for what is one's own one
-may open. It touches only what belongs to the writer, by handles and not by names, and follows no link.
+This process runs as the retention user with CAP_CHOWN. It needs no other privilege, because it can open what it owns.
+It touches only the writer's files, uses file descriptors instead of paths, and follows no symlinks.
 """
 
 from __future__ import annotations
@@ -33,169 +35,171 @@ from .manifest import MANIFEST, PROOFS
 from .reading import GONE, INDEX, LEAVING
 from .repository import FULL, IDENTITY, STREAM, Repository
 
-EVERY = 1.0
-_LATER = 300.0
-"""Seconds after which is tried again what could not be had."""
-_DEEPEST = 8
-"""Directories in one another; a backup has three."""
+POLL_INTERVAL = 1.0
+_RETRY_AFTER = 300.0
+"""Seconds before a failed transfer is retried."""
+_MAX_DEPTH = 8
+"""Maximum directory depth; a backup has three levels."""
 
 Say = Callable[[str], None]
 
 
-class _NotYet(Exception):
-    """Somebody writes to it."""
+class _StillOpen(Exception):
+    """The file is still open for writing."""
 
 
 class Custody:
-    """Of one repository. For one thread."""
+    """Ownership transfer for one repository. Not thread-safe."""
 
-    def __init__(self, directory: str, cluster: str, writer: int, writers: int, readers: int, say: Say) -> None:
-        """Make the repository, or take over one that the writer had for himself.
+    def __init__(self, directory: str, cluster: str, writer: int, writers: int, readers: int, log: Say) -> None:
+        """Create the repository, or take over one that the writer owned alone.
 
-        :param writer: the user who writes; ``writers``: his group, ``readers``: that of everybody who may read.
-        :raises OSError: ; HaError as ``Repository.open``.
+        :param writer: the UID of the writer; ``writers``: its group; ``readers``: the group with read access.
+        :raises OSError: also HaError, as ``Repository.open``.
         """
         self._writer = writer
         self._writers = writers
         self._readers = readers
-        self._say = say
-        self._later: dict[str, float] = {}
-        self._read = 0
-        self._owed: list[tuple[str, str]] = []
+        self._log = log
+        self._retry_at: dict[str, float] = {}
+        self._index_offset = 0
+        self._pending: list[tuple[str, str]] = []
         identity = os.path.join(directory, IDENTITY)
         if os.path.exists(identity):
-            self._give(identity, readers, 0o640)
+            self._set_owner_of_path(identity, readers, 0o640)
         self._repository = Repository.open(directory, cluster, create=True)
-        self._give(identity, readers, 0o640)
+        self._set_owner_of_path(identity, readers, 0o640)
         self._share()
 
     def _share(self) -> None:
-        """What more than one user writes to: the locks, and the index, to which retention appends, too."""
+        """Make shared files group-writable: the locks, and the index, to which retention also appends."""
         top = self._repository.directory
-        for half in (STREAM, FULL):
-            self._give(os.path.join(top, half), self._writers, 0o1775)
+        for area in (STREAM, FULL):
+            self._set_owner_of_path(os.path.join(top, area), self._writers, 0o1775)
         for path in (os.path.join(STREAM, "lock"), os.path.join(FULL, "lock"), os.path.join(STREAM, INDEX)):
-            self._give(_made(os.path.join(top, path)), self._writers, 0o664)
-        self._give(_made(os.path.join(top, FULL, GONE)), self._readers, 0o640)
+            self._set_owner_of_path(_ensure_file(os.path.join(top, path)), self._writers, 0o664)
+        self._set_owner_of_path(_ensure_file(os.path.join(top, FULL, GONE)), self._readers, 0o640)
 
-    def look(self) -> None:
-        """Take what was finished since the last time.
+    def poll(self) -> None:
+        """Take ownership of everything that was finished since the last call.
 
         :raises OSError: a directory of the repository cannot be read.
         """
-        self._owed = [names for names in [*self._owed, *self._closed()] if not self._take(STREAM, *names)]
+        self._pending = [
+            names for names in [*self._pending, *self._new_closed_files()] if not self._transfer(STREAM, *names)
+        ]
         full = self._repository.full
         for name in os.listdir(full):
             path = os.path.join(full, name)
             if name.endswith(PROOFS):
-                # Who restores writes on in it, also where it was brought back from off-site.
-                with self._telling(path):
-                    self._give(path, self._writers, 0o664)
+                # Restore verification keeps appending to it, also after a download from off-site.
+                with self._logging_errors(path):
+                    self._set_owner_of_path(path, self._writers, 0o664)
                 continue
             marker = path if name.endswith(LEAVING) else os.path.join(path, MANIFEST)
             try:
-                if os.lstat(marker).st_uid == self._writer and time.monotonic() >= self._later.get(path, 0.0):
-                    self._take(FULL, name)
+                if os.lstat(marker).st_uid == self._writer and time.monotonic() >= self._retry_at.get(path, 0.0):
+                    self._transfer(FULL, name)
             except PermissionError:
                 self._unlock(path)
             except OSError:
-                pass  # it is no backup, or none yet
+                pass  # not a backup, or not complete yet
 
     def _unlock(self, path: str) -> None:
-        """One that was begun when its writer had the repository for himself: the next look sees what is in it."""
-        with self._telling(path), _held(path, None, os.O_DIRECTORY) as handle:
-            about = os.fstat(handle)
-            self._own(handle, path, about.st_gid, 0o755)
-            os.chown(_again(handle), about.st_uid, about.st_gid)
+        """Make a backup directory readable that was created before the repository was shared, for the next poll."""
+        with self._logging_errors(path), _open_path(path, None, os.O_DIRECTORY) as handle:
+            info = os.fstat(handle)
+            self._set_owner(handle, path, info.st_gid, 0o755)
+            os.chown(_descriptor_path(handle), info.st_uid, info.st_gid)
 
-    def _closed(self) -> Iterator[tuple[str, str]]:
-        """Files of the stream that the index has got since the last time. Epochs are shared at once."""
+    def _new_closed_files(self) -> Iterator[tuple[str, str]]:
+        """Yield the binlog files added to the index since the last call. Share new epoch directories immediately."""
         path = os.path.join(self._repository.stream, INDEX)
-        if os.path.getsize(path) < self._read:
-            self._read = 0
+        if os.path.getsize(path) < self._index_offset:
+            self._index_offset = 0
         with open(path, "rb") as lines:
-            lines.seek(self._read)
+            lines.seek(self._index_offset)
             for line in lines:
                 if not line.endswith(b"\n"):
                     return
-                self._read += len(line)
+                self._index_offset += len(line)
                 epoch, file = _names(line)
                 if file:
                     yield epoch, file
                 elif epoch:
                     path = os.path.join(self._repository.stream, epoch)
-                    with self._telling(path):
-                        self._give(path, self._writers, 0o1775)
+                    with self._logging_errors(path):
+                        self._set_owner_of_path(path, self._writers, 0o1775)
 
-    def _take(self, *names: str) -> bool:
-        """A file, or a directory with all that is in it. What cannot be had keeps nothing else from being had.
+    def _transfer(self, *names: str) -> bool:
+        """Take ownership of a file or a directory tree. A failure does not block other transfers.
 
-        :returns: whether that is settled.
+        :returns: False if a file is still open for writing and the transfer must be retried.
         """
         top = self._repository.directory
-        with self._telling(os.path.join(top, *names)), contextlib.ExitStack() as held:
-            directory = held.enter_context(_held(top, None))
+        with self._logging_errors(os.path.join(top, *names)), contextlib.ExitStack() as held:
+            directory = held.enter_context(_open_path(top, None))
             for name in names[:-1]:
-                directory = held.enter_context(_held(name, directory))
+                directory = held.enter_context(_open_path(name, directory))
             try:
-                self._tree(names[-1], directory, 0)
-            except _NotYet:
+                self._transfer_tree(names[-1], directory, 0)
+            except _StillOpen:
                 return False
         return True
 
     @contextlib.contextmanager
-    def _telling(self, path: str) -> Iterator[None]:
+    def _logging_errors(self, path: str) -> Iterator[None]:
         try:
             yield
         except FileNotFoundError:
-            pass  # retention was there
+            pass  # removed by retention
         except OSError as error:
-            if path not in self._later:
-                self._say(f"{path} stays its owner's: {error.filename or 'it'} {error.strerror}")
-            self._later[path] = time.monotonic() + _LATER
+            if path not in self._retry_at:
+                self._log(f"cannot take ownership of {path}: {error.filename or 'it'} {error.strerror}")
+            self._retry_at[path] = time.monotonic() + _RETRY_AFTER
 
-    def _tree(self, name: str, directory: int, depth: int) -> None:
-        with _held(name, directory) as handle:
-            about = os.fstat(handle)
-            if not stat.S_ISDIR(about.st_mode):
-                self._own(handle, name, self._readers, about.st_mode & 0o600 | 0o040)
-                if _is_written(handle):
-                    if about.st_uid == self._writer:
-                        os.chmod(_again(handle), stat.S_IMODE(about.st_mode))
-                        os.chown(_again(handle), about.st_uid, about.st_gid)
-                    raise _NotYet
+    def _transfer_tree(self, name: str, directory: int, depth: int) -> None:
+        with _open_path(name, directory) as handle:
+            info = os.fstat(handle)
+            if not stat.S_ISDIR(info.st_mode):
+                self._set_owner(handle, name, self._readers, info.st_mode & 0o600 | 0o040)
+                if _is_open_for_writing(handle):
+                    if info.st_uid == self._writer:
+                        os.chmod(_descriptor_path(handle), stat.S_IMODE(info.st_mode))
+                        os.chown(_descriptor_path(handle), info.st_uid, info.st_gid)
+                    raise _StillOpen
                 return
-            if depth == _DEEPEST:
-                raise OSError(errno.ELOOP, "lies too deep", name)
-            # First, so that nobody puts anything in while we look.
-            self._own(handle, name, self._readers, 0o750)
-            inside = os.open(_again(handle), os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
+            if depth == _MAX_DEPTH:
+                raise OSError(errno.ELOOP, "is nested too deeply", name)
+            # Take the directory first, so that the writer cannot add files during the walk.
+            self._set_owner(handle, name, self._readers, 0o750)
+            inside = os.open(_descriptor_path(handle), os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
             try:
-                # The manifest last: once it is ours, all is.
+                # The manifest comes last: its owner shows that the transfer is complete.
                 for each in sorted(os.listdir(inside), key=MANIFEST.__eq__):
-                    self._tree(each, inside, depth + 1)
+                    self._transfer_tree(each, inside, depth + 1)
             finally:
                 os.close(inside)
 
-    def _give(self, path: str, group: int, mode: int) -> None:
-        with _held(path, None, os.O_DIRECTORY if mode & stat.S_ISVTX else 0) as handle:
-            self._own(handle, path, group, mode)
+    def _set_owner_of_path(self, path: str, group: int, mode: int) -> None:
+        with _open_path(path, None, os.O_DIRECTORY if mode & stat.S_ISVTX else 0) as handle:
+            self._set_owner(handle, path, group, mode)
 
-    def _own(self, handle: int, name: str, group: int, mode: int) -> None:
-        """:raises OSError: it is no file or directory of the writer's."""
-        about, ours = os.fstat(handle), os.geteuid()
-        plain = stat.S_ISREG(about.st_mode) and about.st_nlink == 1
-        if about.st_uid not in (self._writer, ours) or not (plain or stat.S_ISDIR(about.st_mode)):
-            raise OSError(errno.EPERM, "is not a file of the writer's alone", name)
-        if (about.st_uid, about.st_gid) != (ours, group):
-            os.chown(_again(handle), ours, group)
-        if stat.S_IMODE(about.st_mode) != mode:
-            os.chmod(_again(handle), mode)
+    def _set_owner(self, handle: int, name: str, group: int, mode: int) -> None:
+        """:raises OSError: it is not a directory or a singly linked regular file of the writer."""
+        info, ours = os.fstat(handle), os.geteuid()
+        plain = stat.S_ISREG(info.st_mode) and info.st_nlink == 1
+        if info.st_uid not in (self._writer, ours) or not (plain or stat.S_ISDIR(info.st_mode)):
+            raise OSError(errno.EPERM, "is not a regular file of the writer with a single link", name)
+        if (info.st_uid, info.st_gid) != (ours, group):
+            os.chown(_descriptor_path(handle), ours, group)
+        if stat.S_IMODE(info.st_mode) != mode:
+            os.chmod(_descriptor_path(handle), mode)
 
 
 @contextlib.contextmanager
-def _held(name: str, directory: Optional[int], flags: int = 0) -> Iterator[int]:
-    """That very thing, and not what a link leads to; it need not be readable."""
+def _open_path(name: str, directory: Optional[int], flags: int = 0) -> Iterator[int]:
+    """Open a path with O_PATH, without following a symlink. It need not be readable."""
     handle = os.open(name, flags | os.O_PATH | os.O_NOFOLLOW | os.O_CLOEXEC, dir_fd=directory)
     try:
         yield handle
@@ -203,15 +207,17 @@ def _held(name: str, directory: Optional[int], flags: int = 0) -> Iterator[int]:
         os.close(handle)
 
 
-def _again(handle: int) -> str:
-    """A name that means what is held, whatever became of its own."""
+def _descriptor_path(handle: int) -> str:
+    """Return a path that refers to the open descriptor, even if the file was renamed."""
     return f"/proc/self/fd/{handle}"
 
 
-def _is_written(handle: int) -> bool:
-    """Whether somebody opened it for writing while he was allowed to, and could write on. Where the file system has no
-    leases (NFS), nobody can know."""
-    reader = os.open(_again(handle), os.O_RDONLY | os.O_CLOEXEC)
+def _is_open_for_writing(handle: int) -> bool:
+    """Return whether a process still has the file open for writing.
+
+    This cannot be detected on file systems without leases (NFS).
+    """
+    reader = os.open(_descriptor_path(handle), os.O_RDONLY | os.O_CLOEXEC)
     try:
         fcntl.fcntl(reader, fcntl.F_SETLEASE, fcntl.F_RDLCK)
     except OSError as error:
@@ -221,19 +227,23 @@ def _is_written(handle: int) -> bool:
     return False
 
 
-def _made(path: str) -> str:
+def _ensure_file(path: str) -> str:
     with contextlib.suppress(FileExistsError):
         os.close(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600))
     return path
 
 
 def _names(line: bytes) -> tuple[str, str]:
-    """Of a line of the index: the epoch, and the file that was closed, or none. The writer may have written anything:
-    what would lead elsewhere is nothing."""
+    """Return the epoch and the closed file (or "") of an index line.
+
+    The writer is not trusted: names that would lead outside the directory are ignored.
+    """
     try:
-        said = json.loads(line)
-        kind = said["kind"]
-        found = {"epoch": (said.get("name"), ""), "closed": (said.get("epoch"), said.get("stored"))}.get(kind, ("", ""))
+        entry = json.loads(line)
+        kind = entry["kind"]
+        found = {"epoch": (entry.get("name"), ""), "closed": (entry.get("epoch"), entry.get("stored"))}.get(
+            kind, ("", "")
+        )
     except (ValueError, TypeError, KeyError, AttributeError):
         return "", ""
     if not all(isinstance(name, str) and name not in (".", "..") and not set(name) & {"/", "\0"} for name in found):
@@ -241,32 +251,35 @@ def _names(line: bytes) -> tuple[str, str]:
     return str(found[0]), str(found[1]) if found[0] else ""
 
 
-def _say(text: str) -> None:
+def _log(text: str) -> None:
     sys.stderr.write(" ".join(text.split()) + "\n")
     sys.stderr.flush()
 
 
 def main(arguments: Optional[Sequence[str]] = None) -> int:
-    parser = argparse.ArgumentParser(prog="mysql-ha-custody", description="Keeps finished backups from their writer.")
+    parser = argparse.ArgumentParser(
+        prog="mysql-ha-custody",
+        description="Take ownership of finished backups, so that the writer cannot change them.",
+    )
     parser.add_argument("--config", default=settings.PATH, help=f"the configuration file (default {settings.PATH})")
-    parser.add_argument("--writer", required=True, help="the user who writes, whose group has the same name")
-    parser.add_argument("--readers", required=True, help="the group of everybody who reads")
+    parser.add_argument("--writer", required=True, help="the user that writes backups; its group has the same name")
+    parser.add_argument("--readers", required=True, help="the group that may read backups")
     options = parser.parse_args(arguments)
-    ended = threading.Event()
+    stop = threading.Event()
     for number in (signal.SIGTERM, signal.SIGINT):
-        signal.signal(number, lambda _number, _frame: ended.set())
-    # Sent when somebody wants to write to a file in the moment in which we ask whether somebody does.
+        signal.signal(number, lambda _number, _frame: stop.set())
+    # The kernel sends SIGIO if a process opens a file for writing while we hold the probing lease on it.
     signal.signal(signal.SIGIO, signal.SIG_IGN)
     try:
         config = settings.load(options.config)
         writer, groups = pwd.getpwnam(options.writer).pw_uid, (options.writer, options.readers)
         writers, readers = (grp.getgrnam(group).gr_gid for group in groups)
-        custody = Custody(config.directory, config.cluster, writer, writers, readers, _say)
-        while not ended.is_set():
-            custody.look()
-            ended.wait(EVERY)
+        custody = Custody(config.directory, config.cluster, writer, writers, readers, _log)
+        while not stop.is_set():
+            custody.poll()
+            stop.wait(POLL_INTERVAL)
     except (HaError, OSError, KeyError) as error:
-        _say(str(error))
+        _log(str(error))
         return 78 if isinstance(error, HaError) and error.code.startswith("config_") else 1
     return 0
 

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What the stream has kept, as the lines of ``stream/index.jsonl``. Pure: lines in, values out.
+"""The index of the archived binlog: the lines of ``stream/index.jsonl``. Pure: lines in, values out.
 
-Each line holds the SHA-256 of the one before it, so that none can be changed, lost or put in without being noticed.
-Three kinds of lines: an epoch began, a file was closed, a file was removed by retention.
+Each line contains the SHA-256 of the previous one, so a changed, lost or inserted line is detected. There are three
+kinds of lines: an epoch started, a file was closed, a file was removed by retention.
 """
 
 from __future__ import annotations
@@ -16,21 +16,22 @@ from ..errors import HaError
 from ..gtid import EMPTY, GtidSet
 
 START, FAILOVER, GAP, RESET = "start", "failover", "gap", "reset"
-"""Why an epoch began: the first one; another server is primary; something was purged before we had it; the source has
-another log than the one that we know."""
+"""Why an epoch started: it is the first; another server became primary; transactions were purged before they were
+archived; the source's binlog is not the one archived so far.
+"""
 
 
 @dataclasses.dataclass(frozen=True)
 class Epoch:
-    """One source, one unbroken run of its binary log.
+    """One uninterrupted run of one source's binlog. The field names are keys in the index.
 
     :param name: its directory in ``stream/``.
-    :param missing: transactions that nobody can give us any more: no second after them and before the next full backup
-        can be restored.
-    :param alone: transactions that we have and this source never got: a dead primary's, acknowledged by nobody.
-    :param unlogged: transactions that this source got by a clone or a dump. They came before each of its files, and
-        none of these says so.
-    :param at: seconds since the epoch.
+    :param missing: transactions that no server can supply any more. No point in time between them and the next full
+        backup can be restored.
+    :param alone: archived transactions that this source never received: unacknowledged transactions of an old primary.
+    :param unlogged: transactions that this source got from a clone or a dump. They precede all its binlog files but are
+        not in their Previous_gtids.
+    :param at: Unix time.
     """
 
     name: str
@@ -45,12 +46,12 @@ class Epoch:
 
 @dataclasses.dataclass(frozen=True)
 class Closed:
-    """A file that the source has closed, and we have whole.
+    """A binlog file that the source has closed and that is completely archived.
 
-    :param file: its name there; ``stored``: its name here, with the endings of what was done to it (.zst, .enc).
-    :param size: of the source's file, ``sha256`` of its bytes; ``stored_sha256``: of what lies here.
-    :param previous: what the source had before it; ``gtids``: the transactions that are in it.
-    :param first: when its first transaction was committed, ``last`` its last one: microseconds since the epoch, 0 where
+    :param file: its name on the source; ``stored``: its name in the repository, with any suffixes (.zst, .enc).
+    :param size: the size of the source's file; ``sha256``: its checksum; ``stored_sha256``: that of the stored file.
+    :param previous: the GTIDs executed before it; ``gtids``: the transactions in it.
+    :param first: commit time of its first transaction, ``last`` of its last one, in microseconds since the epoch; 0 if
         it has none.
     """
 
@@ -69,7 +70,7 @@ class Closed:
 
 @dataclasses.dataclass(frozen=True)
 class Removed:
-    """A file that no backup that is kept needs any more."""
+    """A binlog file that no retained backup needs any more."""
 
     epoch: str
     file: str
@@ -83,26 +84,27 @@ _SETS = frozenset({"missing", "alone", "unlogged", "previous", "gtids"})
 
 
 def digest(line: str) -> str:
-    """What the next line says of this one."""
+    """Return the checksum of a line, as recorded in the next one."""
     return hashlib.sha256(line.encode()).hexdigest()
 
 
 def line(entry: Entry, before: str) -> str:
-    """An entry as a line, without its end. ``before``: the digest of the line before it, empty for the first."""
+    """Format an entry as a line without a newline. ``before``: the previous line's checksum, empty for the first."""
     values = {name: str(value) if name in _SETS else value for name, value in vars(entry).items()}
     return json.dumps({"kind": _NAMES[type(entry)], **values, "before": before}, ensure_ascii=False)
 
 
 def entries(lines: Iterable[str]) -> Iterator[Entry]:
-    """
-    :raises HaError: ``index_broken``, with the number of the first line that is not what was written.
+    """Parse index lines and verify their checksum chain.
+
+    :raises HaError: ``index_broken``, with the number of the first invalid line.
     """
     before = ""
     for number, text in enumerate(lines, 1):
         try:
             found = json.loads(text)
             if found.pop("before") != before:
-                raise ValueError("the line before it is not the one that was there")
+                raise ValueError("the checksum of the previous line does not match")
             kind = _KINDS[found.pop("kind")]
             known = {field.name for field in dataclasses.fields(kind)}
             values = {key: GtidSet.parse(value) if key in _SETS else value for key, value in found.items()}
@@ -110,8 +112,8 @@ def entries(lines: Iterable[str]) -> Iterator[Entry]:
         except (ValueError, TypeError, KeyError, AttributeError, HaError) as error:
             raise HaError(
                 "index_broken",
-                f"line {number} of the stream's index: {getattr(error, 'message', None) or error}",
+                f"line {number} of the binlog index: {getattr(error, 'message', None) or error}",
                 evidence={"line": number},
-                next_step="Restore that file from the off-site copy. What it says of later files is not to be trusted.",
+                next_step="Restore the index from the off-site copy. Its later entries cannot be trusted.",
             ) from error
         before = digest(text)

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The stream's index on disk, to which two may write: the stream, and retention beside it.
+"""Append to the binlog index, which has two writers: the binlog archiver and retention.
 
-Each line holds the digest of the one before. So whoever appends locks the file, reads its last line, and appends; he
-keeps neither an open handle nor a digest from one time to the next.
+Each line contains the checksum of the previous one. So a writer locks the file, reads the last line and appends. It
+keeps neither an open file nor a checksum between appends.
 """
 
 from __future__ import annotations
@@ -19,9 +19,9 @@ from .repository import Repository
 
 
 def append(repository: Repository, entries: Iterable[index.Entry]) -> None:
-    """Append lines, which are on disk when this returns. Waits for another one who appends: that takes milliseconds.
+    """Append entries and sync them to disk. Waits for a concurrent append, which takes milliseconds.
 
-    :raises HaError: ``index_unwritable``: none of them is there.
+    :raises HaError: ``index_unwritable``; none of the entries was appended.
     """
     path = os.path.join(repository.stream, INDEX)
     try:
@@ -29,7 +29,7 @@ def append(repository: Repository, entries: Iterable[index.Entry]) -> None:
         try:
             fcntl.flock(handle, fcntl.LOCK_EX)
             file = durable_file.DurableFile(handle)
-            before = _last(handle)
+            before = _last_digest(handle)
             lines = []
             for entry in entries:
                 lines.append(index.line(entry, before))
@@ -43,20 +43,20 @@ def append(repository: Repository, entries: Iterable[index.Entry]) -> None:
             "index_unwritable",
             f"{path}: {error.strerror}",
             evidence={"path": path},
-            next_step="Make room on the backup host, or mend the owner of that file; then run it again.",
+            next_step="Free up disk space on the backup host, or correct the owner of that file, then run it again.",
         ) from error
 
 
-def _last(handle: int) -> str:
-    """The digest of the last whole line; empty where there is none."""
+def _last_digest(handle: int) -> str:
+    """Return the checksum of the last complete line, or "" if there is none."""
     end = os.fstat(handle).st_size
     size = 4096
     while True:
         begin = max(end - size, 0)
-        whole, newline, _torn = os.pread(handle, end - begin, begin).rpartition(b"\n")
+        complete, newline, _torn = os.pread(handle, end - begin, begin).rpartition(b"\n")
         if not newline:
             if begin == 0:
                 return ""
-        elif b"\n" in whole or begin == 0:
-            return index.digest(whole.rpartition(b"\n")[2].decode())
+        elif b"\n" in complete or begin == 0:
+            return index.digest(complete.rpartition(b"\n")[2].decode())
         size *= 4

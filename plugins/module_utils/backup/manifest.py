@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""A full backup, as its ``manifest.json`` says it. Pure: texts in, values out.
+"""The ``manifest.json`` of a full backup. Pure: text in, values out.
 
-The manifest is written last, and names every file with its digest: a directory without one is no backup. Whether the
-backup was ever restored stands beside that directory, in ``NAME.proofs.jsonl``, a line for each try.
+The manifest is written last and lists every file with its checksum; a directory without one is not a backup. Restore
+verifications are recorded next to that directory in ``NAME.proofs.jsonl``, one line per attempt.
 """
 
 from __future__ import annotations
@@ -27,12 +27,12 @@ SETTINGS = (
     "innodb_data_file_path",
     "lower_case_table_names",
 )
-"""Of the source, which a server that is to hold its data needs as well."""
+"""Variables of the source that a server needs in order to hold its data."""
 
 
 @dataclasses.dataclass(frozen=True)
 class File:
-    """One file of a backup, by its path in the backup's directory."""
+    """One file of a backup, by its path relative to the backup's directory."""
 
     path: str
     size: int
@@ -41,7 +41,7 @@ class File:
 
 @dataclasses.dataclass(frozen=True)
 class Table:
-    """What a table held in the snapshot. ``checksum``: empty where it was not asked for."""
+    """A table as of the snapshot. ``checksum``: empty if checksums were not requested."""
 
     schema: str
     table: str
@@ -54,12 +54,12 @@ class Manifest:
     """One full backup.
 
     :param name: its directory in ``full/``, for example 20261223T011500Z-clone.
-    :param gtids: the transactions in it, exactly; the stream has what came after them.
-    :param source: the server that it was taken from, by name; ``server_uuid`` and ``server_version`` are that server's.
-    :param started_at: seconds since the epoch, as ``finished_at``.
-    :param size: bytes that it takes; ``data_size``: bytes of the data, before they were compressed.
-    :param settings: variables of the source in which a server that is to hold the data has to be like it.
-    :param source_size: bytes that the data took on the source, with their indexes; 0: not known.
+    :param gtids: exactly the transactions that it contains; later ones are in the archived binlog.
+    :param source: the name of the server that was backed up; ``server_uuid`` and ``server_version`` are that server's.
+    :param started_at: Unix time, like ``finished_at``.
+    :param size: stored size in bytes; ``data_size``: size before compression.
+    :param settings: variables of the source that must match on a server that restores the backup.
+    :param source_size: size of the data on the source in bytes, including indexes; 0 if unknown.
     """
 
     name: str
@@ -84,9 +84,10 @@ class Manifest:
 
 @dataclasses.dataclass(frozen=True)
 class Proof:
-    """One try to restore a backup. ``verdict``: pass, or what was wrong; ``gtids``: up to where it was restored.
+    """One restore verification of a backup.
 
-    ``tried``: the verdict is on the backup, and not on what was in the way of trying it.
+    ``verdict``: pass, or what was wrong; ``gtids``: the point that was restored; ``tried``: the verdict is about the
+    backup itself, not about something that prevented the attempt.
     """
 
     at: float
@@ -108,7 +109,7 @@ def parse(found: str) -> Manifest:
         values: dict[str, Any] = json.loads(found)
         form = int(values.pop("format"))
         if form > FORMAT:
-            raise HaError("manifest_newer", f"it has format {form}; this release reads up to {FORMAT}")
+            raise HaError("manifest_newer", f"the manifest has format {form}; this release reads up to {FORMAT}")
         known = {field.name for field in dataclasses.fields(Manifest)}
         values["gtids"] = GtidSet.parse(values["gtids"])
         values["files"] = tuple(File(**each) for each in values["files"])
@@ -119,7 +120,7 @@ def parse(found: str) -> Manifest:
 
 
 def proofs_of(name: str) -> str:
-    """The file in ``full/`` that says whether a backup was restored. It is not in the backup, which nobody changes."""
+    """Return the name of a backup's verification log in ``full/``. It is outside the backup, which is immutable."""
     return f"{name}{PROOFS}"
 
 
@@ -132,4 +133,4 @@ def proofs(lines: Iterable[str]) -> tuple[Proof, ...]:
     try:
         return tuple(Proof(**json.loads(each)) for each in lines)
     except (ValueError, TypeError) as error:
-        raise HaError("manifest_broken", f"a backup's proofs cannot be read: {error}") from error
+        raise HaError("manifest_broken", f"a backup's verification log cannot be read: {error}") from error

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Names of binary log files. Pure."""
+"""Binlog file names. Pure."""
 
 from __future__ import annotations
 
@@ -7,5 +7,5 @@ import re
 
 
 def natural(name: str) -> tuple[object, ...]:
-    """To sort file names of binary logs: after binlog.999999 comes binlog.1000000."""
+    """Return a sort key for binlog file names: binlog.1000000 comes after binlog.999999."""
     return tuple(int(part) if part.isdigit() else part for part in re.split(r"(\d+)", name))

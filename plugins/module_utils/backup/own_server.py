@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""A mysqld of this host's own, on a data directory that nobody else uses: reached by a socket alone.
+"""A temporary mysqld on this host, with a private data directory, reachable only through a Unix socket.
 
-It ends with this process, however that ends. It writes no binary log, makes no transactions and starts no replication
-and no event.
+It dies with this process, however that ends. It writes no binlog, creates no transactions, and starts neither
+replication nor the event scheduler.
 """
 
 from __future__ import annotations
@@ -20,15 +20,15 @@ from ..server.session import ConnectFailed, Login, Session
 from .programs import dies_with_us
 
 RESTART = 16
-"""How mysqld ends when its parent is to start it again, as at the end of a clone."""
-_FAST = (
+"""The exit status with which mysqld asks its parent to restart it, as at the end of a clone."""
+_NO_DURABILITY = (
     "--innodb-flush-method=nosync",
     "--loose-innodb-redo-log-capacity=8M",
     "--loose-innodb-log-file-size=4M",
     "--innodb-doublewrite=OFF",
 )
-"""Nothing counts before all of it was synced by whoever puts it away."""
-_EVERY = 0.1
+"""Durability is not needed here: the backup counts only after finalizing has synced all files."""
+_POLL_INTERVAL = 0.1
 APART = (
     "--skip-networking",
     "--loose-mysqlx=OFF",
@@ -41,24 +41,25 @@ APART = (
     "--event-scheduler=OFF",
     "--secure-file-priv=NULL",
 )
-"""Nobody reaches it from elsewhere, it reaches nobody, and nothing in the data begins by itself."""
+"""Options that isolate the server: no inbound or outbound connections, and nothing in the data starts by itself."""
 
 
 class OwnServer:
-    """``initialise``, ``start``, ``session``, ``stop``; or leave it as a context, which kills it."""
+    """Call ``initialise``, ``start``, ``session`` and ``stop``. Leaving the context kills the server."""
 
     def __init__(self, program: str, datadir: str, options: Mapping[str, str]) -> None:
-        """
+        """Prepare the server without starting it.
+
         :param program: the path of mysqld.
-        :param options: what the data need, such as innodb_page_size.
+        :param options: options that the data needs, such as innodb_page_size.
         """
         self._program = program
         self.datadir = datadir
         self._options = [f"--{name.replace('_', '-')}={value}" for name, value in options.items()]
-        # The path of a socket has 107 letters at most, and a repository may lie deep.
-        self._place = tempfile.mkdtemp(prefix="mysql-backup-")
-        self.socket = os.path.join(self._place, "s")
-        self._log = os.path.join(self._place, "log")
+        # A socket path is limited to 107 characters, and the repository's path may be long.
+        self._temp_dir = tempfile.mkdtemp(prefix="mysql-backup-")
+        self.socket = os.path.join(self._temp_dir, "s")
+        self._log = os.path.join(self._temp_dir, "log")
         self._process: Optional[subprocess.Popen[bytes]] = None
         self.starts = 0
 
@@ -69,41 +70,47 @@ class OwnServer:
         if self._process is not None and self._process.poll() is None:
             self._process.kill()
             self._process.wait()
-        shutil.rmtree(self._place, ignore_errors=True)
+        shutil.rmtree(self._temp_dir, ignore_errors=True)
 
     def initialise(self) -> None:
-        """Make an empty data directory.
+        """Create an empty data directory.
 
         :raises HaError: ``own_server_failed``.
         """
         self._run(["--initialize-insecure"])
         if self._process is None or self._process.wait() != 0:
-            raise self._failed("could not make a data directory")
+            raise self._failed("could not initialize a data directory")
 
     def start(self, *more: str) -> None:
-        """Return at once; ``session`` waits. ``more``: options."""
+        """Start mysqld with the options ``more``, without waiting; ``session`` waits."""
         self.starts += 1
         self._run(
             [
                 f"--socket={self.socket}",
-                f"--pid-file={self._place}/pid",
+                f"--pid-file={self._temp_dir}/pid",
                 *APART,
                 *more,
             ]
         )
 
     def _run(self, options: Sequence[str]) -> None:
-        own = ["--user=root"] if os.geteuid() == 0 else []
-        command = [self._program, "--no-defaults", f"--datadir={self.datadir}", f"--log-error={self._log}", *_FAST]
+        as_root = ["--user=root"] if os.geteuid() == 0 else []
+        command = [
+            self._program,
+            "--no-defaults",
+            f"--datadir={self.datadir}",
+            f"--log-error={self._log}",
+            *_NO_DURABILITY,
+        ]
         try:
-            # What it says before it has its log.
+            # For output from before mysqld opens its error log.
             with open(f"{self._log}.early", "ab") as early:
                 self._process = subprocess.Popen(
-                    [*command, *self._options, *own, *options],
+                    [*command, *self._options, *as_root, *options],
                     stdin=subprocess.DEVNULL,
                     stdout=early,
                     stderr=early,
-                    cwd=self._place,
+                    cwd=self._temp_dir,
                     env={"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "MYSQLD_PARENT_PID": str(os.getpid())},
                     preexec_fn=dies_with_us,  # noqa: PLW1509 - one call, of a library that is loaded
                 )
@@ -112,31 +119,31 @@ class OwnServer:
 
     @property
     def ended(self) -> Optional[int]:
-        """How it ended; None while it runs."""
+        """Return the exit status, or None while it runs."""
         return self._process.poll() if self._process is not None else 0
 
     def connect(self, *, within: float) -> Session:
-        """:raises ConnectFailed: it does not answer, or not yet."""
+        """:raises ConnectFailed: it does not accept connections, or not yet."""
         return Session.connect("the copy", "localhost", 0, Login("root", unix_socket=self.socket), within=within)
 
     def session(self, *, start_within: float) -> Session:
-        """A connection, as soon as it answers.
+        """Wait until the server accepts connections, and return a session.
 
         :raises HaError: ``own_server_failed``.
         """
-        ends = time.monotonic() + start_within
+        deadline = time.monotonic() + start_within
         while True:
             if self.ended is not None:
-                raise self._failed("ended instead of starting")
+                raise self._failed("exited during startup")
             try:
                 return self.connect(within=5.0)
             except ConnectFailed as error:
-                if time.monotonic() > ends:
-                    raise self._failed(f"did not answer within {start_within:g} s") from error
-            self.wait(_EVERY)
+                if time.monotonic() > deadline:
+                    raise self._failed(f"did not accept connections within {start_within:g} s") from error
+            self.wait(_POLL_INTERVAL)
 
     def wait(self, seconds: float) -> bool:
-        """Whether it ended within that time."""
+        """Wait up to ``seconds`` and return whether the server has exited."""
         if self._process is None:
             return True
         try:
@@ -146,7 +153,7 @@ class OwnServer:
         return True
 
     def stop(self, *, within: float) -> None:
-        """Shut it down: everything is in its files then.
+        """Shut the server down cleanly, so that all data is in its files.
 
         :raises HaError: ``own_server_failed``.
         """
@@ -159,15 +166,15 @@ class OwnServer:
             raise self._failed("did not shut down cleanly")
 
     def _failed(self, what: str) -> HaError:
-        said: list[str] = []
+        log_lines: list[str] = []
         for log in (f"{self._log}.early", self._log):
             with contextlib.suppress(OSError), open(log, encoding="utf-8", errors="replace") as file:
-                said += [line.strip() for line in file if "[ERROR]" in line][-3:]
+                log_lines += [line.strip() for line in file if "[ERROR]" in line][-3:]
         return HaError(
             "own_server_failed",
-            f"the mysqld of this host that takes the copy ({self._program}) {what}"
-            + (f": {' '.join(said)}" if said else ""),
-            evidence={"program": self._program, "datadir": self.datadir, "exit": self.ended, "log": said},
-            next_step="Permission denied: AppArmor or SELinux lets mysqld write to its own directories only; allow it"
-            " the repository. Otherwise see the log in the evidence.",
+            f"the temporary mysqld on this host ({self._program}) {what}"
+            + (f": {' '.join(log_lines)}" if log_lines else ""),
+            evidence={"program": self._program, "datadir": self.datadir, "exit": self.ended, "log": log_lines},
+            next_step="On 'Permission denied', allow mysqld to write to the repository in AppArmor or SELinux, which"
+            " restrict it to its own directories. Otherwise see the log in the evidence.",
         )

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Programs of this host that copies are taken, received and restored with: where they are, and how they log in."""
+"""Find the local programs for backup, binlog archiving and restore, and pass them their login."""
 
 from __future__ import annotations
 
@@ -14,25 +14,27 @@ from typing import NamedTuple
 from ..server.session import Login
 
 _PR_SET_PDEATHSIG = 1
-_PLACES = "/usr/local/bin:/usr/local/sbin:/usr/bin:/usr/sbin:/bin:/sbin"
+_STANDARD_PATH = "/usr/local/bin:/usr/local/sbin:/usr/bin:/usr/sbin:/bin:/sbin"
 _VERSION_WITHIN = 20.0
-_DUMPING = f"SET sql_mode = 0, sql_quote_show_create = 1, max_execution_time = 0, sql_select_limit = {(1 << 64) - 1}"
-"""mydumper would inherit the owner's, and write what nobody can load."""
-_IN_CHUNKS = "/*!80032 , explain_format = TRADITIONAL */"
-"""It cuts a table by the rows that EXPLAIN names. Of a tree, as MySQL 9.7 answers by itself, it takes none."""
+_DUMP_SESSION_SETTINGS = (
+    f"SET sql_mode = 0, sql_quote_show_create = 1, max_execution_time = 0, sql_select_limit = {(1 << 64) - 1}"
+)
+"""Otherwise mydumper would inherit the server's global settings and could write a dump that cannot be loaded."""
+_TRADITIONAL_EXPLAIN = "/*!80032 , explain_format = TRADITIONAL */"
+"""mydumper splits a table by EXPLAIN's row estimate, which it cannot read from the tree format (default in 9.7)."""
 
 
 class Found(NamedTuple):
-    """``path``: empty where there is none; ``version``: what it says of itself."""
+    """``path``: empty if the program is not installed; ``version``: the version that it reports."""
 
     path: str = ""
     version: str = ""
 
 
 def find(name: str) -> str:
-    """The path of a program, also where a service's PATH does not lead; empty where there is none."""
-    path = shutil.which(name, path=f"{os.environ.get('PATH', '')}:{_PLACES}") or ""
-    # mysqld looks for its plugins and messages beside the name by which it was called, and crashes on another's.
+    """Return the path of a program, or "". Standard directories outside a service's PATH are searched too."""
+    path = shutil.which(name, path=f"{os.environ.get('PATH', '')}:{_STANDARD_PATH}") or ""
+    # mysqld finds its plugins and messages relative to the path it was called by, and crashes on another build's.
     return os.path.realpath(path) if os.path.basename(path) == "mysqld" else path
 
 
@@ -41,7 +43,7 @@ def program_of(name: str, given: str) -> Found:
     if not path:
         return Found()
     try:
-        # mysqld would read the option files of a server that may be on this host, too.
+        # Without --no-defaults, mysqld would read the option files of a server on this host.
         command = [path, "--no-defaults", "--version"] if name.startswith("mysql") else [path, "--version"]
         done = subprocess.run(command, capture_output=True, text=True, timeout=_VERSION_WITHIN, check=False)
     except (OSError, subprocess.TimeoutExpired):
@@ -49,18 +51,21 @@ def program_of(name: str, given: str) -> Found:
     return Found(path, version_in(done.stdout + done.stderr))
 
 
-def version_in(said: str) -> str:
-    """``mysqldump  Ver 8.4.2 for Linux``, ``mysqldump  Ver 10.19 Distrib 10.11.14-MariaDB``, ``mydumper 0.10.0, built
-    against MySQL 10.11.14``, ``xtrabackup version 8.0.35-30 based on``."""
-    found = re.search(r"(?:Distrib|Ver|version|mydumper)\s+v?(\d+\.\d+\.\d+[\w.-]*)", said)
+def version_in(output: str) -> str:
+    """Extract the version from the output of ``--version``.
+
+    Examples: ``mysqldump  Ver 8.4.2 for Linux``, ``mysqldump  Ver 10.19 Distrib 10.11.14-MariaDB``, ``mydumper 0.10.0,
+    built against MySQL 10.11.14``, ``xtrabackup version 8.0.35-30 based on``.
+    """
+    found = re.search(r"(?:Distrib|Ver|version|mydumper)\s+v?(\d+\.\d+\.\d+[\w.-]*)", output)
     return found[1] if found else ""
 
 
 def environment() -> dict[str, str]:
-    """For a program of ours, of this process's: without what a person set for clients of their own.
+    """Return the environment for a child process, without an operator's own client settings.
 
-    What ``~/.mylogin.cnf`` says outdoes every option file, and is read in spite of ``--no-defaults``; with
-    ``AWS_CA_BUNDLE`` rclone reaches no S3 at all.
+    ``~/.mylogin.cnf`` overrides every option file and is read despite ``--no-defaults``. With ``AWS_CA_BUNDLE`` set,
+    rclone cannot reach S3 at all.
     """
     ours = {name: value for name, value in os.environ.items() if not name.startswith("MYSQL_")}
     ours.pop("AWS_CA_BUNDLE", None)
@@ -68,21 +73,21 @@ def environment() -> dict[str, str]:
 
 
 def dies_with_us() -> None:
-    """In a child, before it becomes another program."""
+    """Have the kernel kill this child when its parent dies. Call it before exec."""
     ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)
 
 
 def option_file(login: Login, host: str, port: int) -> str:
-    """For MySQL's clients, and for mydumper, which has a section of its own."""
+    """Return an option file for the MySQL clients and for mydumper, which has its own section."""
 
     def value(text: str) -> str:
-        for letter, written in (("\\", "\\\\"), ('"', '\\"'), ("\n", "\\n"), ("\r", "\\r"), ("\t", "\\t")):
-            text = text.replace(letter, written)
+        for character, escaped in (("\\", "\\\\"), ('"', '\\"'), ("\n", "\\n"), ("\r", "\\r"), ("\t", "\\t")):
+            text = text.replace(character, escaped)
         return f'"{text}"'
 
     lines = [f"user={value(login.user)}", f"password={value(login.password)}", f"host={value(host)}", f"port={port}"]
     tls = [f"ssl-ca={value(login.ca)}"] if login.ca else []
     tls += [f"ssl-cert={value(login.cert)}", f"ssl-key={value(login.key)}"] if login.cert else []
     ours = ["[mysqldump]", f"ssl-mode={'VERIFY_IDENTITY' if login.ca else 'REQUIRED'}"]
-    dumping = f"init-command={_DUMPING} {_IN_CHUNKS}"
+    dumping = f"init-command={_DUMP_SESSION_SETTINGS} {_TRADITIONAL_EXPLAIN}"
     return "\n".join(["[client]", *lines, *tls, *ours, "[mydumper]", *lines, dumping, ""])

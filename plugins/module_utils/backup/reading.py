@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Reads a repository. What is damaged is told, and does not hide the rest. It changes nothing, and takes no lock."""
+"""Read a repository without changing or locking it. A damaged part is reported and does not hide the rest."""
 
 from __future__ import annotations
 
@@ -21,18 +21,18 @@ from .repository import FULL, OFFSITE, STREAM, Repository, shared
 INDEX = "index.jsonl"
 STATUS = "status.json"
 GONE = "removed.jsonl"
-"""In ``full/``: a line for each full backup that retention removed."""
+"""In ``full/``: one line per full backup that retention removed."""
 LEAVING = ".removed"
-"""The end of a directory's name whose backup is removed, and which still has to be emptied."""
+"""Suffix of the directory of a removed backup whose files have yet to be deleted."""
 
-_CUSTODY_WITHIN = 300.0
-"""Seconds after which somebody should see why a full backup was not taken into custody."""
+_TRANSFER_TIMEOUT = 300.0
+"""Seconds after which a pending ownership transfer of a full backup is reported as a problem."""
 
 Found = TypeVar("Found")
 
 
 class Reader:
-    """Reads a repository again and again. An index that is as it was is not parsed again."""
+    """Reads a repository repeatedly. An unchanged index is not parsed again."""
 
     def __init__(self, repository: Repository) -> None:
         self._repository = repository
@@ -42,7 +42,7 @@ class Reader:
         self._damages: list[Damage] = []
 
     def read(self) -> Contents:
-        """What is there now."""
+        """Return the current contents."""
         self._damages = []
         kept = self._index()
         return Contents(
@@ -61,7 +61,7 @@ class Reader:
         return os.path.join(self._repository.directory, *parts)
 
     def _try(self, part: str, read: Callable[[str], Found]) -> Optional[Found]:
-        """What a file says; None where there is none, or where it is damaged, which is noted then."""
+        """Read one part. Return None if it does not exist, or if it is damaged, which is recorded."""
         try:
             return read(self._path(part))
         except FileNotFoundError:
@@ -69,13 +69,13 @@ class Reader:
         except HaError as error:
             self._damages.append(Damage(part, error.code, error.message, error.next_step))
         except OSError as error:
-            self._damages.append(Damage(part, "repository_unreadable", f"{part}: {error.strerror}", _LOOK))
+            self._damages.append(Damage(part, "repository_unreadable", f"{part}: {error.strerror}", _RESTORE_HINT))
         except (ValueError, TypeError, KeyError, AttributeError) as error:
-            self._damages.append(Damage(part, "repository_damaged", f"{part} is not what was written: {error}", _LOOK))
+            self._damages.append(Damage(part, "repository_damaged", f"{part} is damaged: {error}", _RESTORE_HINT))
         return None
 
     def _offsite(self) -> Optional[Offsite]:
-        """Nothing rests on it, so it is no damage where it cannot be read."""
+        """Read the off-site status. Nothing depends on it, so an unreadable one does not count as damage."""
         try:
             with open(self._path(OFFSITE, STATUS), encoding="utf-8") as file:
                 found = json.load(file)
@@ -85,9 +85,9 @@ class Reader:
         except FileNotFoundError:
             return None
         except (OSError, ValueError, TypeError, KeyError) as error:
-            return Offsite(0.0, trouble=f"what the copying host noted cannot be read: {error}")
+            return Offsite(0.0, trouble=f"the status of the off-site copy cannot be read: {error}")
 
-    # --- the stream --------------------------------------------------------------------------------------------------
+    # --- the archived binlog -----------------------------------------------------------------------------------------
     def _index(self) -> tuple[index.Entry, ...]:
         part = os.path.join(STREAM, INDEX)
         self._try(part, self._parse_index)
@@ -97,20 +97,19 @@ class Reader:
 
     def _parse_index(self, path: str) -> None:
         try:
-            about = os.stat(path)
+            info = os.stat(path)
         except FileNotFoundError:
             self._seen, self._entries, self._broken = (), (), None
             return
-        seen = (about.st_ino, about.st_size, about.st_mtime_ns)
+        seen = (info.st_ino, info.st_size, info.st_mtime_ns)
         if seen == self._seen:
             return
         self._broken = None
-        self._entries = live(self._believed(path))
+        self._entries = live(self._trusted_entries(path))
         self._seen = seen
 
-    def _believed(self, path: str) -> Iterator[index.Entry]:
-        """Up to the first line that is not what was written, and without the one before it: the chain breaks after the
-        line that was changed."""
+    def _trusted_entries(self, path: str) -> Iterator[index.Entry]:
+        """Yield the entries before the first invalid line, except the last: the chain breaks after a changed line."""
         before: Optional[index.Entry] = None
         try:
             for entry in entries(path):
@@ -125,14 +124,14 @@ class Reader:
 
     def _absent(self, kept: Sequence[index.Entry]) -> Iterator[tuple[str, str]]:
         removed = {(entry.epoch, entry.file) for entry in kept if isinstance(entry, index.Removed)}
-        there: dict[str, frozenset[str]] = {}
+        on_disk: dict[str, frozenset[str]] = {}
         for entry in kept:
             if not isinstance(entry, index.Closed) or (entry.epoch, entry.file) in removed:
                 continue
-            if entry.epoch not in there:
+            if entry.epoch not in on_disk:
                 listed = self._try(os.path.join(STREAM, entry.epoch), os.listdir)
-                there[entry.epoch] = frozenset(listed or ())
-            if entry.stored not in there[entry.epoch]:
+                on_disk[entry.epoch] = frozenset(listed or ())
+            if entry.stored not in on_disk[entry.epoch]:
                 yield entry.epoch, entry.stored
 
     @staticmethod
@@ -157,29 +156,29 @@ class Reader:
     def _fulls(self) -> Iterator[Full]:
         for name in sorted(self._try(FULL, os.listdir) or ()):
             directory = os.path.join(FULL, name)
-            if name.endswith(LEAVING) or not os.path.isdir(self._path(directory)) or self._is_owed(directory):
+            if name.endswith(LEAVING) or not os.path.isdir(self._path(directory)) or self._awaits_transfer(directory):
                 continue
             found = self._try(os.path.join(directory, manifest.MANIFEST), _manifest)
             if found is None:
-                continue  # it was interrupted, or is under way; or its manifest is damaged, and that is told
+                continue  # interrupted or still running; or its manifest is damaged, which has been recorded
             if found.name != name:
-                said = f"{directory}: its manifest is that of {found.name}"
-                self._damages.append(Damage(directory, "repository_damaged", said, _LOOK))
+                message = f"{directory}: its manifest belongs to {found.name}"
+                self._damages.append(Damage(directory, "repository_damaged", message, _RESTORE_HINT))
                 continue
             proofs = self._try(os.path.join(FULL, manifest.proofs_of(name)), _proofs)
             yield Full(found, proofs or (), self._missing(found))
 
-    def _is_owed(self, directory: str) -> bool:
-        """Whether a backup is its writer's as yet, who could still change it: see ``custody``."""
+    def _awaits_transfer(self, directory: str) -> bool:
+        """Return whether a backup still belongs to its writer, who could change it; see ``custody``."""
         if not shared(self._path(FULL)):
             return False
         with contextlib.suppress(OSError):
-            about = os.stat(self._path(directory, manifest.MANIFEST))
-            if about.st_uid == os.stat(self._path(FULL)).st_uid:
+            info = os.stat(self._path(directory, manifest.MANIFEST))
+            if info.st_uid == os.stat(self._path(FULL)).st_uid:
                 return False
-            if time.time() - about.st_mtime > _CUSTODY_WITHIN:
-                said = f"{directory} is finished, and was not taken into custody"
-                self._damages.append(Damage(directory, "custody_stands", said, _CUSTODY))
+            if time.time() - info.st_mtime > _TRANSFER_TIMEOUT:
+                message = f"{directory} is finished, but the ownership transfer (custody) has not taken place"
+                self._damages.append(Damage(directory, "custody_stands", message, _TRANSFER_HINT))
         return True
 
     def _failed(self) -> Iterator[schedule.Failed]:
@@ -190,15 +189,15 @@ class Reader:
                     yield found
 
     def _missing(self, found: manifest.Manifest) -> str:
-        """Why a backup is not whole, by the names of its files. Whether their bytes are right, a restore shows."""
+        """Return why a backup is incomplete, judged by file names. Only a restore verifies the contents."""
         top = self._path(FULL, found.name)
-        there = {
+        on_disk = {
             os.path.relpath(os.path.join(directory, file), top)
             for directory, _directories, files in os.walk(top)
             for file in files
         }
-        missing = [file.path for file in found.files if os.path.normpath(file.path) not in there]
-        return f"{len(missing)} of its files are not there any more, {missing[0]} for one" if missing else ""
+        missing = [file.path for file in found.files if os.path.normpath(file.path) not in on_disk]
+        return f"{len(missing)} of its files are missing, for example {missing[0]}" if missing else ""
 
     @staticmethod
     def _gone(path: str) -> tuple[Gone, ...]:
@@ -208,12 +207,14 @@ class Reader:
         return found
 
 
-_CUSTODY = "See what lossless-mysql-ha-custody.service says on the backup host. Nothing is removed until then."
-_LOOK = "Bring that part back from the off-site copy. Nothing is removed from this repository until then."
+_TRANSFER_HINT = (
+    "Run journalctl -u lossless-mysql-ha-custody.service on the backup host. Retention is blocked until then."
+)
+_RESTORE_HINT = "Restore that part from the off-site copy. Until then, retention removes nothing from this repository."
 
 
 def entries(path: str) -> Iterator[index.Entry]:
-    """The lines of an index, and nothing that leads out of the repository.
+    """Yield the entries of an index, rejecting names that lead outside the repository.
 
     :raises HaError: ``index_broken``.
     """
@@ -256,7 +257,7 @@ def _proofs(path: str) -> tuple[manifest.Proof, ...]:
 def _number(value: Any) -> float:
     found = real(value)
     if found is None:
-        raise ValueError("a number is none")
+        raise ValueError("a value is not a number")
     return found
 
 
@@ -266,7 +267,7 @@ def _numbers(*values: Any) -> None:
 
 
 def check_names(entry: index.Entry) -> None:
-    """Files are removed by these names: none may lead out of its directory.
+    """Reject names that lead outside their directory, because retention deletes files by these names.
 
     :raises HaError: ``index_broken``.
     """
@@ -276,12 +277,12 @@ def check_names(entry: index.Entry) -> None:
         if not name or name in (".", "..") or "/" in name or "\0" in name:
             raise HaError(
                 "index_broken",
-                f"the stream's index names a file {name[:100]!r}",
+                f"the binlog index contains an invalid file name {name[:100]!r}",
                 evidence={"name": name[:100]},
-                next_step=_LOOK,
+                next_step=_RESTORE_HINT,
             )
 
 
 def read(repository: Repository) -> Contents:
-    """What a repository holds now."""
+    """Return the current contents of a repository."""
     return Reader(repository).read()

@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Removes what retention says: ``python3 -m ...module_utils.backup.removal --config PATH``; with ``--dry-run`` it only
-says it.
+"""Apply the retention policy: ``python3 -m ...module_utils.backup.removal --config PATH``.
 
-What goes is written down first: a full backup in ``full/removed.jsonl``, a file of the stream in its index. Then it
-goes. A run that was interrupted anywhere is ended by the next one.
+``--dry-run`` only prints what would be removed.
 
-Where users are parted (``custody``), the index is not believed alone, for whoever writes the stream writes to it, too:
-a file goes only if it was finished before the oldest backup that stays was begun.
+A removal is recorded before the files are deleted: a full backup in ``full/removed.jsonl``, a binlog file in the index.
+The next run completes a run that was interrupted at any point.
+
+In a repository shared by several users (``custody``), retention never relies on the binlog index alone, because the
+archiver can write to it too. A file is removed only if it was finished before the oldest retained backup started.
 """
 
 from __future__ import annotations
@@ -34,8 +35,8 @@ from .repository import FULL, Repository, shared
 from .retention import Leaving, Plan, Policy, plan
 
 Append = Callable[[Repository, Iterable[Removed]], None]
-_TURN = 12 * 3600.0
-"""Seconds for a full backup that is being taken."""
+_LOCK_TIMEOUT = 12 * 3600.0
+"""Seconds to wait for a running full backup."""
 
 
 def remove(
@@ -45,22 +46,22 @@ def remove(
     *,
     dry_run: bool = False,
     append: Append = index_file.append,
-    patience: float = 0.0,
+    lock_timeout: float = 0.0,
 ) -> Plan:
-    """Remove what may go; what went, or would go.
+    """Remove the expired backups and binlog files, and return what was or would be removed.
 
-    :param patience: seconds for a full backup that is being taken.
-    :raises HaError: ``retention_contradicts``, ``retention_blind``: nothing went. ``repository_busy``: a full backup is
-        being taken, or removed. ``removal_failed``: some of it went; run it again.
+    :param lock_timeout: seconds to wait for a running full backup.
+    :raises HaError: ``retention_contradicts``, ``retention_blind``: nothing was removed. ``repository_busy``: a full
+        backup or another removal is running. ``removal_failed``: only some was removed; run it again.
     """
     if dry_run:
         return _planned(repository, policy, now)[0]
-    with repository.writing(FULL, patience):
+    with repository.writing(FULL, lock_timeout):
         found, before = _planned(repository, policy, now)
         try:
-            _end_interrupted(repository, before)
-            for leaving in found.fulls:
-                _remove_full(repository, leaving, now)
+            _complete_interrupted(repository, before)
+            for expired in found.fulls:
+                _remove_full(repository, expired, now)
             if found.files:
                 _remove_files(repository, found.files, now, append)
         except OSError as error:
@@ -68,28 +69,28 @@ def remove(
                 "removal_failed",
                 f"{error.filename or repository.directory}: {error.strerror}",
                 evidence={"directory": repository.directory},
-                next_step="Mend that, and run it again: it goes on where it stopped.",
+                next_step="Fix the error and run it again: it resumes where it stopped.",
             ) from error
     return found
 
 
 def _planned(repository: Repository, policy: Policy, now: float) -> tuple[Plan, float]:
-    """What goes; and before when a file of the stream must have been finished to go."""
+    """Return the plan, and the time before which a binlog file must have been finished to be removed."""
     contents = Reader(repository).read()
     found = plan(contents, policy, now)
     if isinstance(found, Refusal):
         raise found.as_error()
     if not shared(repository.stream):
         return found, math.inf
-    before = _began(contents, found)
+    before = _oldest_retained_start(contents, found)
     files = itertools.takewhile(lambda file: _is_older(repository, file, before), found.files)
     return dataclasses.replace(found, files=tuple(files)), before
 
 
-def _began(contents: Contents, found: Plan) -> float:
-    """When the oldest backup that stays was begun."""
-    staying = (full.manifest.started_at for full in contents.fulls if full.name in found.kept and not full.problem)
-    return min(staying, default=-math.inf)
+def _oldest_retained_start(contents: Contents, found: Plan) -> float:
+    """Return the start time of the oldest retained backup."""
+    retained = (full.manifest.started_at for full in contents.fulls if full.name in found.kept and not full.problem)
+    return min(retained, default=-math.inf)
 
 
 def _is_older(repository: Repository, file: Closed, before: float) -> bool:
@@ -98,40 +99,40 @@ def _is_older(repository: Repository, file: Closed, before: float) -> bool:
     return True
 
 
-def _end_interrupted(repository: Repository, before: float) -> None:
-    """Empty what was renamed, and unlink the files whose line says that they are gone."""
+def _complete_interrupted(repository: Repository, before: float) -> None:
+    """Complete interrupted removals: delete renamed backups, and the files that the index lists as removed."""
     for name in os.listdir(repository.full):
         if name.endswith(LEAVING):
-            _empty(repository, name)
-    there: dict[tuple[str, str], Closed] = {}
+            _delete_renamed(repository, name)
+    existing: dict[tuple[str, str], Closed] = {}
     index = os.path.join(repository.stream, INDEX)
     for entry in entries(index) if os.path.exists(index) else ():
         if isinstance(entry, Closed) and os.path.exists(os.path.join(repository.stream, entry.epoch, entry.stored)):
-            there[entry.epoch, entry.file] = entry
+            existing[entry.epoch, entry.file] = entry
         elif isinstance(entry, Removed):
-            file = there.get((entry.epoch, entry.file))
+            file = existing.get((entry.epoch, entry.file))
             if file is not None and _is_older(repository, file, before):
                 _unlink(repository, file)
 
 
-def _remove_full(repository: Repository, leaving: Leaving, now: float) -> None:
-    """The new name is what removes it: from then on it is no backup."""
-    line = json.dumps({"name": leaving.name, "at": now, "start": leaving.span.start, "end": leaving.span.end})
+def _remove_full(repository: Repository, expired: Leaving, now: float) -> None:
+    """Remove a full backup. The rename is the commit point: after it, the directory is no longer a backup."""
+    line = json.dumps({"name": expired.name, "at": now, "start": expired.span.start, "end": expired.span.end})
     file = durable_file.DurableFile.open(os.path.join(repository.full, GONE), mode=0o640)
     try:
         file.append(f"{line}\n")
     finally:
         file.close()
     fault_points.reach("removal:full_said")
-    there = os.path.join(repository.full, leaving.name)
-    os.rename(there, there + LEAVING)
+    existing = os.path.join(repository.full, expired.name)
+    os.rename(existing, existing + LEAVING)
     durable_file.sync_directory(repository.full)
     fault_points.reach("removal:full_renamed")
-    _empty(repository, leaving.name + LEAVING)
+    _delete_renamed(repository, expired.name + LEAVING)
 
 
-def _empty(repository: Repository, name: str) -> None:
-    """:param name: with its ending."""
+def _delete_renamed(repository: Repository, name: str) -> None:
+    """Delete a renamed backup and its verification log. ``name`` includes the suffix."""
     shutil.rmtree(os.path.join(repository.full, name))
     with contextlib.suppress(FileNotFoundError):
         os.unlink(os.path.join(repository.full, manifest.proofs_of(name[: -len(LEAVING)])))
@@ -154,21 +155,21 @@ def _result(found: Plan, *, dry_run: bool) -> dict[str, Any]:
     return {
         "changed": bool(found.fulls or found.files) and not dry_run,
         "dry_run": dry_run,
-        "fulls": [leaving.name for leaving in found.fulls],
+        "fulls": [expired.name for expired in found.fulls],
         "files": [f"{file.epoch}/{file.stored}" for file in found.files],
         "kept": dict(found.kept),
     }
 
 
 def main(arguments: Optional[Sequence[str]] = None) -> int:
-    parser = argparse.ArgumentParser(prog="mysql-ha-retention", description="Removes the backups that may go.")
+    parser = argparse.ArgumentParser(prog="mysql-ha-retention", description="Remove expired backups and binlog files.")
     parser.add_argument("--config", default=settings.PATH, help=f"the configuration file (default {settings.PATH})")
-    parser.add_argument("--dry-run", action="store_true", help="say what would go, and remove nothing")
+    parser.add_argument("--dry-run", action="store_true", help="print what would be removed, and remove nothing")
     options = parser.parse_args(arguments)
     try:
         config = settings.load(options.config)
         repository = Repository.open(config.directory, config.cluster)
-        found = remove(repository, config.policy, time.time(), dry_run=options.dry_run, patience=_TURN)
+        found = remove(repository, config.policy, time.time(), dry_run=options.dry_run, lock_timeout=_LOCK_TIMEOUT)
     except HaError as error:
         sys.stderr.write(f"{error}\n")
         return 1

@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""A repository: where on the backup host what is kept of one cluster lies, and whose it is.
+"""The backup repository of one cluster on the backup host: its layout, identity and locks.
 
 repository.json                 format, cluster
-stream/index.jsonl              what the stream has kept: see ``index``
-stream/0001-<server_uuid>/      an epoch: one source, one unbroken run of its binary log, files under its own names
-full/20261223T011500Z-clone/    one full backup; complete exactly if it has a manifest.json: see ``manifest``
-full/schedule-clone.jsonl       what came of the backups that a timer takes: see ``schedule``
-offsite/                        what is known of copies elsewhere; may be lost: see ``offsite/record``
+stream/index.jsonl              the index of the archived binlog: see ``index``
+stream/0001-<server_uuid>/      an epoch: one uninterrupted run of one source's binlog, under the source's file names
+full/20261223T011500Z-clone/    a full backup; complete if and only if it has a manifest.json: see ``manifest``
+full/schedule-clone.jsonl       the results of scheduled backups: see ``schedule``
+offsite/                        the record of the off-site copy; safe to lose: see ``offsite/record``
 
-It may be one user's, or be shared by several: see ``custody``.
+It belongs to one user or is shared by several: see ``custody``.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from ..errors import HaError
 FORMAT = 1
 IDENTITY = "repository.json"
 STREAM, FULL, OFFSITE = "stream", "full", "offsite"
-_TURN_EVERY = 1.0
+_LOCK_POLL_INTERVAL = 1.0
 
 
 class Repository:
@@ -40,30 +40,31 @@ class Repository:
 
     @classmethod
     def open(cls, directory: str, cluster: str = "", *, create: bool = False) -> Repository:
-        """
-        :param cluster: whose it has to be; empty: whoever's it is.
-        :param create: make it where there is nothing yet.
+        """Open a repository.
+
+        :param cluster: the cluster that it must belong to; empty accepts any.
+        :param create: create it if it does not exist yet.
         :raises HaError: ``repository_missing``, ``repository_foreign``, ``repository_newer``, ``repository_unusable``.
         """
         evidence = {"directory": directory}
         try:
             found = _identity(os.path.join(directory, IDENTITY))
             if found is None and create and cluster:
-                _make(directory, cluster)
+                _create(directory, cluster)
                 found = {"format": FORMAT, "cluster": cluster}
         except (OSError, ValueError) as error:
             raise HaError(
                 "repository_unusable",
                 f"{directory}: {getattr(error, 'strerror', None) or error}",
                 evidence=evidence,
-                next_step="Give the service's user a directory of its own that it may write to.",
+                next_step="Give the service's user a writable directory of its own.",
             ) from error
         if found is None:
             raise HaError(
                 "repository_missing",
                 f"{directory} holds no repository",
                 evidence=evidence,
-                next_step="Name the directory of the backup role, or run that role first.",
+                next_step="Use the directory set in backup_directory, or run the backup role first.",
             )
         evidence.update(cluster=str(found["cluster"]), wanted=cluster)
         if int(found["format"]) > FORMAT:
@@ -83,22 +84,22 @@ class Repository:
         return cls(directory, str(found["cluster"]))
 
     @contextlib.contextmanager
-    def writing(self, half: str, patience: float = 0.0) -> Iterator[None]:
-        """Be the only one who writes to ``stream``, ``full`` or ``offsite``.
+    def writing(self, area: str, timeout: float = 0.0) -> Iterator[None]:
+        """Hold the exclusive write lock on ``stream``, ``full`` or ``offsite``.
 
-        :param patience: seconds to wait for another one who does.
+        :param timeout: seconds to wait for another writer.
         :raises HaError: ``repository_busy``, ``repository_unusable``.
         """
-        path = os.path.join(self.directory, half, "lock")
-        ends = time.monotonic() + patience
+        path = os.path.join(self.directory, area, "lock")
+        deadline = time.monotonic() + timeout
         try:
-            handle = _turn(path, ends)
+            handle = _turn(path, deadline)
         except BlockingIOError as error:
             raise HaError(
                 "repository_busy",
-                f"another process writes to {os.path.dirname(path)}",
+                f"another process is writing to {os.path.dirname(path)}",
                 evidence={"lock": path},
-                next_step="Wait for it, or see with fuser who has the lock.",
+                next_step="Wait for it to finish, or run fuser on the lock file to see which process holds it.",
             ) from error
         except OSError as error:
             raise HaError("repository_unusable", f"{path}: {error.strerror}", evidence={"lock": path}) from error
@@ -108,19 +109,19 @@ class Repository:
             os.close(handle)
 
 
-def _turn(path: str, ends: float) -> int:
-    """:raises OSError: ``BlockingIOError`` when it is still locked by then."""
+def _turn(path: str, deadline: float) -> int:
+    """:raises OSError: ``BlockingIOError`` if it is still locked at the deadline."""
     while True:
         try:
             return durable_file.lock_file(path)
         except BlockingIOError:
-            if time.monotonic() >= ends:
+            if time.monotonic() >= deadline:
                 raise
-        time.sleep(_TURN_EVERY)
+        time.sleep(_LOCK_POLL_INTERVAL)
 
 
 def shared(directory: str) -> bool:
-    """Whether several users have a share in it: then nobody but its owner takes away what is another's.
+    """Return whether several users share the directory: then only its owner can delete another user's files.
 
     :raises OSError:
     """
@@ -128,7 +129,7 @@ def shared(directory: str) -> bool:
 
 
 def make_directory(path: str) -> None:
-    """One for backups. What is shared is read by others, too; the repository itself lets nobody else in.
+    """Create a directory for backups. If shared, it is world-readable; the repository's own mode restricts access.
 
     :raises OSError:
     """
@@ -136,29 +137,29 @@ def make_directory(path: str) -> None:
 
 
 def strangers(directory: str) -> list[str]:
-    """What lies there and is nothing that a file system or a user's programs leave in any directory (.ansible, say)."""
+    """Return the entries of a directory, except lost+found and dot files such as .ansible."""
     return sorted(name for name in os.listdir(directory) if name != "lost+found" and not name.startswith("."))
 
 
 def _identity(path: str) -> Optional[dict[str, Any]]:
-    """:raises ValueError: it is there, and is none."""
+    """:raises ValueError: the file exists but does not identify a repository."""
     try:
         with open(path, encoding="utf-8") as file:
             found = json.load(file)
     except FileNotFoundError:
         return None
     if not isinstance(found, dict) or not isinstance(found.get("format"), int) or "cluster" not in found:
-        raise ValueError(f"{IDENTITY} is not that of a repository")
+        raise ValueError(f"{IDENTITY} does not describe a repository")
     return found
 
 
-def _make(directory: str, cluster: str) -> None:
-    """:raises ValueError: something else lies there."""
+def _create(directory: str, cluster: str) -> None:
+    """:raises ValueError: the directory contains other files."""
     durable_file.make_directory(directory, mode=0o750)
     others = set(strangers(directory)) - {STREAM, FULL, f"{IDENTITY}.new"}
     if others:
-        raise ValueError(f"there is something else in it: {', '.join(sorted(others)[:3])}")
-    for half in (STREAM, FULL):
-        durable_file.make_directory(os.path.join(directory, half), mode=0o750)
+        raise ValueError(f"it contains other files: {', '.join(sorted(others)[:3])}")
+    for area in (STREAM, FULL):
+        durable_file.make_directory(os.path.join(directory, area), mode=0o750)
     text = json.dumps({"format": FORMAT, "cluster": cluster}, ensure_ascii=False)
     durable_file.replace(os.path.join(directory, IDENTITY), f"{text}\n", mode=0o640).close()

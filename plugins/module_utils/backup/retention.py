@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What of a repository may go. Pure: ``removal`` does it.
+"""Plan which backups and binlog files have expired. Pure: ``removal`` executes the plan.
 
-Kept are the newest ``fulls`` full backups, and whatever is needed to restore any second of the last ``days``; both,
-where both are given. Besides, always: the last backup that was restored, the newest one, the last one before a gap
-in which these days begin, and of the stream everything that a kept backup lacks.
+Retention keeps the newest ``fulls`` full backups and everything needed to restore any second of the last ``days``; both
+if both are set. It also always keeps the last backup that passed restore verification, the newest backup, the last
+backup before a gap in which the retention period starts, and all archived binlog that a retained backup needs.
 
-Days are counted back from the newest transaction that is there, not from today: where nothing comes in any more, or a
-clock jumps, nothing goes either.
+Days are counted back from the newest archived transaction, not from today. So nothing expires because archiving stops
+or a clock jumps.
 """
 
 from __future__ import annotations
@@ -24,9 +24,9 @@ DAY = 86400.0
 
 @dataclasses.dataclass(frozen=True)
 class Policy:
-    """``fulls``: so many at least; ``days``: everything for so many; 0: that rule is not there.
+    """A retention policy. ``fulls``: minimum number of full backups; ``days``: retention period; 0 disables a rule.
 
-    :param promise: any second of so many days is promised: retention has to keep as much.
+    :param promise: the PITR window in days. Retention must keep at least that much.
     """
 
     fulls: int = 0
@@ -36,7 +36,7 @@ class Policy:
 
 @dataclasses.dataclass(frozen=True)
 class Leaving:
-    """A full backup that goes, with the seconds that were covered by it."""
+    """An expired full backup, with the time range that it covered."""
 
     name: str
     span: Span
@@ -44,7 +44,7 @@ class Leaving:
 
 @dataclasses.dataclass(frozen=True)
 class Plan:
-    """What goes, oldest first. ``kept``: by full backup that stays, why."""
+    """What to remove, oldest first. ``kept``: the reason for each retained full backup."""
 
     fulls: tuple[Leaving, ...]
     files: tuple[Closed, ...]
@@ -52,34 +52,35 @@ class Plan:
 
 
 def contradictions(policy: Policy) -> tuple[Reason, ...]:
-    """Why a policy cannot be followed; nothing when it can."""
+    """Return the reasons why a policy is invalid; empty if it is valid."""
     found = []
     if policy.fulls < 0 or policy.days < 0 or policy.promise < 0:
-        found.append(_against("a number of backups or days is less than 0", "Give what is to be kept."))
+        found.append(_invalid_policy("a number of backups or days is less than 0", "Set it to 0 or more."))
     elif not policy.fulls and not policy.days:
         found.append(
-            _against(
-                "it keeps neither a number of full backups nor a number of days: all would go",
+            _invalid_policy(
+                "it keeps neither a number of full backups nor a number of days, so everything would be removed",
                 "Set keep_fulls, keep_days, or both.",
             )
         )
     elif policy.promise and policy.days < policy.promise:
         kept = f"keep_days is {policy.days:g}" if policy.days else "keep_days is not set"
         found.append(
-            _against(
-                f"any second of the last {policy.promise:g} days is promised, and {kept}: what was promised would go",
-                f"Set keep_days to {policy.promise:g} or more, or promise less.",
+            _invalid_policy(
+                f"the PITR window (promise_days) is {policy.promise:g} days, but {kept}: backups within it would be"
+                " removed",
+                f"Set keep_days to {policy.promise:g} or more, or reduce promise_days.",
             )
         )
     return tuple(found)
 
 
-def _against(why: str, next_step: str) -> Reason:
-    return Reason("retention_contradicts", f"the policy contradicts itself: {why}", next_step=next_step)
+def _invalid_policy(why: str, next_step: str) -> Reason:
+    return Reason("retention_contradicts", f"invalid retention policy: {why}", next_step=next_step)
 
 
 def plan(contents: Contents, policy: Policy, now: float) -> Union[Plan, Refusal]:
-    """What may go now. Where something cannot be read, nothing may: it could be what the rest rests on."""
+    """Plan what to remove now. Refuse if any part is unreadable: the rest may depend on it."""
     reasons = list(contradictions(policy))
     reasons += [
         Reason(
@@ -96,22 +97,22 @@ def plan(contents: Contents, policy: Policy, now: float) -> Union[Plan, Refusal]
     found = {name: reach.span for name, reach in reaches(contents, stream).items()}
     if not found:
         return Plan((), (), {})
-    kept = _keep(contents, found, policy, now)
+    kept = _retained(contents, found, policy, now)
     oldest = min(found[name].start for name in kept)
     for full in contents.fulls:
         if full.problem and full.manifest.finished_at >= oldest:
-            kept[full.name] = f"to be looked at: {full.problem}"
-    leaving = [
+            kept[full.name] = f"needs attention: {full.problem}"
+    expired = [
         Leaving(full.name, found.get(full.name, Span(full.manifest.finished_at, full.manifest.finished_at)))
         for full in contents.fulls
         if full.name not in kept
     ]
-    staying = [full for full in contents.fulls if full.name in kept and not full.problem]
-    return Plan(tuple(sorted(leaving, key=lambda each: (each.span, each.name))), stream.unneeded(staying), kept)
+    retained = [full for full in contents.fulls if full.name in kept and not full.problem]
+    return Plan(tuple(sorted(expired, key=lambda each: (each.span, each.name))), stream.unneeded(retained), kept)
 
 
-def _keep(contents: Contents, found: Mapping[str, Span], policy: Policy, now: float) -> dict[str, str]:
-    """Of the full backups that can be restored: which stay, and why. One stays always."""
+def _retained(contents: Contents, found: Mapping[str, Span], policy: Policy, now: float) -> dict[str, str]:
+    """Return the restorable full backups to retain, each with the reason. At least one is always retained."""
     usable = [full for full in contents.fulls if full.name in found]
     usable.sort(key=lambda full: (found[full.name].start, full.name), reverse=True)
     kept = {full.name: f"one of the newest {policy.fulls}" for full in usable[: policy.fulls]}
@@ -119,36 +120,36 @@ def _keep(contents: Contents, found: Mapping[str, Span], policy: Policy, now: fl
     proven = [full for full in usable if full.proven_at is not None]
     proven = proven or [full for full in usable if any(proof.verdict == PASS for proof in full.proofs)]
     if proven:
-        kept.setdefault(proven[0].name, "the last one that was restored")
+        kept.setdefault(proven[0].name, "the last one that passed restore verification")
     if policy.days:
         start = min(now, _newest(contents, found)) - policy.days * DAY
         for full in usable:
             span = found[full.name]
             if span.start >= start or start <= full.manifest.finished_at <= now:
                 kept.setdefault(full.name, f"younger than {policy.days:g} days")
-            elif full.name not in kept and _adds(span, union(found[name] for name in kept), start):
-                kept[full.name] = f"seconds of the last {policy.days:g} days are restored from it"
+            elif full.name not in kept and _adds_coverage(span, union(found[name] for name in kept), start):
+                kept[full.name] = f"needed for PITR within the last {policy.days:g} days"
         base = next((full for full in usable if found[full.name].start <= start), None)
         reached = any(found[name].start <= start <= found[name].end for name in kept)
         if base is not None and contents.epochs and not reached:
-            # A gap may close: a lost file is brought back, another source sends what one had purged.
-            kept.setdefault(base.name, f"the last one before the gap in which these {policy.days:g} days begin")
+            # A gap may close: a lost file is restored, or another source sends what the first had purged.
+            kept.setdefault(base.name, f"the last one before the gap in which the last {policy.days:g} days begin")
     return kept
 
 
 def _newest(contents: Contents, found: Mapping[str, Span]) -> float:
-    """When the newest transaction of the stream was committed, by its source's clock; 0: it has none yet."""
+    """Return the commit time of the newest archived transaction, by the source's clock; 0 if there is none."""
     commits = [entry.last / 1e6 for entry in contents.entries if isinstance(entry, Closed) and entry.last][-1:]
     if contents.status is not None and contents.status.durable_at:
         commits.append(contents.status.durable_at / 1e6)
     if contents.epochs:
         return max(commits, default=0.0)
-    # Without a stream: the backup before the newest, for that one may have been taken while the clock was wrong.
+    # Without an archived binlog, use the second newest backup: the newest may have been taken with a wrong clock.
     return sorted(span.start for span in found.values())[-2:][0]
 
 
-def _adds(span: Span, others: Sequence[Span], start: float) -> bool:
-    """Whether seconds from ``start`` on are covered by it, and by none of the others."""
+def _adds_coverage(span: Span, others: Sequence[Span], start: float) -> bool:
+    """Return whether ``span`` covers any time from ``start`` on that none of the others covers."""
     low = max(span.start, start)
     if low > span.end:
         return False

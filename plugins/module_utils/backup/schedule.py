@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What came of the full backups that a timer takes. Pure: lines in, values out.
+"""The results of scheduled full backups. Pure: lines in, values out.
 
-Each schedule has a file, ``full/schedule-NAME.jsonl``, with a line for each backup that begins and one for each that
-ends. While one is being taken its process has the file locked: a line without an end in a file that nobody has locked
-is a backup that was killed.
+Each schedule has a file, ``full/schedule-NAME.jsonl``, with one line when a backup starts and one when it ends. A
+running backup holds a lock on the file, so a start without an end in an unlocked file means that it was killed.
 """
 
 from __future__ import annotations
@@ -18,10 +17,10 @@ KILLED = "backup_interrupted"
 
 @dataclasses.dataclass(frozen=True)
 class Failed:
-    """A schedule whose last backup was not taken. Times are seconds since the epoch.
+    """A schedule whose last backup failed. Times are Unix times.
 
-    :param since: when the first one began that failed; ``at``: when the last one did.
-    :param times: how many there were since then.
+    :param since: the start of the first failed backup; ``at``: the start of the last one.
+    :param times: the number of consecutive failures.
     """
 
     schedule: str
@@ -35,12 +34,12 @@ class Failed:
 
 
 def file_of(schedule: str) -> str:
-    """Its name in ``full/``."""
+    """Return the name of a schedule's file in ``full/``."""
     return f"{BEGINNING}{schedule}{ENDING}"
 
 
 def schedule_of(file: str) -> str:
-    """The schedule of a file in ``full/``; empty: it is none of these."""
+    """Return the schedule of a file in ``full/``, or "" if it is not a schedule's file."""
     return file[len(BEGINNING) : -len(ENDING)] if file.startswith(BEGINNING) and file.endswith(ENDING) else ""
 
 
@@ -57,28 +56,29 @@ def failed(at: float, code: str, why: str, next_step: str) -> str:
 
 
 def look(schedule: str, lines: Iterable[str], *, at_work: bool) -> Optional[Failed]:
-    """None: the last one was taken, or there was none yet. ``at_work``: one is being taken now.
+    """Return the schedule's current failure; None if its last backup succeeded or there was none.
 
-    :raises ValueError: , KeyError, TypeError: these are not the lines that were written.
+    :param at_work: a backup is running now.
+    :raises ValueError: also KeyError and TypeError, if the lines are damaged.
     """
-    look_at = f"See what journalctl -u lossless-mysql-ha-full@{schedule} says on the backup host."
+    hint = f"Run journalctl -u lossless-mysql-ha-full@{schedule} on the backup host."
     failures: list[dict[str, Any]] = []
     begun: Optional[dict[str, Any]] = None
     for line in lines:
-        said = json.loads(line)
-        if "began" in said:
+        record = json.loads(line)
+        if "began" in record:
             failures += [begun] if begun else []
-            begun = {"code": KILLED, "why": "it was killed, or its host went down", "next_step": look_at, **said}
-        elif said.get("backup"):
+            begun = {"code": KILLED, "why": "it was killed, or its host went down", "next_step": hint, **record}
+        elif record.get("backup"):
             failures, begun = [], None
         elif begun:
-            failures, begun = [*failures, {**begun, **said}], None
+            failures, begun = [*failures, {**begun, **record}], None
     if begun and not at_work:
         failures.append(begun)
     if not failures:
         return None
     last = failures[-1]
-    about = (str(last["code"]), str(last["why"]), str(last.get("next_step", "")))
+    error = (str(last["code"]), str(last["why"]), str(last.get("next_step", "")))
     return Failed(
-        schedule, str(last["method"]), float(failures[0]["began"]), float(last["began"]), len(failures), *about
+        schedule, str(last["method"]), float(failures[0]["began"]), float(last["began"]), len(failures), *error
     )

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What the catalogue and retention of a backup host are told: one private JSON file for each cluster.
+"""The configuration of the catalogue server and retention: one private JSON file per cluster.
 
 ``docs/backup-catalogue.md`` lists every key.
 """
@@ -17,7 +17,7 @@ PATH = "/etc/lossless-mysql-ha/backup-catalogue.json"
 PORT = 8307
 PROMISE = 15.0
 
-_WRITES = "Write that file for the service's user, with mode 0600; docs/backup-catalogue.md lists its keys."
+_MISSING_HINT = "Create that file for the service's user with mode 0600; docs/backup-catalogue.md lists its keys."
 _REQUIRED: Mapping[str, Kind] = {"directory": str, "cluster": str}
 _OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
     "promise_days": (NUMBER, PROMISE),
@@ -32,7 +32,7 @@ _OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
 
 @dataclasses.dataclass(frozen=True)
 class Settings:
-    """``token``: whoever has it may read the catalogue."""
+    """``token``: the bearer token that grants read access to the catalogue."""
 
     directory: str
     cluster: str
@@ -43,22 +43,23 @@ class Settings:
 
 
 def load(path: str) -> Settings:
-    """
+    """Read and validate the file.
+
     :raises HaError: ``config_unreadable``, ``config_not_private``, ``config_invalid`` with the line,
         ``retention_contradicts``.
     """
-    document = Document(read_private(path, _WRITES), path, "Correct the file; nothing was removed.")
+    document = Document(read_private(path, _MISSING_HINT), path, "Correct the file; nothing was removed.")
     found = document.fields(document.data, (), _REQUIRED, _OPTIONAL)
     if not 1 <= found["listen_port"] <= 65535:
         raise document.invalid(("listen_port",), "listen_port must be between 1 and 65535")
     if found["token"] and found["token_file"]:
-        raise document.invalid(("token_file",), "give one of token and token_file")
-    token = read_private(found["token_file"], _WRITES).rstrip("\n") if found["token_file"] else found["token"]
+        raise document.invalid(("token_file",), "set only one of token and token_file")
+    token = read_private(found["token_file"], _MISSING_HINT).rstrip("\n") if found["token_file"] else found["token"]
     days = found["promise_days"] if found["keep_days"] is None else found["keep_days"]
     policy = Policy(found["keep_fulls"], float(days), float(found["promise_days"]))
-    against = contradictions(policy)
-    if against:
-        raise HaError(against[0].code, f"{path}: {against[0].message}", next_step=against[0].next_step)
+    reasons = contradictions(policy)
+    if reasons:
+        raise HaError(reasons[0].code, f"{path}: {reasons[0].message}", next_step=reasons[0].next_step)
     return Settings(
         directory=found["directory"],
         cluster=found["cluster"],

@@ -1,15 +1,15 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Files as they lie in a repository: as they are, compressed (.zst), encrypted (.enc), or both (.zst.enc).
+"""The storage format of repository files: plain, compressed (.zst), encrypted (.enc), or both (.zst.enc).
 
-Compressed alone is what the program ``zstd`` reads, in frames of 1 MiB. Encrypted is, after a header, frames of AES-GCM
-with 256 bits::
+A file that is only compressed can be read by ``zstd`` and has frames of 1 MiB. An encrypted file is a header followed
+by AES-256-GCM frames::
 
-    header   LMHAENC1, flags (1 byte), id of the key (8), salt (32), CRC32 of these (4)
+    header   LMHAENC1, flags (1 byte), key ID (8), salt (32), CRC32 of these (4)
     frame    size of the ciphertext, with its highest bit set in the last frame (4), ciphertext, tag (16)
 
-Each file has a key of its own, made of the given one and of its header; the nonce is the frame's number and whether it
-is the last one. So a frame that was changed, left out, moved or taken from another file is noticed, and so is a file
-that lacks its end.
+Each file has its own key, derived from the repository key and the header. The nonce is the frame's number and a flag
+for the last frame. So a frame that was changed, dropped, moved or taken from another file is detected, and so is a
+truncated file.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ else:
     HAS_CRYPTOGRAPHY = True
 
 FRAME = 1 << 20
-"""Bytes, before they are compressed, that are in one frame at most."""
+"""Maximum uncompressed size of a frame in bytes."""
 KEY_SIZE = 32
 ZST, ENC = ".zst", ".enc"
 
@@ -49,15 +49,15 @@ _LAST = 1 << 31
 _COMPRESSED = 1
 _TAG = 16
 _LARGEST = FRAME + (FRAME >> 7) + 1024
-"""No frame is longer: what does not compress grows by less than that."""
+"""Maximum stored size of a frame: incompressible data grows by less than this margin."""
 _FIRST_READ = 4096
 _HAS_CHECKSUM = 4
-"""In the byte after the magic number of a zstd frame."""
+"""The checksum flag in the byte after the magic number of a zstd frame."""
 
 
 @dataclasses.dataclass(frozen=True)
 class Sealing:
-    """What is done to a file. ``key``: see ``read_key``; None: it is not encrypted."""
+    """The compression and encryption of a file. ``key``: see ``read_key``; None for no encryption."""
 
     key: Optional[bytes] = dataclasses.field(default=None, repr=False)
     compress: bool = False
@@ -66,18 +66,18 @@ class Sealing:
 AS_IT_IS = Sealing()
 
 
-def endings(sealing: Sealing) -> str:
-    """What its name gets at its end."""
-    return (ZST if sealing.compress else "") + (ENC if sealing.key is not None else "")
+def endings(codec: Sealing) -> str:
+    """Return the file name suffixes for this compression and encryption."""
+    return (ZST if codec.compress else "") + (ENC if codec.key is not None else "")
 
 
 def read_key(path: str) -> bytes:
-    """The key in a private file: 32 random bytes as base64.
+    """Read a key from a private file: 32 random bytes in base64.
 
     :raises HaError: ``config_unreadable``, ``config_not_private``, ``stored_key_invalid``.
     """
-    how = f"Make one: (umask 077; openssl rand -base64 32 > {path}). Keep a copy where the backups are not."
-    text = read_private(path, how)
+    hint = f"Create a key: (umask 077; openssl rand -base64 32 > {path}). Keep a copy separate from the backups."
+    text = read_private(path, hint)
     try:
         key = base64.b64decode("".join(text.split()), validate=True)
     except (binascii.Error, ValueError):
@@ -85,43 +85,44 @@ def read_key(path: str) -> bytes:
     if len(key) != KEY_SIZE:
         raise HaError(
             "stored_key_invalid",
-            f"{path} does not hold {KEY_SIZE} bytes as base64",
+            f"{path} does not contain {KEY_SIZE} bytes in base64",
             evidence={"path": path},
-            next_step=how,
+            next_step=hint,
         )
     return key
 
 
 def key_id(key: bytes) -> str:
-    """A name for a key, which says nothing about it: each encrypted file has it in its header."""
+    """Return the key's ID, which reveals nothing about the key. It is in the header of every encrypted file."""
     return hmac.new(key, b"lossless.mysql_ha key id", hashlib.sha256).digest()[:8].hex()
 
 
 class Writer:
-    """Writes one file. For one thread.
+    """Writes one file. Not thread-safe.
 
-    ``size`` and ``sha256`` are of what went in, ``stored_size`` and ``stored_sha256`` of what lies on disk; all four
-    say how it was at the last ``flush`` or ``close``.
+    ``size`` and ``sha256`` describe the input, ``stored_size`` and ``stored_sha256`` the file on disk, all as of the
+    last ``flush`` or ``close``.
     """
 
-    def __init__(self, handle: int, sealing: Sealing = Sealing()) -> None:
-        """
-        :param handle: an open, empty file. It stays open, and whoever opened it syncs it.
+    def __init__(self, handle: int, codec: Sealing = Sealing()) -> None:
+        """Start a file.
+
+        :param handle: an open, empty file. The caller syncs and closes it.
         :raises HaError: ``zstd_missing``, ``cryptography_missing``.
         """
-        _require(sealing.compress, encrypted=sealing.key is not None)
+        _require(codec.compress, encrypted=codec.key is not None)
         self._handle = handle
-        self._compress = sealing.compress
-        self._given = bytearray()
+        self._compress = codec.compress
+        self._buffer = bytearray()
         self._unwritten = b""
         self._cipher: Optional[_Cipher] = None
-        if sealing.key is not None:
-            self._cipher = _Cipher.new(sealing.key, sealing.compress)
+        if codec.key is not None:
+            self._cipher = _Cipher.new(codec.key, codec.compress)
             self._unwritten = self._cipher.header
         self._ended = False
         self._plain_hash = hashlib.sha256()
-        as_it_is = not self._compress and self._cipher is None
-        self._stored_hash = self._plain_hash if as_it_is else hashlib.sha256()
+        is_plain = not self._compress and self._cipher is None
+        self._stored_hash = self._plain_hash if is_plain else hashlib.sha256()
         self.size = 0
         self.stored_size = 0
 
@@ -134,50 +135,51 @@ class Writer:
         return self._stored_hash.hexdigest()
 
     def write(self, data: Union[bytes, bytearray, memoryview]) -> None:
+        """Buffer the data and write every full frame.
+
+        :raises OSError: all of ``data`` is buffered, and ``flush`` retries the write.
         """
-        :raises OSError: all of ``data`` was taken, and ``flush`` tries again to write it.
-        """
-        self._given += data
-        while len(self._given) >= FRAME:
+        self._buffer += data
+        while len(self._buffer) >= FRAME:
             self._frame()
 
     def flush(self) -> None:
-        """Hand all that was given to the operating system: after a crash of this process it can be read.
+        """Write all buffered data to the operating system, so that it survives a crash of this process.
 
-        :raises OSError: the file ends with a whole frame; this may be called again.
+        :raises OSError: the file ends with a complete frame, and the call may be repeated.
         """
         self._write()
-        while self._given:
+        while self._buffer:
             self._frame()
 
     def close(self) -> None:
-        """``flush``, and write what says that this is the end. Nothing can be written afterwards.
+        """Flush and write the end marker. Nothing can be written afterwards.
 
         :raises OSError: as ``flush``.
         """
         self._write()
-        while len(self._given) > FRAME:
+        while len(self._buffer) > FRAME:
             self._frame()
-        if not self._ended and (self._cipher is not None or self._given or (self._compress and not self.size)):
+        if not self._ended and (self._cipher is not None or self._buffer or (self._compress and not self.size)):
             self._frame(last=True)
 
     def _frame(self, *, last: bool = False) -> None:
         self._write()
-        with memoryview(self._given) as given:
+        with memoryview(self._buffer) as given:
             data = bytes(given[:FRAME])
-        del self._given[:FRAME]
+        del self._buffer[:FRAME]
         self._ended = last
         self.size += len(data)
         self._plain_hash.update(data)
         if self._compress:
             data = zstd.frame(data)
         if self._cipher is not None:
-            data = self._cipher.seal(data, last)
+            data = self._cipher.encrypt_frame(data, last)
         self._unwritten += data
         self._write()
 
     def _write(self) -> None:
-        """What did not get onto the disk is kept as it is: a frame that is sealed is never sealed another time."""
+        """Write the pending bytes. After an error they are kept as they are: a frame is never encrypted twice."""
         left = memoryview(self._unwritten)
         if not left:
             return
@@ -196,11 +198,10 @@ class Writer:
 
 
 def pieces(path: str, key: Optional[bytes] = None, *, unfinished: bool = False) -> Iterator[bytes]:
-    """What was written, in pieces of 1 MiB at most; what was done to the file is said by its name's endings.
+    """Yield a file's original content in chunks of up to 1 MiB. The suffixes of its name determine the format.
 
-    :param key: for encrypted files.
-    :param unfinished: its writer was perhaps not closed, for it crashed: end in silence before the first frame that is
-        not whole.
+    :param key: the key for encrypted files.
+    :param unfinished: its writer may have crashed: stop without an error before the first incomplete frame.
     :raises HaError: ``stored_damaged`` with file and offset, ``stored_key_wrong``, ``stored_key_missing``,
         ``stored_unreadable``, ``zstd_missing``, ``cryptography_missing``.
     """
@@ -211,7 +212,7 @@ def pieces(path: str, key: Optional[bytes] = None, *, unfinished: bool = False) 
             "stored_key_missing",
             f"{path} is encrypted, and no key was given",
             evidence={"file": path},
-            next_step="Give the file with the key that the backups are written with.",
+            next_step="Set key_file to the key that the backups are encrypted with.",
         )
     try:
         with open(path, "rb", buffering=FRAME) as file:
@@ -226,12 +227,12 @@ def pieces(path: str, key: Optional[bytes] = None, *, unfinished: bool = False) 
             "stored_unreadable",
             f"{path}: {error.strerror}",
             evidence={"file": path},
-            next_step="See whether the file is there, and whether this user may read it.",
+            next_step="Check that the file exists and that this user can read it.",
         ) from error
 
 
 class _Cipher:
-    """The key of one file, and the number of its next frame."""
+    """The key of one file and its frame counter."""
 
     def __init__(self, key: bytes, header: bytes) -> None:
         self.header = header
@@ -240,12 +241,12 @@ class _Cipher:
 
     @classmethod
     def new(cls, key: bytes, compress: bool) -> _Cipher:
-        about = (_MAGIC, _COMPRESSED if compress else 0, bytes.fromhex(key_id(key)), os.urandom(32))
-        return cls(key, _HEADER.pack(*about, zlib.crc32(_HEADER.pack(*about, 0)[:-4])))
+        fields = (_MAGIC, _COMPRESSED if compress else 0, bytes.fromhex(key_id(key)), os.urandom(32))
+        return cls(key, _HEADER.pack(*fields, zlib.crc32(_HEADER.pack(*fields, 0)[:-4])))
 
-    def seal(self, data: bytes, last: bool) -> bytes:
-        sealed: bytes = self._aes.encrypt(self._nonce(last), data, None)
-        return _LENGTH.pack(len(sealed) | (_LAST if last else 0)) + sealed
+    def encrypt_frame(self, data: bytes, last: bool) -> bytes:
+        ciphertext: bytes = self._aes.encrypt(self._nonce(last), data, None)
+        return _LENGTH.pack(len(ciphertext) | (_LAST if last else 0)) + ciphertext
 
     def open(self, data: bytes, last: bool) -> bytes:
         """:raises InvalidTag:"""
@@ -263,39 +264,39 @@ def _decrypted(file: BinaryIO, key: bytes, unfinished: bool) -> Iterator[bytes]:
     if magic != _MAGIC or crc != zlib.crc32(header[:-4]):
         if unfinished:
             return
-        raise _damaged(file, 0, "its header is not what was written")
+        raise _damaged(file, 0, "the header is damaged")
     if name.hex() != key_id(key):
         raise HaError(
             "stored_key_wrong",
-            f"{file.name} was encrypted with key {name.hex()}, and {key_id(key)} was given",
+            f"{file.name} was encrypted with key {name.hex()}, but key {key_id(key)} was given",
             evidence={"file": file.name, "key": name.hex(), "given": key_id(key)},
-            next_step="Give the file with the key of that time.",
+            next_step="Set key_file to the key that was in use when the file was written.",
         )
     _require(bool(flags & _COMPRESSED), encrypted=True)
     cipher, last = _Cipher(key, header), False
     while not last:
         begin = file.tell()
         try:
-            size = _LENGTH.unpack(_whole(file, _LENGTH.size))[0]
+            size = _LENGTH.unpack(_read_exactly(file, _LENGTH.size))[0]
             last = bool(size & _LAST)
             size &= ~_LAST
             if not _TAG <= size <= _LARGEST:
-                raise _Broken("a frame of a length that none has")
-            data = cipher.open(_whole(file, size), last)
+                raise _InvalidFrame("invalid frame length")
+            data = cipher.open(_read_exactly(file, size), last)
             if flags & _COMPRESSED:
                 data = _one_frame(data)
-        except (_Broken, InvalidTag) as error:
+        except (_InvalidFrame, InvalidTag) as error:
             if unfinished:
                 return
-            raise _damaged(file, begin, str(error) or "a frame is not the one that was written here") from error
+            raise _damaged(file, begin, str(error) or "a frame failed authentication") from error
         if data:
             yield data
     if file.read(1) and not unfinished:
-        raise _damaged(file, file.tell() - 1, "something stands behind its end")
+        raise _damaged(file, file.tell() - 1, "extra data after the last frame")
 
 
 def _decompressed(file: BinaryIO, unfinished: bool) -> Iterator[bytes]:
-    """Frames of any size. One of ours is given out when it is whole, for only then its checksum was seen."""
+    """Decompress frames of any size. Our own frames are yielded only when complete, after their checksum."""
     begin = 0
     while True:
         out, read, feed = bytearray(), 0, _FIRST_READ
@@ -305,17 +306,17 @@ def _decompressed(file: BinaryIO, unfinished: bool) -> Iterator[bytes]:
             read += len(data)
             if decompressor.needs_input and not data:
                 if read and not unfinished:
-                    raise _damaged(file, begin, "it ends within a frame")
+                    raise _damaged(file, begin, "the file ends inside a frame")
                 return
             try:
                 if feed == _FIRST_READ and len(data) > 4 and not data[4] & _HAS_CHECKSUM:
-                    raise zstd.zstd.ZstdError("a frame without its checksum")
+                    raise zstd.zstd.ZstdError("a frame has no checksum")
                 out += decompressor.decompress(data, min(16 * feed, FRAME))
             except zstd.zstd.ZstdError as error:
                 if unfinished:
                     return
                 raise _damaged(file, begin, str(error)) from error
-            # Small frames are many, and what was read too much of them would be read again and again.
+            # The first read is small: with many small frames, the excess of a large read would be read repeatedly.
             feed = FRAME // 2
             if len(out) > FRAME:
                 yield bytes(out[:FRAME])
@@ -326,14 +327,14 @@ def _decompressed(file: BinaryIO, unfinished: bool) -> Iterator[bytes]:
             yield bytes(out)
 
 
-class _Broken(Exception):
-    """What a frame lacks."""
+class _InvalidFrame(Exception):
+    """An invalid frame."""
 
 
-def _whole(file: BinaryIO, size: int) -> bytes:
+def _read_exactly(file: BinaryIO, size: int) -> bytes:
     data = file.read(size)
     if len(data) < size:
-        raise _Broken("its end is missing")
+        raise _InvalidFrame("the file is truncated")
     return data
 
 
@@ -342,18 +343,18 @@ def _one_frame(data: bytes) -> bytes:
     try:
         plain: bytes = decompressor.decompress(data, FRAME)
     except zstd.zstd.ZstdError as error:
-        raise _Broken(str(error)) from error
+        raise _InvalidFrame(str(error)) from error
     if not decompressor.eof:
-        raise _Broken("a frame that is not whole")
+        raise _InvalidFrame("incomplete frame")
     return plain
 
 
 def _damaged(file: BinaryIO, offset: int, why: str) -> HaError:
     return HaError(
         "stored_damaged",
-        f"{file.name}, from byte {offset} on: {why}",
+        f"{file.name}, at byte {offset}: {why}",
         evidence={"file": file.name, "offset": offset},
-        next_step="Take this file from the off-site copy, and look at the disk that it was on.",
+        next_step="Restore this file from the off-site copy, and check the disk that it was on.",
     )
 
 
@@ -361,12 +362,12 @@ def _require(compressed: bool, *, encrypted: bool) -> None:
     if compressed and zstd.zstd is None:
         raise HaError(
             "zstd_missing",
-            "this host has no libzstd.so.1 to compress or decompress with",
+            "cannot compress or decompress: libzstd.so.1 is not installed on this host",
             next_step="Install the distribution's libzstd.",
         )
     if encrypted and not HAS_CRYPTOGRAPHY:
         raise HaError(
             "cryptography_missing",
-            "the Python that runs this cannot encrypt or decrypt: it has no package cryptography",
+            "cannot encrypt or decrypt: this Python interpreter lacks the package cryptography",
             next_step="Install python3-cryptography on that host.",
         )

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""On a backup host, as one of its users: do one's duty, or try to do more. Prints what came of it."""
+"""Runs on a backup host as one of its users: do the user's job, or try to exceed it, and print the result."""
 
 from __future__ import annotations
 
@@ -25,11 +25,11 @@ UUID = "3e11fa47-71ca-11e1-9e33-c80aa9429562"
 
 
 def write(compress: str) -> list[str]:
-    """An epoch with a file that is closed and one that is open; a full backup, and what an interrupted one left."""
+    """Write an epoch with a closed and an open file, a full backup, and the remains of an interrupted one."""
     repository = Repository.open(TOP, "ledger", create=True)
     with repository.writing("stream"):
         archive = Archive(repository, Sealing(compress=bool(compress)))
-        archive.go(Begin("failover" if archive.epoch else "start", "binlog.000001"), UUID, "8.4.2")
+        archive.prepare(Begin("failover" if archive.epoch else "start", "binlog.000001"), UUID, "8.4.2")
         archive.begin("binlog.000001")
         archive.previous(EMPTY)
         archive.begin("binlog.000002")
@@ -37,7 +37,7 @@ def write(compress: str) -> list[str]:
         archive.close()
     with repository.writing("full"):
         keep.clear(repository.full)
-        # Those of one second would have one name.
+        # Backups started in the same second would get the same name.
         while f"{time.strftime('%Y%m%dT%H%M%SZ')}-clone" in os.listdir(repository.full):
             time.sleep(0.1)
         now = time.time()
@@ -57,7 +57,7 @@ def write(compress: str) -> list[str]:
 
 
 def seen() -> dict[str, Any]:
-    """As the catalogue has it."""
+    """Return the repository as the catalogue shows it."""
     found = read(Repository.open(TOP, "ledger"))
     closed = [entry.stored for entry in found.entries if isinstance(entry, index.Closed)]
     return {
@@ -74,17 +74,17 @@ def remove() -> dict[str, Any]:
 
 
 def may_write() -> str:
-    """Who should, if this user should not."""
+    """Return the user that should write backups, or "" if it is this one."""
     return look.here(TOP, "clone", "", ()).owner
 
 
 def tries() -> dict[str, list[str]]:
-    """Everything that would change or take away what lies there, by what came of it."""
+    """Try every way to change or delete the repository's files, and group the attempts by result."""
     came: dict[str, list[str]] = {"done": [], "refused": []}
 
-    def attempt(what: str, deed: Callable[[], Any]) -> None:
+    def attempt(what: str, action: Callable[[], Any]) -> None:
         try:
-            deed()
+            action()
             came["done"].append(what)
         except OSError:
             came["refused"].append(what)

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A store that speaks S3, served by rclone on this host, and the account of a copying host: it may read, list and write
-what is not there yet. Whoever deletes, or writes over something, is refused, and that is noted."""
+"""A local S3 store served by rclone, behind a write-once account.
+
+The account may read, list and create objects. Deletes and overwrites are refused and recorded.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +25,7 @@ _ROOT = Path(__file__).resolve().parents[3]
 
 
 def client() -> str:
-    """The distribution's rclone."""
+    """Return the distribution's rclone."""
     if not shutil.which("rclone"):
         install = ["apt-get", "install", "-y", "-q", "--no-install-recommends", "rclone"]
         subprocess.run(["apt-get", "update", "-q"], capture_output=True, check=True)
@@ -38,7 +40,7 @@ def _serves(program: str) -> bool:
 
 
 def server() -> str:
-    """An rclone that serves S3: 1.65 or later, which few distributions have."""
+    """Return an rclone that can serve S3: 1.65 or later, which few distributions have."""
     place = _ROOT / "build" / "rclone"
     if _serves(client()):
         return client()
@@ -54,7 +56,7 @@ _MAKES = {("PUT", False, False), ("POST", False, True)}
 
 
 class Account(http.server.ThreadingHTTPServer):
-    """``cut``: after so many bytes more that are sent there, nothing goes through."""
+    """The write-once proxy. ``cut``: the number of further bytes after which all requests fail."""
 
     daemon_threads = True
 
@@ -86,7 +88,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         with self.server.guard:
             if self.command == "DELETE" or (makes and path in self.server.written):
                 self.server.refused.append(f"{self.command} {self.path}")
-                self._say(403, b"<Error><Code>AccessDenied</Code></Error>", {})
+                self._respond(403, b"<Error><Code>AccessDenied</Code></Error>", {})
                 return
             if makes:
                 self.server.written.append(path)
@@ -98,12 +100,12 @@ class _Handler(http.server.BaseHTTPRequestHandler):
             store.endheaders(body)
             reply = store.getresponse()
             if makes and reply.status >= 300:
-                self.server.written.remove(path)  # the store itself failed, and there is nothing
-            self._say(reply.status, reply.read(), dict(reply.getheaders()))
+                self.server.written.remove(path)  # the store itself failed, so nothing was written
+            self._respond(reply.status, reply.read(), dict(reply.getheaders()))
 
     do_GET = do_HEAD = do_PUT = do_POST = do_DELETE = _pass
 
-    def _say(self, status: int, body: bytes, headers: dict[str, str]) -> None:
+    def _respond(self, status: int, body: bytes, headers: dict[str, str]) -> None:
         self.send_response(status)
         for name, value in headers.items():
             if name.lower() not in ("content-length", "connection", "transfer-encoding", "date", "server"):
@@ -115,14 +117,14 @@ class _Handler(http.server.BaseHTTPRequestHandler):
             self.wfile.write(body)
 
     def log_message(self, *_arguments: object) -> None:
-        """Nothing."""
+        """Log nothing."""
 
 
 @contextlib.contextmanager
 def store(place: Path) -> Iterator[Account]:
-    """``place/bucket`` as a bucket."""
+    """Serve ``place/bucket`` as a bucket."""
     (place / "bucket").mkdir(parents=True)
-    # Its port is the one that it says, for nobody can keep one free.
+    # Read the port from its output, because a free port cannot be reserved.
     command = [server(), "serve", "s3", str(place), "--addr=127.0.0.1:0", "--log-level=NOTICE", "--vfs-cache-mode=off"]
     environment = {**os.environ, "RCLONE_AUTH_KEY": f'"{KEY},{SECRET}"', "RCLONE_CONFIG": os.devnull}
     with (place / "said").open("wb") as said:
@@ -143,7 +145,7 @@ def store(place: Path) -> Iterator[Account]:
 
 
 def configuration(account: Account, path: Path) -> Path:
-    """rclone's, for that account."""
+    """Write an rclone configuration for the account."""
     path.write_text(
         f"[offsite]\ntype = s3\nprovider = Other\naccess_key_id = {KEY}\nsecret_access_key = {SECRET}\n"
         f"endpoint = http://127.0.0.1:{account.server_port}\nregion = us-east-1\nforce_path_style = true\n"

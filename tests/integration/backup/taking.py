@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""On a backup host: take a full backup, or start a server on one, as said on standard input; print what came of it."""
+"""Runs on a backup host: take a full backup or start a server on one, as requested on stdin, and print the result."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
 
 
 def defined(address: str, ca: str) -> str:
-    """Somebody else makes a table, and drops it again."""
+    """Create and drop a table from another client."""
     with pymysql.connect(host=address, port=33062, user="root", ssl_ca=ca) as connection, connection.cursor() as cursor:
         cursor.execute("SET lock_wait_timeout = 2, sql_log_bin = 0")
         try:
@@ -35,28 +35,28 @@ def defined(address: str, ca: str) -> str:
     return "defined"
 
 
-def take(said: dict[str, Any]) -> dict[str, Any]:
-    if said.get("mutant") == "definitions may change":
+def take(request_json: dict[str, Any]) -> dict[str, Any]:
+    if request_json.get("mutant") == "definitions may change":
         logical.definitions_kept = lambda session, within: contextlib.nullcontext(logical.Definitions(session, within))
     lines: list[str] = []
-    if said.get("define_on"):
-        logical.reach = lambda _snapshot: lines.append(defined(said["define_on"], said["ca"]))
-    login = Login("lossless_backup", said["password"], ca=said["ca"])
+    if request_json.get("define_on"):
+        logical.reach = lambda _snapshot: lines.append(defined(request_json["define_on"], request_json["ca"]))
+    login = Login("lossless_backup", request_json["password"], ca=request_json["ca"])
     request = run.Request(
-        said["directory"],
+        request_json["directory"],
         "scratch",
-        Wanted(said["method"], said.get("source", ""), said.get("compress", False)),
-        key=base64.b64decode(said["key"]) if said.get("key") else None,
-        throttle=Throttle(said.get("data_bandwidth", 0), 0, 2),
+        Wanted(request_json["method"], request_json.get("source", ""), request_json.get("compress", False)),
+        key=base64.b64decode(request_json["key"]) if request_json.get("key") else None,
+        throttle=Throttle(request_json.get("data_bandwidth", 0), 0, 2),
     )
-    members = [Member(name, address) for name, address in said["members"].items()]
+    members = [Member(name, address) for name, address in request_json["members"].items()]
     decided, made = run.back_up(members, login, request, lines.append)
     return {"manifest": json.loads(manifest.text(made)), "lines": lines, "passed_over": dict(decided.passed_over)}
 
 
-def restored(said: dict[str, Any]) -> dict[str, Any]:
-    """What a server holds that starts on a clone, made of what the manifest names and nothing else."""
-    backup, key = said["backup"], base64.b64decode(said["key"]) if said.get("key") else None
+def restored(request_json: dict[str, Any]) -> dict[str, Any]:
+    """Return the contents of a server started on a clone, using only the files that the manifest lists."""
+    backup, key = request_json["backup"], base64.b64decode(request_json["key"]) if request_json.get("key") else None
     with open(os.path.join(backup, manifest.MANIFEST), encoding="utf-8") as file:
         known = manifest.parse(file.read())
     with tempfile.TemporaryDirectory(dir=os.path.dirname(backup)) as place:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The stream on real servers: what is kept is the source's file, byte for byte, whatever happened on the way."""
+"""The binlog archiver on real servers: the archive matches the source's files byte for byte, after any fault."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ ACCOUNT = (
 )
 
 IN_USE = slice(21, 22)
-"""Of a file's first event: the byte that says that its server has the file open."""
+"""Offset of the in-use flag in a file's first event."""
 
 
 def source_file(server: scratch.Server, name: str) -> bytes:
@@ -38,7 +38,7 @@ def source_file(server: scratch.Server, name: str) -> bytes:
 
 
 def assert_the_same(service: Service, server: scratch.Server, epoch: str = "0001") -> int:
-    """Each file that is here. :returns: how many."""
+    """Compare every archived file with the source's, and return the number of files."""
     count = 0
     for path in service.files():
         if not path.parent.name.startswith(epoch):
@@ -55,7 +55,7 @@ def assert_the_same(service: Service, server: scratch.Server, epoch: str = "0001
 
 @contextmanager
 def writing(server: scratch.Server) -> Iterator[None]:
-    """Small transactions, and now and then a larger one or a new file, until it is left."""
+    """Write small transactions, with an occasional large one or a rotation, for the duration of the block."""
     ended = threading.Event()
 
     def write() -> None:
@@ -89,7 +89,7 @@ def executed(server: scratch.Server) -> str:
     return str(server.value("@@GLOBAL.gtid_executed")).replace("\n", "")
 
 
-def test_cut_and_killed_it_keeps_what_the_source_wrote(lossless: Any, tmp_path: Path) -> None:
+def test_archive_matches_source_after_network_faults_and_kills(lossless: Any, tmp_path: Path) -> None:
     primary = lossless.servers[0]
     primary.sql(*ACCOUNT)
     with wire(primary.address, 3306, 7, 15) as broken:
@@ -102,7 +102,7 @@ def test_cut_and_killed_it_keeps_what_the_source_wrote(lossless: Any, tmp_path: 
                 service.start()
         with service:
             until_has(service, primary)
-            # A firewall has forgotten the connection.
+            # As if a firewall had dropped the connection's state.
             broken.die()
             primary.sql("INSERT INTO app.t (text) VALUES ('after it')")
             until_has(service, primary)
@@ -111,7 +111,7 @@ def test_cut_and_killed_it_keeps_what_the_source_wrote(lossless: Any, tmp_path: 
     assert [each["reason"] for each in service.entries("epoch")] == ["start"]
 
 
-def test_a_stream_that_bears_any_silence_stays_behind_a_dead_link(lossless: Any, tmp_path: Path) -> None:
+def test_archiver_without_read_timeout_stalls_on_dead_connection(lossless: Any, tmp_path: Path) -> None:
     """The mutant of the test above."""
     primary = lossless.servers[0]
     primary.sql(*ACCOUNT)
@@ -127,8 +127,8 @@ def test_a_stream_that_bears_any_silence_stays_behind_a_dead_link(lossless: Any,
         assert not service.has(executed(primary))
 
 
-def test_whatever_a_server_can_log_is_kept(lossless: Any, tmp_path: Path) -> None:
-    """An event of several packets, a compressed transaction, two phases, less than the whole row."""
+def test_archiver_stores_every_kind_of_event(lossless: Any, tmp_path: Path) -> None:
+    """Covers a multi-packet event, a compressed transaction, an XA transaction and a partial row image."""
     primary = lossless.servers[0]
     primary.sql(*ACCOUNT)
     ca = str(lossless.farm.files / "ca.pem")
@@ -153,7 +153,7 @@ def test_whatever_a_server_can_log_is_kept(lossless: Any, tmp_path: Path) -> Non
     assert_the_same(service, primary)
 
 
-def test_it_follows_the_primary_and_names_what_the_dead_one_had_alone(lossless: Any, tmp_path: Path) -> None:
+def test_archiver_follows_failover_and_records_unacknowledged_transactions(lossless: Any, tmp_path: Path) -> None:
     first, second, third = lossless.servers
     first.sql(*ACCOUNT)
     ca = str(lossless.farm.files / "ca.pem")
@@ -162,7 +162,7 @@ def test_it_follows_the_primary_and_names_what_the_dead_one_had_alone(lossless: 
         with Service(tmp_path, members, USER, PASSWORD, ca=ca) as service:
             first.sql("CREATE DATABASE IF NOT EXISTS app")
             until_has(service, first)
-            # Nobody acknowledges any more; the stream has what waits.
+            # No replica acknowledges any more; the archiver still receives the waiting transactions.
             for replica in (second, third):
                 replica.catches_up(first)
                 replica.sql("STOP REPLICA IO_THREAD")
@@ -193,7 +193,7 @@ def _lost(server: scratch.Server) -> None:
         return
 
 
-def test_what_nobody_has_any_more_and_a_log_begun_anew_are_said(fresh: Any, tmp_path: Path) -> None:
+def test_archiver_reports_purged_transactions_and_binlog_reset(fresh: Any, tmp_path: Path) -> None:
     (server,) = fresh(1).servers
     server.sql("SET GLOBAL super_read_only = OFF, GLOBAL read_only = OFF", *ACCOUNT[:2], "CREATE DATABASE app")
     service = Service(tmp_path, [("s1", server.address, 3306)], USER, PASSWORD, ca=str(server.farm.files / "ca.pem"))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The stream through MySQL's own mysqlbinlog, on a backup host that is a container of the lab's image."""
+"""The binlog archiver with the real mysqlbinlog, on a backup host that is a container of the lab's image."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ WRITABLE = ("SET GLOBAL super_read_only = OFF", "SET GLOBAL read_only = OFF")
 
 
 class Contained(Service):
-    """The service in that container; its files are here and there."""
+    """The service in that container, with its files shared with this host."""
 
     def __init__(self, host: str, place: Path, servers: Sequence[scratch.Server]) -> None:
         self._host, self._number = host, place / "pid"
@@ -38,7 +38,7 @@ class Contained(Service):
         scratch.docker("exec", self._host, "kill", f"-{number}", self._number.read_text().strip())
 
     def clients(self) -> list[str]:
-        """Numbers of those that receive."""
+        """Return the PIDs of the mysqlbinlog processes."""
         return scratch.docker("exec", self._host, "pidof", "mysqlbinlog", check=False).split()
 
 
@@ -54,7 +54,7 @@ def host(farm: scratch.Farm, tmp_path: Path) -> Iterator[str]:
     scratch.docker("rm", "-f", name)
 
 
-def test_whoever_is_killed_it_keeps_what_the_source_wrote(fresh: Any, host: str, tmp_path: Path) -> None:
+def test_archive_matches_source_after_client_or_archiver_is_killed(fresh: Any, host: str, tmp_path: Path) -> None:
     (server,) = fresh(1).servers
     server.sql(*WRITABLE, *ACCOUNT[:2])
     with Contained(host, tmp_path, [server]) as service:
@@ -67,7 +67,7 @@ def test_whoever_is_killed_it_keeps_what_the_source_wrote(fresh: Any, host: str,
                     scratch.docker("exec", host, "kill", "-9", *service.clients())
                 else:
                     service.end(signal.SIGKILL)
-                    eventually(lambda: not service.clients(), what="no client outlives its stream")
+                    eventually(lambda: not service.clients(), what="no client outlives the archiver")
                     service.start()
             with server.connected() as connection, connection.cursor() as cursor:
                 cursor.execute("INSERT INTO app.t (text) VALUES (REPEAT('y', 40000000))")
@@ -78,14 +78,14 @@ def test_whoever_is_killed_it_keeps_what_the_source_wrote(fresh: Any, host: str,
         server.start()
         server.sql(*WRITABLE, "CREATE DATABASE afterwards")
         until_has(service, server)
-        eventually(lambda: service.status()["lag_s"] == 0, what="it hears that there is nothing new")
+        eventually(lambda: service.status()["lag_s"] == 0, what="the archiver reports an idle source")
     assert [each["reason"] for each in service.entries("epoch")] == ["start"]
     assert service.status()["engine"] == "mysqlbinlog"
     assert assert_the_same(service, server) >= 3
 
 
 def assert_no_secret(host: str) -> None:
-    """Neither in the arguments nor in the environment of anybody."""
+    """Check that no process has the password in its arguments or environment."""
     read = "cat /proc/[0-9]*/cmdline /proc/[0-9]*/environ 2>/dev/null | tr '\\0' '\\n'"
     found = scratch.docker("exec", host, "bash", "-c", read, check=False)
     assert "--connection-server-id=" in found and "canary" not in found

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Full backups of a replica while its primary is written to: by every method, interrupted, taken again, restored.
+"""Full backups of a replica while its primary takes writes: with every method, interrupted, repeated and restored.
 
-The backup host is a container with the image's mysqld and clients. mydumper runs on this machine: where it is
-installed, the package removes MySQL's server.
+The backup host is a container with the image's mysqld and clients. mydumper runs on this machine, because installing
+its package removes the MySQL server.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ READS = (
     " WHERE a.ATTR_VALUE = 'mysqldump' AND NOT EXISTS"
     " (SELECT 1 FROM performance_schema.metadata_locks WHERE OBJECT_TYPE = 'COMMIT' AND LOCK_TYPE = 'SHARED')"
 )
-"""It is at work, and commits are not held any more."""
+"""The dump is running, and commits are no longer blocked."""
 QUIETLY = ("SET lock_wait_timeout = 2", "SET sql_log_bin = 0")
 TABLES = (
     "CREATE DATABASE app",
@@ -54,7 +54,7 @@ TABLES = (
     " (0.1, 5, '{\"x\": \"(\"}', X'00275C0A28', '\\'),(\\n`\\\\'), (NULL, NULL, NULL, NULL, '')",
     "CREATE TABLE app.large (id INT AUTO_INCREMENT PRIMARY KEY, body LONGTEXT)",
     "INSERT INTO app.large (body) VALUES " + ", ".join(["(REPEAT('(x', 400000))"] * 8),
-    # mydumper 0.10 leaves both columns out.
+    # mydumper 0.10 omits both columns.
     "CREATE TABLE app.dated (id INT PRIMARY KEY, at DATETIME DEFAULT CURRENT_TIMESTAMP, hidden INT INVISIBLE)",
     "INSERT INTO app.dated (id, at, hidden) VALUES (1, '2001-02-03', 7)",
     "CREATE VIEW app.seen AS SELECT id FROM app.written",
@@ -66,11 +66,11 @@ A_ZONE = (
     "INSERT INTO mysql.time_zone_name VALUES ('UTC', 1)",
     "INSERT INTO mysql.time_zone_transition_type VALUES (1, 0, 0, 0, 'UTC')",
 )
-"""No dump has it, and the log names it."""
+"""It is in no dump, but the binlog refers to it."""
 
 
-class House:
-    """s1 is written to, a row with each transaction; s2 follows it; s3 is for what is restored; and a backup host."""
+class Cluster:
+    """A cluster and a backup host. s1 takes one row per transaction, s2 replicates from it, s3 takes restores."""
 
     def __init__(self, farm: scratch.Farm) -> None:
         self.farm = farm
@@ -80,7 +80,7 @@ class House:
         quoted = pymysql.converters.escape_string(PASSWORD)
         self.s1.sql(f"CREATE USER {account.sql_name} IDENTIFIED BY '{quoted}' REQUIRE SSL")
         self.s1.sql(*(f"GRANT {what} ON {where} TO {account.sql_name}" for what, where in self.s1.grants(account)))
-        # Transactions besides those that write a row.
+        # Transactions other than those that insert a row.
         self.others = GtidSet.parse(str(self.s1.value("@@GLOBAL.gtid_executed")))
         self.host = f"{farm.name}-backup"
         scratch.docker(
@@ -88,7 +88,7 @@ class House:
             *("-v", f"{ROOT}:{ROOT}:ro", "-v", f"{self.host}:/srv", *WITHOUT_SYNC, *scratch.of_installation()),
             *("--entrypoint", "bash", scratch.image(), "-c", f"{scratch.OWN_FIRST} exec sleep infinity"),
         )
-        # Whoever types there has a login for the live primary, as people have: no program of ours may take it.
+        # Operators often have a login file for the live primary on this host; none of our programs may use it.
         own = f"[client]\nhost={self.s1.address}\nport=33062\nuser=root\nprotocol=tcp\n"
         kept = f"printf %s '{own}' >~/.my.cnf; mysql_config_editor set -h {self.s1.address} -P 33062 -u root"
         scratch.docker("exec", self.host, "bash", "-c", f"{scratch.OWN_FIRST} {kept}")
@@ -100,7 +100,7 @@ class House:
         with self.s1.connected() as connection, connection.cursor() as cursor:
             while not self._ends.is_set():
                 cursor.execute("INSERT INTO app.written (v) VALUES (UUID())")
-                # Every restore that follows replays them.
+                # Every later restore replays these transactions.
                 time.sleep(0.04)
 
     def close(self) -> None:
@@ -109,28 +109,28 @@ class House:
         scratch.docker("rm", "-f", self.host, check=False)
         scratch.docker("volume", "rm", "-f", self.host, check=False)
 
-    def said(self, method: str, **more: Any) -> dict[str, Any]:
+    def request_json(self, method: str, **more: Any) -> dict[str, Any]:
         members = {server.name: server.address for server in (self.s1, self.s2)}
         given = {"do": "take", "directory": REPOSITORY, "members": members, "password": PASSWORD, "method": method}
         return {**given, "ca": "/scratch/ca.pem", **more}
 
-    def start(self, said: dict[str, Any], **environment: str) -> subprocess.Popen[str]:
-        """On the backup host."""
+    def start(self, request_json: dict[str, Any], **environment: str) -> subprocess.Popen[str]:
+        """Start the helper on the backup host."""
         inside = {"PYTHONPATH": str(ROOT / "build" / "collections"), "PYTHONPYCACHEPREFIX": "/tmp/pyc", **environment}
         command = ["docker", "exec", "-i", *(f"--env={name}={value}" for name, value in inside.items()), self.host]
         script = f"{scratch.OWN_FIRST} exec python3 {Path(__file__).with_name('taking.py')}"
-        return _begun([*command, "bash", "-c", script], said)
+        return _begun([*command, "bash", "-c", script], request_json)
 
-    def run(self, said: dict[str, Any], **environment: str) -> dict[str, Any]:
-        return _result(self.start(said, **environment))
+    def run(self, request_json: dict[str, Any], **environment: str) -> dict[str, Any]:
+        return _result(self.start(request_json, **environment))
 
-    def lies_there(self) -> list[str]:
-        """Backups, complete or not."""
+    def backup_directories(self) -> list[str]:
+        """Return the backup directories, complete or not."""
         found = scratch.docker("exec", self.host, "ls", f"{REPOSITORY}/full", check=False).split()
         return [name for name in found if name[0].isdigit()]
 
     def is_exact(self, made: dict[str, Any]) -> None:
-        """As many rows as transactions, of the replica."""
+        """Check that the backup is of the replica and has as many rows as transactions."""
         known = manifest.parse(json.dumps(made))
         written = next(table.rows for table in known.tables if table.table == "written")
         assert known.source == "s2" and written == len(known.gtids - self.others) > 0
@@ -147,11 +147,11 @@ class House:
         self.s3.sql("SET GLOBAL super_read_only = OFF", "SET GLOBAL read_only = OFF", "DROP DATABASE IF EXISTS app")
 
 
-def _begun(command: list[str], said: dict[str, Any], **how: Any) -> subprocess.Popen[str]:
+def _begun(command: list[str], request_json: dict[str, Any], **how: Any) -> subprocess.Popen[str]:
     pipe = subprocess.PIPE
     process = subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe, text=True, **how)
     assert process.stdin
-    process.stdin.write(json.dumps(said))
+    process.stdin.write(json.dumps(request_json))
     process.stdin.close()
     process.stdin = None
     return process
@@ -168,7 +168,7 @@ def _result(process: subprocess.Popen[str]) -> dict[str, Any]:
 
 def _killed(process: subprocess.Popen[str]) -> None:
     out, errors = process.communicate(timeout=300)
-    assert process.returncode in (137, -9), out + errors  # in a container, and here
+    assert process.returncode in (137, -9), out + errors  # in a container, and on this machine
 
 
 def _held(tables: Any) -> set[tuple[str, str, int, str]]:
@@ -176,196 +176,196 @@ def _held(tables: Any) -> set[tuple[str, str, int, str]]:
 
 
 @pytest.fixture(scope="module")
-def house(farm: scratch.Farm) -> Iterator[House]:
-    made = House(farm)
+def cluster(farm: scratch.Farm) -> Iterator[Cluster]:
+    made = Cluster(farm)
     try:
         yield made
     finally:
         made.close()
 
 
-def test_a_clone_is_exact_and_starts_as_what_its_manifest_says(house: House) -> None:
-    _killed(house.start(house.said("clone"), **{VARIABLE: "backup:cloned"}))
-    assert len(house.lies_there()) == 1
-    found = house.run(house.said("clone", compress=True, key=KEY))
+def test_clone_is_consistent_and_matches_its_manifest(cluster: Cluster) -> None:
+    _killed(cluster.start(cluster.request_json("clone"), **{VARIABLE: "backup:cloned"}))
+    assert len(cluster.backup_directories()) == 1
+    found = cluster.run(cluster.request_json("clone", compress=True, key=KEY))
     made = found["manifest"]
-    assert house.lies_there() == [made["name"]]
-    house.is_exact(made)
+    assert cluster.backup_directories() == [made["name"]]
+    cluster.is_exact(made)
     assert made["encrypted"] and all(file["path"].endswith(".zst.enc") for file in made["files"])
-    back = house.run({"do": "restored", "backup": f"{REPOSITORY}/full/{made['name']}", "key": KEY})
+    back = cluster.run({"do": "restored", "backup": f"{REPOSITORY}/full/{made['name']}", "key": KEY})
     assert GtidSet.parse(back["gtids"]) == GtidSet.parse(made["gtids"]) and not back["follows"]
     assert _held(back["tables"]) == _held(made["tables"])
 
 
-def test_mysqldump_interrupted_at_each_step_and_taken_again(house: House) -> None:
-    complete = house.lies_there()
+def test_mysqldump_can_be_repeated_after_interruption_at_each_step(cluster: Cluster) -> None:
+    complete = cluster.backup_directories()
     for point in ("begun", "snapshot", "checked", "put_away"):
-        _killed(house.start(house.said("mysqldump"), **{VARIABLE: f"backup:{point}"}))
-        # The one before is cleared away each time.
-        assert len(house.lies_there()) == len(complete) + 1, point
-    made = house.run(house.said("mysqldump", compress=True))["manifest"]
-    assert house.lies_there() == [*complete, made["name"]]
-    house.is_exact(made)
-    house.emptied_s3()
+        _killed(cluster.start(cluster.request_json("mysqldump"), **{VARIABLE: f"backup:{point}"}))
+        # Each run removes the remains of the previous one.
+        assert len(cluster.backup_directories()) == len(complete) + 1, point
+    made = cluster.run(cluster.request_json("mysqldump", compress=True))["manifest"]
+    assert cluster.backup_directories() == [*complete, made["name"]]
+    cluster.is_exact(made)
+    cluster.emptied_s3()
     files = f"{REPOSITORY}/full/{made['name']}"
     dump = subprocess.run(
-        ["docker", "exec", house.host, "zstd", "-dc", f"{files}/dump.sql.zst"], capture_output=True, check=True
+        ["docker", "exec", cluster.host, "zstd", "-dc", f"{files}/dump.sql.zst"], capture_output=True, check=True
     )
-    into = ["docker", "exec", "-i", house.s3.container, "mysql", "-uroot", "-S/tmp/mysqld.sock"]
+    into = ["docker", "exec", "-i", cluster.s3.container, "mysql", "-uroot", "-S/tmp/mysqld.sock"]
     subprocess.run(into, input=dump.stdout, capture_output=True, check=True)
-    assert house.held_by_s3() == _held(made["tables"])
-    assert GtidSet.parse(made["gtids"]) <= GtidSet.parse(str(house.s3.value("@@GLOBAL.gtid_executed")))
+    assert cluster.held_by_s3() == _held(made["tables"])
+    assert GtidSet.parse(made["gtids"]) <= GtidSet.parse(str(cluster.s3.value("@@GLOBAL.gtid_executed")))
 
 
 @pytest.mark.parametrize("mutant", ["", "definitions may change"])
-def test_nobody_changes_a_table_while_it_is_written_out(house: House, mutant: str) -> None:
-    """Without the lock somebody does: so it is the lock that keeps them out."""
-    at_work = house.start(house.said("mysqldump", source="s1", data_bandwidth=1, mutant=mutant))
+def test_backup_lock_blocks_ddl_during_mysqldump(cluster: Cluster, mutant: str) -> None:
+    """Without the lock the DDL succeeds, which shows that the lock is what blocks it."""
+    at_work = cluster.start(cluster.request_json("mysqldump", source="s1", data_bandwidth=1, mutant=mutant))
     ends = time.monotonic() + 30
-    while not house.s1.sql(READS):
+    while not cluster.s1.sql(READS):
         assert time.monotonic() < ends
         assert at_work.poll() is None, at_work.communicate()
         time.sleep(0.05)
     try:
-        house.s1.sql(*QUIETLY, "CREATE TABLE app.late (id INT PRIMARY KEY)")
+        cluster.s1.sql(*QUIETLY, "CREATE TABLE app.late (id INT PRIMARY KEY)")
         changed = True
     except pymysql.err.OperationalError as error:
         assert error.args[0] == 1205
         changed = False
     still_copied = at_work.poll() is None
     found = _result(at_work)
-    house.s1.sql(*QUIETLY, "DROP TABLE IF EXISTS app.late")
+    cluster.s1.sql(*QUIETLY, "DROP TABLE IF EXISTS app.late")
     assert still_copied and changed == bool(mutant), found
 
 
-def mydumper(house: House, place: Path, fault: str = "", **more: Any) -> subprocess.Popen[str]:
-    """On this machine."""
+def mydumper(cluster: Cluster, place: Path, fault: str = "", **more: Any) -> subprocess.Popen[str]:
+    """Start a mydumper backup on this machine."""
     if not shutil.which("mydumper"):
         install = ["apt-get", "install", "-y", "-q", "--no-install-recommends", "mydumper"]
         subprocess.run(["apt-get", "update", "-q"], capture_output=True, check=True)
         subprocess.run(
             install, capture_output=True, check=True, env={**os.environ, "DEBIAN_FRONTEND": "noninteractive"}
         )
-    said = house.said("mydumper", directory=str(place), ca=str(house.farm.files / "ca.pem"), **more)
+    request_json = cluster.request_json("mydumper", directory=str(place), ca=str(cluster.farm.files / "ca.pem"), **more)
     environment = {**os.environ, "PYTHONPATH": str(ROOT / "build" / "collections"), VARIABLE: fault}
-    return _begun([sys.executable, str(Path(__file__).with_name("taking.py"))], said, env=environment)
+    return _begun([sys.executable, str(Path(__file__).with_name("taking.py"))], request_json, env=environment)
 
 
 @pytest.mark.long
 @pytest.mark.parametrize(("mutant", "came"), [("", "kept out: 1205"), ("definitions may change", "defined")])
-def test_nobody_changes_a_table_under_mydumper(house: House, tmp_path: Path, mutant: str, came: str) -> None:
-    at_work = mydumper(house, tmp_path, source="s1", define_on=house.s1.address, mutant=mutant)
+def test_backup_lock_blocks_ddl_during_mydumper(cluster: Cluster, tmp_path: Path, mutant: str, came: str) -> None:
+    at_work = mydumper(cluster, tmp_path, source="s1", define_on=cluster.s1.address, mutant=mutant)
     assert came in _result(at_work)["lines"]
 
 
 @pytest.mark.long
-def test_mydumper_interrupted_at_each_step_and_taken_again(house: House, tmp_path: Path) -> None:
+def test_mydumper_can_be_repeated_after_interruption_at_each_step(cluster: Cluster, tmp_path: Path) -> None:
     for point in ("begun", "snapshot", "checked", "put_away"):
-        _killed(mydumper(house, tmp_path, f"backup:{point}"))
+        _killed(mydumper(cluster, tmp_path, f"backup:{point}"))
         (left,) = tmp_path.glob("full/[0-9]*")
         assert not (left / manifest.MANIFEST).exists(), point
-    made = _result(mydumper(house, tmp_path))["manifest"]
+    made = _result(mydumper(cluster, tmp_path))["manifest"]
     assert [each.name for each in tmp_path.glob("full/[0-9]*")] == [made["name"]]
-    house.is_exact(made)
+    cluster.is_exact(made)
 
 
 @pytest.mark.long
-def test_a_clone_interrupted_at_each_step_and_taken_again(house: House) -> None:
-    complete = house.lies_there()
+def test_clone_can_be_repeated_after_interruption_at_each_step(cluster: Cluster) -> None:
+    complete = cluster.backup_directories()
     for point in ("begun", "cloned", "checked", "put_away"):
-        _killed(house.start(house.said("clone"), **{VARIABLE: f"backup:{point}"}))
-        assert len(house.lies_there()) == len(complete) + 1, point
-    made = house.run(house.said("clone"))["manifest"]
-    assert house.lies_there() == [*complete, made["name"]]
-    house.is_exact(made)
+        _killed(cluster.start(cluster.request_json("clone"), **{VARIABLE: f"backup:{point}"}))
+        assert len(cluster.backup_directories()) == len(complete) + 1, point
+    made = cluster.run(cluster.request_json("clone"))["manifest"]
+    assert cluster.backup_directories() == [*complete, made["name"]]
+    cluster.is_exact(made)
 
 
-def test_mydumper_restored_with_its_programs(house: House, tmp_path: Path) -> None:
-    made = _result(mydumper(house, tmp_path / "repository"))["manifest"]
-    house.is_exact(made)
+def test_mydumper_backup_restores_routines_triggers_and_events(cluster: Cluster, tmp_path: Path) -> None:
+    made = _result(mydumper(cluster, tmp_path / "repository"))["manifest"]
+    cluster.is_exact(made)
     backup = tmp_path / "repository" / "full" / made["name"]
-    house.emptied_s3()
+    cluster.emptied_s3()
     load = [
         "myloader",
-        f"--host={house.s3.address}",
+        f"--host={cluster.s3.address}",
         "--port=33062",
         "--user=root",
         "--ssl",
         f"--directory={backup}/dump",
     ]
     subprocess.run(load, capture_output=True, check=True)
-    into = ["docker", "exec", "-i", house.s3.container, "mysql", "-uroot", "-S/tmp/mysqld.sock"]
+    into = ["docker", "exec", "-i", cluster.s3.container, "mysql", "-uroot", "-S/tmp/mysqld.sock"]
     for name in ("programs.sql", "accounts.sql"):
         text = b"".join(stored.pieces(str(backup / name)))
         subprocess.run(into, input=text, capture_output=True, check=True)
-    assert house.held_by_s3() == _held(made["tables"])
-    assert house.s3.sql("CALL app.nothing()") == [{";;": ";;"}]
-    assert house.s3.value("(SELECT COUNT(*) FROM mysql.user WHERE User = 'lossless_backup')") == 1
+    assert cluster.held_by_s3() == _held(made["tables"])
+    assert cluster.s3.sql("CALL app.nothing()") == [{";;": ";;"}]
+    assert cluster.s3.value("(SELECT COUNT(*) FROM mysql.user WHERE User = 'lossless_backup')") == 1
 
 
-def test_as_ansible_takes_it(house: House) -> None:
-    """Planned, and taken with its progress on the screen."""
-    members = [server.as_member() for server in (house.s1, house.s2)]
+def test_module_plans_in_check_mode_and_displays_progress(cluster: Cluster) -> None:
+    """Plan the backup, then take it with progress output."""
+    members = [server.as_member() for server in (cluster.s1, cluster.s2)]
     given = {"directory": REPOSITORY, "cluster": "scratch", "members": members, "ca_cert": "/scratch/ca.pem"}
     given |= {"login_user": "lossless_backup", "login_password": PASSWORD, "method": "mysqldump"}
-    before = house.lies_there()
+    before = cluster.backup_directories()
     slow = {"data_bandwidth": 3, "progress_every": 0.5}
     (planned, taken, refused), printed = play(
-        Call("mysql_backup", given, check=True, host=house.host),
-        Call("mysql_backup", {**given, **slow}, host=house.host),
-        Call("mysql_backup", {**given, "method": "mysqlpump"}, host=house.host),
+        Call("mysql_backup", given, check=True, host=cluster.host),
+        Call("mysql_backup", {**given, **slow}, host=cluster.host),
+        Call("mysql_backup", {**given, "method": "mysqlpump"}, host=cluster.host),
     )
     assert planned["plan"][0].startswith("back up s2 by mysqldump") and not planned["backup"]
-    assert taken["backup"]["source"] == "s2" and house.lies_there() == [*before, taken["backup"]["name"]]
+    assert taken["backup"]["source"] == "s2" and cluster.backup_directories() == [*before, taken["backup"]["name"]]
     assert "backup: [" in printed
     assert refused["failed"] and refused["code"] == "method_inconsistent"
 
 
-def streamed(house: House) -> GtidSet:
-    """What the stream has on its disk."""
-    said = scratch.docker("exec", house.host, "cat", f"{REPOSITORY}/stream/status.json", check=False)
-    return GtidSet.parse(json.loads(said)["durable"] if said.startswith("{") else "")
+def streamed(cluster: Cluster) -> GtidSet:
+    """Return the GTIDs that the archiver has on disk."""
+    request_json = scratch.docker("exec", cluster.host, "cat", f"{REPOSITORY}/stream/status.json", check=False)
+    return GtidSet.parse(json.loads(request_json)["durable"] if request_json.startswith("{") else "")
 
 
 @pytest.fixture(scope="module")
-def past(house: House) -> House:
-    """A house whose past can be restored: with the stream at work, and a full backup."""
+def pitr_cluster(cluster: Cluster) -> Cluster:
+    """A cluster that is ready for PITR: the binlog archiver is running, and there is a full backup."""
     account = accounts.Account("lossless_stream", "%", accounts.STREAM)
-    house.s1.sql(f"CREATE USER {account.sql_name} IDENTIFIED BY 'stream' REQUIRE SSL")
-    house.s1.sql(*(f"GRANT {what} ON {where} TO {account.sql_name}" for what, where in house.s1.grants(account)))
-    members = [{"name": server.name, "host": server.address} for server in (house.s1, house.s2)]
+    cluster.s1.sql(f"CREATE USER {account.sql_name} IDENTIFIED BY 'stream' REQUIRE SSL")
+    cluster.s1.sql(*(f"GRANT {what} ON {where} TO {account.sql_name}" for what, where in cluster.s1.grants(account)))
+    members = [{"name": server.name, "host": server.address} for server in (cluster.s1, cluster.s2)]
     config = {"cluster": "scratch", "directory": REPOSITORY, "members": members, "server_id": 4242}
     config |= {"user": "lossless_stream", "password": "stream", "ca": "/scratch/ca.pem"}
     service = "ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.service"
     begin = f"umask 077; cat >/srv/stream.json; {scratch.OWN_FIRST} export PYTHONPATH={ROOT}/build/collections"
     begin += f"; setsid python3 -m {service} --config /srv/stream.json >/srv/stream.log 2>&1 </dev/null &"
     subprocess.run(
-        ["docker", "exec", "-i", house.host, "bash", "-c", begin], input=json.dumps(config).encode(), check=True
+        ["docker", "exec", "-i", cluster.host, "bash", "-c", begin], input=json.dumps(config).encode(), check=True
     )
-    eventually(lambda: streamed(house))
-    house.s1.sql(*A_ZONE)
-    house.s2.catches_up(house.s1)
-    # A dump is loaded by a client, which has to reach the copy.
-    house.run(house.said("mysqldump"))
-    return house
+    eventually(lambda: streamed(cluster))
+    cluster.s1.sql(*A_ZONE)
+    cluster.s2.catches_up(cluster.s1)
+    # A dump is loaded by a client, which must be able to reach the restored server.
+    cluster.run(cluster.request_json("mysqldump"))
+    return cluster
 
 
-def test_a_table_that_was_dropped_is_back_as_it_was(past: House) -> None:
-    """Found in the stream, and everything restored to the instant before."""
-    house = past
-    house.s1.sql("SET time_zone = 'UTC'", "INSERT INTO app.dated (id) VALUES (2)")
-    house.s1.sql("DELETE FROM app.odd", "DROP TABLE app.large", "CREATE TABLE app.large (id INT)")
-    done = GtidSet.parse(str(house.s1.value("@@GLOBAL.gtid_executed")))
-    eventually(lambda: done <= streamed(house))
+def test_pitr_recovers_dropped_table(pitr_cluster: Cluster) -> None:
+    """Find the DROP in the archived binlog, and restore to the instant before it."""
+    cluster = pitr_cluster
+    cluster.s1.sql("SET time_zone = 'UTC'", "INSERT INTO app.dated (id) VALUES (2)")
+    cluster.s1.sql("DELETE FROM app.odd", "DROP TABLE app.large", "CREATE TABLE app.large (id INT)")
+    done = GtidSet.parse(str(cluster.s1.value("@@GLOBAL.gtid_executed")))
+    eventually(lambda: done <= streamed(cluster))
     searched = {"directory": REPOSITORY, "state": "searched", "table": "app.large"}
     dropped = next(
         each
-        for each in play(Call("mysql_binlog_stream", searched, host=house.host))[0][0]["found"]
+        for each in play(Call("mysql_binlog_stream", searched, host=cluster.host))[0][0]["found"]
         if each["what"] == "DROP TABLE"
     )
     copy = {"into": "/srv/restored/copy", "directory": REPOSITORY, "before": dropped["gtid"], "workers": 2}
     (planned, restored, again, unchanged), printed = play(
-        *(Call("mysql_restore", copy, check, house.host) for check in (True, False, False, True))
+        *(Call("mysql_restore", copy, check, cluster.host) for check in (True, False, False, True))
     )
     assert planned["changed"] and not unchanged["changed"] and not unchanged["failed"], (planned, unchanged)
     about = restored["restored"]
@@ -374,25 +374,25 @@ def test_a_table_that_was_dropped_is_back_as_it_was(past: House) -> None:
     assert held < done and not GtidSet.parse(dropped["gtid"]) & held
     ask = "SELECT (SELECT COUNT(*) FROM app.large), (SELECT COUNT(*) FROM app.odd), (SELECT COUNT(*) FROM app.written)"
     own = "--env=MYSQL_TEST_LOGIN_FILE=/dev/null"
-    rows = scratch.docker("exec", own, house.host, "mysql", f"--defaults-file={about['login']}", "-BNe", ask).split()
+    rows = scratch.docker("exec", own, cluster.host, "mysql", f"--defaults-file={about['login']}", "-BNe", ask).split()
     assert rows[:2] == ["8", "0"] and int(rows[2]) > 0
-    ((removed,), _printed) = play(Call("mysql_restore", {"into": copy["into"], "state": "absent"}, host=house.host))
-    assert removed["changed"] and not scratch.docker("exec", house.host, "ls", "/srv/restored").split()
+    ((removed,), _printed) = play(Call("mysql_restore", {"into": copy["into"], "state": "absent"}, host=cluster.host))
+    assert removed["changed"] and not scratch.docker("exec", cluster.host, "ls", "/srv/restored").split()
 
 
-def test_a_new_member_is_a_copy_of_the_newest_backup(past: House) -> None:
-    """It follows the primary from there on, and nobody else has lent it anything."""
-    house = past
-    s3, ca = house.s3, str(house.farm.files / "ca.pem")
+def test_new_member_is_seeded_from_newest_backup(pitr_cluster: Cluster) -> None:
+    """It then replicates from the primary, and no member has served as clone donor."""
+    cluster = pitr_cluster
+    s3, ca = cluster.s3, str(cluster.farm.files / "ca.pem")
     s3.create()
     s3.wait()
-    done = GtidSet.parse(str(house.s1.value("@@GLOBAL.gtid_executed")))
-    eventually(lambda: done <= streamed(house))
-    address = scratch.docker("inspect", "-f", "{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}", house.host)
-    files = dict(zip(("cert", "key"), house.farm._authority.sign("backup", address, 172800), strict=True))
+    done = GtidSet.parse(str(cluster.s1.value("@@GLOBAL.gtid_executed")))
+    eventually(lambda: done <= streamed(cluster))
+    address = scratch.docker("inspect", "-f", "{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}", cluster.host)
+    files = dict(zip(("cert", "key"), cluster.farm._authority.sign("backup", address, 172800), strict=True))
     for name, text in files.items():
-        (house.farm.files / f"backup-{name}.pem").write_bytes(text)
-    written = ["docker", "exec", "-i", house.host, "bash", "-c", "umask 077; cat >/srv/backup.key"]
+        (cluster.farm.files / f"backup-{name}.pem").write_bytes(text)
+    written = ["docker", "exec", "-i", cluster.host, "bash", "-c", "umask 077; cat >/srv/backup.key"]
     subprocess.run(written, input=KEY.encode(), check=True)
     donor = {"into": "/srv/restored/donor", "directory": REPOSITORY, "key_file": "/srv/backup.key", "workers": 2}
     donor |= {"certificate": "/scratch/backup-cert.pem", "certificate_key": "/scratch/backup-key.pem"}
@@ -402,70 +402,72 @@ def test_a_new_member_is_a_copy_of_the_newest_backup(past: House) -> None:
     restored = {"name": "the backup", "host": address}
     copy: dict[str, Any] = {"recipient": "s3", "cluster": "scratch", "replicate": True, "ca_cert": ca}
     copy |= {
-        "members": [server.as_member() for server in (house.s1, house.s2, s3)],
+        "members": [server.as_member() for server in (cluster.s1, cluster.s2, s3)],
         "replication_ca": "/scratch/ca.pem",
     }
     copy |= {"login_password": scratch.ADMIN_PASSWORD, "clone_password": scratch.CLONE_PASSWORD}
     copy |= {"replication_password": scratch.REPLICATION_PASSWORD}
-    ((foretold,), _printed) = play(Call("mysql_donor", donor, check=True, host=house.host))
-    assert not foretold["failed"], foretold
-    assert foretold["backup"].endswith("-clone") and done <= GtidSet.parse(foretold["donor"]["gtid_executed"]), foretold
+    ((predicted,), _printed) = play(Call("mysql_donor", donor, check=True, host=cluster.host))
+    assert not predicted["failed"], predicted
+    assert predicted["backup"].endswith("-clone") and done <= GtidSet.parse(predicted["donor"]["gtid_executed"]), (
+        predicted
+    )
     (planned, made, again, cloned), _printed = play(
-        Call("mysql_clone", {**copy, "restored": {**restored, "foretold": foretold["donor"]}}, check=True),
-        Call("mysql_donor", donor, host=house.host),
-        Call("mysql_donor", donor, host=house.host),
+        Call("mysql_clone", {**copy, "restored": {**restored, "foretold": predicted["donor"]}}, check=True),
+        Call("mysql_donor", donor, host=cluster.host),
+        Call("mysql_donor", donor, host=cluster.host),
         Call("mysql_clone", {**copy, "restored": restored}),
     )
     assert planned["donor"] == "the backup", planned
     assert made["changed"] and not again["changed"] and again["donor"] == made["donor"], (made, again)
     assert cloned["donor"] == "the backup" and cloned["following"], cloned
     assert GtidSet.parse(cloned["position"]["gtid_executed"]) == GtidSet.parse(made["donor"]["gtid_executed"])
-    s3.catches_up(house.s1)
+    s3.catches_up(cluster.s1)
     assert not GtidSet.parse(str(s3.value("@@GLOBAL.gtid_executed"))).of([s3.uuid()])
     assert not s3.sql("SELECT User FROM mysql.user WHERE User LIKE 'lossless_restore%'")
     ((removed, after), _printed) = play(
-        Call("mysql_donor", {"into": donor["into"], "state": "absent"}, host=house.host),
+        Call("mysql_donor", {"into": donor["into"], "state": "absent"}, host=cluster.host),
         Call("mysql_clone", {**copy, "restored": restored}),
     )
-    assert removed["changed"] and not scratch.docker("exec", house.host, "ls", "/srv/restored").split()
-    assert not after["changed"], "who follows needs no backup any more"
+    assert removed["changed"] and not scratch.docker("exec", cluster.host, "ls", "/srv/restored").split()
+    assert not after["changed"], "a replicating member needs no backup any more"
     s3.sql("STOP REPLICA")
-    house.s1.sql("INSERT INTO app.written (v) VALUES ('not for s3')")
+    cluster.s1.sql("INSERT INTO app.written (v) VALUES ('not for s3')")
     with pytest.raises(AssertionError, match="s3 stands at"):
-        s3.catches_up(house.s1, stall=1)
+        s3.catches_up(cluster.s1, stall=1)
     s3.sql("RESET REPLICA ALL")
 
 
-def test_a_restored_backup_is_compared_with_the_live_primary(past: House) -> None:
-    """And what was changed behind the binary log is found."""
-    house = past
-    done = GtidSet.parse(str(house.s1.value("@@GLOBAL.gtid_executed")))
-    eventually(lambda: done <= streamed(house))
-    members = [{"name": server.name, "host": server.address} for server in (house.s1, house.s2)]
+def test_restore_verification_compares_backup_with_live_primary(pitr_cluster: Cluster) -> None:
+    """A change that bypassed the binlog is detected."""
+    cluster = pitr_cluster
+    done = GtidSet.parse(str(cluster.s1.value("@@GLOBAL.gtid_executed")))
+    eventually(lambda: done <= streamed(cluster))
+    members = [{"name": server.name, "host": server.address} for server in (cluster.s1, cluster.s2)]
     config = {"cluster": "scratch", "directory": REPOSITORY, "into": "/srv/restored/verification", "members": members}
     config |= {"user": "lossless_backup", "password": PASSWORD, "ca": "/scratch/ca.pem", "server_id": 4243}
     config |= {"replication_user": "lossless_stream", "replication_password": "stream", "key_file": "/srv/backup.key"}
     config |= {"report_directory": "/srv/restored/reports"}
     written = f"umask 077; echo {KEY} >/srv/backup.key; cat >/srv/verification.json"
     subprocess.run(
-        ["docker", "exec", "-i", house.host, "bash", "-c", written], input=json.dumps(config).encode(), check=True
+        ["docker", "exec", "-i", cluster.host, "bash", "-c", written], input=json.dumps(config).encode(), check=True
     )
 
     def verified() -> tuple[int, dict[str, Any]]:
         service = "ansible_collections.lossless.mysql_ha.plugins.module_utils.verification.service"
         script = f"{scratch.OWN_FIRST} exec python3 -m {service} --config /srv/verification.json"
         inside = ["--env=PYTHONPATH=" + str(ROOT / "build" / "collections"), "--env=PYTHONPYCACHEPREFIX=/tmp/pyc"]
-        command = ["docker", "exec", *inside, house.host, "bash", "-c", script]
+        command = ["docker", "exec", *inside, cluster.host, "bash", "-c", script]
         ended = subprocess.run(command, capture_output=True, text=True, check=False)
         assert PASSWORD not in ended.stderr
-        report = scratch.docker("exec", house.host, "cat", "/srv/restored/reports/scratch-restore.json")
+        report = scratch.docker("exec", cluster.host, "cat", "/srv/restored/reports/scratch-restore.json")
         return ended.returncode, {**json.loads(report), "said": ended.stderr}
 
     code, report = verified()
     assert (code, report["verdict"], report["tried"], report["differences"]) == (0, "pass", True, 0), report
     assert done <= GtidSet.parse(report["restored_gtid"]) and report["rows_compared"] > 0
-    assert scratch.docker("exec", house.host, "ls", "/srv/restored/verification", check=False) == ""
-    house.s1.sql("SET sql_log_bin = 0", "UPDATE app.written SET v = 'changed' LIMIT 1")
+    assert scratch.docker("exec", cluster.host, "ls", "/srv/restored/verification", check=False) == ""
+    cluster.s1.sql("SET sql_log_bin = 0", "UPDATE app.written SET v = 'changed' LIMIT 1")
     code, after = verified()
     assert (code, after["tried"], after["differences"]) == (1, True, 1), after
 
@@ -490,9 +492,9 @@ IN_FORCE = (
 )
 
 
-def test_one_table_is_back_beside_the_live_one(past: House) -> None:
-    """Compared with what was written since, merged, swapped in, dropped and back again."""
-    s1, where = past.s1, f"app.`{ORDERS}`"
+def test_single_table_is_restored_into_staging_table(pitr_cluster: Cluster) -> None:
+    """Compare it with later writes, merge it, swap it in, and recover it again after a DROP."""
+    s1, where = pitr_cluster.s1, f"app.`{ORDERS}`"
     s1.sql(*schema.CREATE, IN_FORCE, "CREATE TABLE app.customers (id INT PRIMARY KEY)")
     s1.sql(
         *("INSERT INTO app.customers VALUES (1)", ORDERS_TABLE, "SET sql_mode = 'NO_AUTO_VALUE_ON_ZERO'", ORDERS_ODD),
@@ -509,19 +511,19 @@ def test_one_table_is_back_beside_the_live_one(past: House) -> None:
         f"CREATE TRIGGER app.shouts BEFORE UPDATE ON {where} FOR EACH ROW SET NEW.x = CONCAT(UPPER(NEW.x), '''s')",
     )
     done = GtidSet.parse(str(s1.value("@@GLOBAL.gtid_executed")))
-    eventually(lambda: done <= streamed(past))
+    eventually(lambda: done <= streamed(pitr_cluster))
     named = {"table": f"app.{ORDERS}"}
     searched = {**named, "directory": REPOSITORY, "state": "searched"}
-    found = play(Call("mysql_binlog_stream", searched, host=past.host))[0][0]["found"]
+    found = play(Call("mysql_binlog_stream", searched, host=pitr_cluster.host))[0][0]["found"]
     deleted = next(each["gtid"] for each in found if each["what"] == "DELETE")
     copy = {"into": "/srv/recovered/orders", "directory": REPOSITORY, "before": deleted, "tables": [named["table"]]}
     rows = {**named, "copy": copy["into"]}
     (_made, described), _printed = play(
-        Call("mysql_restore", copy, host=past.host),
-        Call("mysql_restored_rows", {**rows, "state": "described"}, host=past.host),
+        Call("mysql_restore", copy, host=pitr_cluster.host),
+        Call("mysql_restored_rows", {**rows, "state": "described"}, host=pitr_cluster.host),
     )
     beside = {**named, "definition": described["definition"], "login_unix_socket": "/tmp/mysqld.sock"}
-    servers = [{"name": server.name, "host": server.address} for server in (s1, past.s2)]
+    servers = [{"name": server.name, "host": server.address} for server in (s1, pitr_cluster.s2)]
     send = {**rows, "state": "sent", "primary": "s1", "servers": servers, "ca_cert": "/scratch/ca.pem"}
     send |= {"login_user": names.account("app", ORDERS), "login_password": PASSWORD}
 
@@ -530,7 +532,7 @@ def test_one_table_is_back_beside_the_live_one(past: House) -> None:
 
     (expected, sent, compared, merged, again), _printed = play(
         table("expected", account_password=PASSWORD),
-        Call("mysql_restored_rows", send, host=past.host),
+        Call("mysql_restored_rows", send, host=pitr_cluster.host),
         table("present", rows=ORDERS_ROWS + 1),
         *(table("merged"), table("merged")),
     )
@@ -538,7 +540,7 @@ def test_one_table_is_back_beside_the_live_one(past: House) -> None:
     lost = ORDERS_ROWS // 5 + 1
     assert compared["rows"]["examples"]["different"] == ["id 7"] and checksum(compared["restored"]) == was
     assert [compared["rows"][key] for key in ("only_restored", "only_live", "different")] == [lost, 1, 1]
-    # Somebody else has the mail address of one of them by now.
+    # Another row has taken the mail address of one of them by now.
     assert merged["changed"] and not again["changed"] and merged["rows"]["only_restored"] == 1
     assert s1.value(f"(SELECT COUNT(*) FROM {where} WHERE x = 'since')") == 2
 
@@ -550,21 +552,21 @@ def test_one_table_is_back_beside_the_live_one(past: House) -> None:
     with pytest.raises(pymysql.err.IntegrityError):
         s1.sql(f"UPDATE {where} SET customer = 2")
 
-    # As if it had been dropped, with the restored one beside it.
+    # As if the live table had been dropped while the staging table exists.
     its = names.Beside(ORDERS, described["definition"]["mark"])
     now = checksum(ORDERS)
     s1.sql(f"DROP TABLE app.`{its.before}`", f"RENAME TABLE {where} TO app.`{its.restored}`")
     export = {**rows, "state": "exported", "directory": "/srv/recovered/exports"}
     (back, written, gone), _printed = play(
-        table("swapped"), Call("mysql_restored_rows", export, host=past.host), table("absent")
+        table("swapped"), Call("mysql_restored_rows", export, host=pitr_cluster.host), table("absent")
     )
     assert back["changed"] and not gone["changed"] and checksum(ORDERS) == now
     assert "CONSTRAINT `buyer`" in s1.sql(f"SHOW CREATE TABLE {where}")[0]["Create Table"]
-    past.emptied_s3()
-    past.s3.sql("CREATE DATABASE app")
-    read = ["docker", "exec", past.host, "cat", written["path"]]
+    pitr_cluster.emptied_s3()
+    pitr_cluster.s3.sql("CREATE DATABASE app")
+    read = ["docker", "exec", pitr_cluster.host, "cat", written["path"]]
     text = subprocess.run(read, capture_output=True, check=True).stdout
-    into = ["docker", "exec", "-i", past.s3.container, "mysql", "-uroot", "-S/tmp/mysqld.sock"]
+    into = ["docker", "exec", "-i", pitr_cluster.s3.container, "mysql", "-uroot", "-S/tmp/mysqld.sock"]
     subprocess.run(into, input=text, capture_output=True, check=True)
-    assert past.s3.sql(f"CHECKSUM TABLE app.`{its.restored}`")[0]["Checksum"] == was
+    assert pitr_cluster.s3.sql(f"CHECKSUM TABLE app.`{its.restored}`")[0]["Checksum"] == was
     assert not s1.sql("SELECT User FROM mysql.user WHERE User LIKE 'lossless_recover%'")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Copies off-site in a store that speaks S3: cut off, gone on with, damaged, and brought back from there alone."""
+"""Off-site copies in an S3 store: interrupted, resumed, damaged, and downloaded without the original host."""
 
 from __future__ import annotations
 
@@ -31,13 +31,13 @@ from tests.unit.backup.world import World
 
 
 class Host:
-    """A backup host, whose copies go through an account that writes everything once."""
+    """A backup host that uploads through a write-once account."""
 
     def __init__(self, place: Path, account: s3.Account, directory: Path, cluster: str = "ledger") -> None:
         self.directory = directory
         self.account = account
         self._asked = place / "asked"
-        # Whatever rclone is told is written down.
+        # Record every rclone command line.
         program = place / "rclone"
         program.write_text(f'#!/bin/sh\nprintf "%s\\n" "$*" >>{self._asked}\nexec {s3.client()} "$@"\n')
         program.chmod(0o755)
@@ -48,7 +48,7 @@ class Host:
         self._config.chmod(0o600)
 
     def run(self, module: Any, *arguments: str, fault: str = "", tries: int = 2) -> tuple[int, Any]:
-        """:returns: how it ended, and its result, or what it said."""
+        """:returns: the exit status, and the result or the error output."""
         environment = {**os.environ, "PYTHONPATH": os.pathsep.join(sys.path), VARIABLE: fault}
         environment |= {"RCLONE_RETRIES": str(tries), "RCLONE_LOW_LEVEL_RETRIES": str(tries)}
         command = [sys.executable, "-m", module.__name__, "--config", str(self._config), *arguments]
@@ -75,7 +75,7 @@ def host(world: World, account: s3.Account, tmp_path: Path) -> Host:
 
 
 def _add_a_large_file(directory: Path, world: World) -> None:
-    """One that is sent in parts, and goes on where it was cut off when it comes back."""
+    """Add a file that is uploaded in parts, and whose interrupted download is resumed."""
     full = world.backups[-1].full.manifest
     path = directory / "full" / full.name / "data" / "large.ibd"
     path.write_bytes(os.urandom(1 << 20) * ((fetching.LARGE >> 20) + 4))
@@ -84,7 +84,7 @@ def _add_a_large_file(directory: Path, world: World) -> None:
     (path.parents[1] / "manifest.json").write_text(made)
 
 
-def test_cut_off_gone_on_with_and_brought_back(host: Host, account: s3.Account, world: World, tmp_path: Path) -> None:
+def test_interrupted_upload_and_download_resume(host: Host, account: s3.Account, world: World, tmp_path: Path) -> None:
     _add_a_large_file(host.directory, world)
     for fault in ("offsite:put", "offsite:there"):
         assert host.run(copy, fault=fault)[0] == -9
@@ -106,8 +106,8 @@ def test_cut_off_gone_on_with_and_brought_back(host: Host, account: s3.Account, 
     assert new.run(copy)[1]["copied"] == 0 and account.refused == []
 
 
-def test_a_flipped_byte_there_is_found(host: Host, account: s3.Account, world: World, tmp_path: Path) -> None:
-    """As it is copied, and on its way back."""
+def test_corrupted_remote_byte_is_detected(host: Host, account: s3.Account, world: World, tmp_path: Path) -> None:
+    """Both on upload and on download."""
     code, said = host.run(copy)
     assert code == 0, said
     file = world.files[0].entry
@@ -115,8 +115,8 @@ def test_a_flipped_byte_there_is_found(host: Host, account: s3.Account, world: W
     data = path.read_bytes()
     path.write_bytes(bytes([data[0] ^ 1]) + data[1:])
     code, found = Host(tmp_path, account, tmp_path / "new").run(bring)
-    assert (code, found["missing"]) == (0, {f"stream/{file.epoch}/{file.stored}": "it is damaged there"})
-    # Who knows nothing of what is there reads it back.
+    assert (code, found["missing"]) == (0, {f"stream/{file.epoch}/{file.stored}": "it is damaged on the remote"})
+    # A host without a record of the remote reads every file back.
     (host.directory / "offsite" / "read.jsonl").unlink()
     code, found = host.run(copy)
     assert code == 1 and [file.stored in trouble for trouble in found["troubles"]] == [True] and found["copied"] == 1
@@ -126,8 +126,8 @@ def test_a_flipped_byte_there_is_found(host: Host, account: s3.Account, world: W
     assert lies_in(tmp_path / "newer") == lies_in(host.directory)
 
 
-def test_an_account_that_may_write_over_things_would_be_seen(host: Host, account: s3.Account) -> None:
-    """What refuses can be refused."""
+def test_write_once_account_refuses_and_records_overwrites(host: Host, account: s3.Account) -> None:
+    """Shows that the proxy's check can fail."""
     code, said = host.run(copy)
     assert code == 0, said
     name = next(path for path in account.written if path.endswith("repository.json"))
@@ -137,8 +137,8 @@ def test_an_account_that_may_write_over_things_would_be_seen(host: Host, account
     assert account.refused
 
 
-def test_the_stream_goes_on_where_it_was(lossless: Any, account: s3.Account, tmp_path: Path) -> None:
-    """The backup host is gone; a new one has the remote, and nothing else."""
+def test_archiver_resumes_after_download_to_new_host(lossless: Any, account: s3.Account, tmp_path: Path) -> None:
+    """The backup host is lost, and a new one has only the remote."""
     primary = lossless.servers[0]
     primary.sql(*ACCOUNT)
     (tmp_path / "old").mkdir()
@@ -156,12 +156,12 @@ def test_the_stream_goes_on_where_it_was(lossless: Any, account: s3.Account, tmp
     with writing(primary), Service(tmp_path / "new", sources, USER, PASSWORD, ca=ca, compress=True) as service:
         primary.sql("FLUSH BINARY LOGS")
         until_has(service, primary)
-    assert [each["reason"] for each in service.entries("epoch")] == [index.START], "no epoch began, and nothing lacks"
+    assert [each["reason"] for each in service.entries("epoch")] == [index.START], "no new epoch and no gap"
     assert verify(Repository.open(str(tmp_path / "new" / "repository"))).problems == ()
 
 
 @pytest.mark.timeout(120)
-def test_a_store_that_is_not_there_is_said_soon(tmp_path: Path) -> None:
+def test_unreachable_store_fails_fast(tmp_path: Path) -> None:
     with socket.socket() as nobody:
         nobody.bind(("127.0.0.1", 0))
         config = tmp_path / "rclone.conf"

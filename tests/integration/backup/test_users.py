@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""One user writes, one reads, one removes: each does his duty, and each tries to do more. So do the two accounts."""
+"""Least privilege for the writer, reader and retention users, and for the two MySQL accounts."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ CUSTODY = (
     *("python3", "-m", f"{PACKAGE}.custody", "--config", "/etc/removal.json", "--writer", WRITER, "--readers", READER),
 )
 
-NOBODY = """INSERT INTO app.t VALUES (1)
+FORBIDDEN = """INSERT INTO app.t VALUES (1)
 DELETE FROM app.t
 DROP TABLE app.t
 DROP DATABASE app
@@ -52,7 +52,7 @@ PURGE BINARY LOGS TO 'x'
 FLUSH BINARY LOGS
 STOP REPLICA
 SHUTDOWN""".splitlines()
-"""What neither account may."""
+"""Statements that neither account may run."""
 
 
 class Host:
@@ -98,7 +98,7 @@ def host(farm: scratch.Farm) -> Iterator[Host]:
 
 
 @pytest.mark.parametrize("before", ["nothing", "a repository of one user"])
-def test_each_does_his_duty_and_no_more(host: Host, before: str) -> None:
+def test_each_user_can_do_only_its_job(host: Host, before: str) -> None:
     host.root(f"install -d -o {WRITER} -m 0750 {TOP}")
     if before != "nothing":
         host.as_user(WRITER, "write", "")
@@ -107,7 +107,7 @@ def test_each_does_his_duty_and_no_more(host: Host, before: str) -> None:
         subprocess.Popen([*host._exec(), *CUSTODY], stderr=subprocess.PIPE, text=True) as custody,
         contextlib.ExitStack() as at_last,
     ):
-        # A check that fails must not wait for it.
+        # A failing check must not wait for this process.
         at_last.callback(custody.kill)
         eventually(lambda: "full" in host.root(f"find {TOP} -perm -1775 -name full"))
         for compress in ("", "yes"):
@@ -154,7 +154,7 @@ def test_each_does_his_duty_and_no_more(host: Host, before: str) -> None:
         ),
     ],
 )
-def test_an_account_can_do_no_more_than_its_duty(
+def test_account_has_only_the_privileges_of_its_duty(
     farm: scratch.Farm, duty: str, may: tuple[str, ...], may_not: tuple[str, ...]
 ) -> None:
     (server,) = farm.fresh(1)
@@ -168,7 +168,7 @@ def test_an_account_can_do_no_more_than_its_duty(
     with server.connected(account.user, "canary") as connection, connection.cursor() as cursor:
         for statement in may:
             cursor.execute(statement)
-        for statement in (*may_not, *NOBODY):
+        for statement in (*may_not, *FORBIDDEN):
             with pytest.raises(pymysql.err.MySQLError) as refused:
                 cursor.execute(statement)
             assert refused.value.args[0] in (1044, 1045, 1142, 1227), (statement, refused.value)

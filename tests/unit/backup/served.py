@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A source, as far as a stream sees it: files of real servers, sent as packets of the replication protocol."""
+"""A fake replication source: binlog files of real servers, sent as replication protocol packets."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ def events(data: bytes) -> Iterator[bytes]:
 
 
 def packets(event: bytes) -> bytes:
-    """One event, in as many packets as it needs."""
+    """Return one event in as many packets as it needs."""
     body = b"\0" + event
     pieces = [body[at : at + LARGEST] for at in range(0, len(body), LARGEST)]
     if len(pieces[-1]) == LARGEST:
@@ -28,7 +28,7 @@ def packets(event: bytes) -> bytes:
 
 
 def made(kind: int, body: bytes, *, position: int = 0, flags: int = 0x20) -> bytes:
-    """An event that stands in no file."""
+    """Return an artificial event, which is in no file."""
     length = 19 + len(body) + 4
     head = bytes(4) + bytes([kind]) + (1).to_bytes(4, "little") + length.to_bytes(4, "little")
     event = head + (position & 0xFFFFFFFF).to_bytes(4, "little") + flags.to_bytes(2, "little") + body
@@ -36,7 +36,7 @@ def made(kind: int, body: bytes, *, position: int = 0, flags: int = 0x20) -> byt
 
 
 def sent(files: Sequence[tuple[str, bytes]], file: str, position: int, *, heartbeat: bool = True) -> bytes:
-    """Everything that a server with these files sends to whoever asks for that place."""
+    """Return everything that a server with these files sends for a dump request at this position."""
     found = []
     names = [name for name, _data in files]
     for name, data in files[names.index(file) :]:
@@ -45,7 +45,7 @@ def sent(files: Sequence[tuple[str, bytes]], file: str, position: int, *, heartb
         at = 4
         for number, event in enumerate(events(data)):
             if number == 0 and start > 4:
-                # Of no place in the file, for it is not what was asked for.
+                # It has no log position, because it is not part of the requested range.
                 body = event[19:-4]
                 found.append(made(15, body, flags=0))
             elif at >= start:

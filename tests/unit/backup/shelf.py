@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A remote that is a directory, and takes everything once: who writes over something is told so. And a repository of
-which every byte is what its index and its manifests say."""
+"""A write-once remote backed by a directory, and a repository whose files match its index and manifests."""
 
 from __future__ import annotations
 
@@ -21,9 +20,10 @@ from .world import World
 
 
 class Shelf:
-    """
-    :param room: so many files more are taken; then the connection breaks, in the middle of the next one.
-    :param whole: whether what was cut off is seen, as with SFTP, or not, as with S3.
+    """A write-once remote: overwriting a file fails the test.
+
+    :param room: the number of further files that are accepted; the connection then breaks in the middle of the next.
+    :param whole: whether an interrupted upload is visible, as with SFTP, or not, as with S3.
     """
 
     def __init__(self, place: Path, *, whole: bool = False) -> None:
@@ -48,7 +48,7 @@ class Shelf:
                 continue
             name = path.relative_to(directory).as_posix()
             target = self.place / name
-            assert not target.exists(), f"{name} was there already"
+            assert not target.exists(), f"{name} already exists"
             data = path.read_bytes()
             target.parent.mkdir(parents=True, exist_ok=True)
             if not self.room and not self.whole:
@@ -80,7 +80,7 @@ class Shelf:
 
 
 def written(world: World, place: Path) -> Repository:
-    """As ``World.write``, with files that hold something, and their digests."""
+    """Like ``World.write``, but with file contents and matching checksums."""
     chance = random.Random(1)
     contents: dict[str, bytes] = {}
     for file in world.files:
@@ -110,7 +110,7 @@ def small() -> World:
 
 
 def lies_in(place: Path) -> dict[str, bytes]:
-    """What a repository holds, but for what it says of itself now; directories end with a stroke."""
+    """Return a repository's files, except its status files. Directory names end with a slash."""
     found = {}
     for top, directories, files in os.walk(place):
         for name in files:
@@ -119,6 +119,6 @@ def lies_in(place: Path) -> dict[str, bytes]:
         for name in directories:
             found[(Path(top) / name).relative_to(place).as_posix() + "/"] = b""
     ours = ("offsite/", "stream/lock", "full/lock", "stream/status.json")
-    # A list that says nothing is as good as none.
+    # An empty list is equivalent to a missing one.
     silent = [name for name, data in found.items() if name.endswith(".jsonl") and not data]
     return {name: data for name, data in found.items() if not name.startswith(ours) and name not in silent}

@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Stands in for ``mysqlbinlog`` and ``mysql``: a server that is a directory, read as those programs read one.
+"""Fake ``mysqlbinlog`` and ``mysql`` programs that read a directory instead of a server.
 
-Run as a program, by the name of either. The directory holds the server's files, and ``answers.json``: the rows (or the
-error) for a statement that has these words in it; under ``refuses`` the error that ends whoever receives;
-``deaf``: nobody receives anything more.
+Run it under either name. The directory has the server's binlog files and ``answers.json``, which maps words of a
+statement to its rows or error. ``refuses`` is an error that ends the binlog dump; with ``deaf``, nothing more is sent.
 """
 
 from __future__ import annotations
@@ -31,7 +30,7 @@ def install(place: Path, server: Path, version: str = "Ver 8.4.2 for Linux on x8
 
 
 def _login(options: Sequence[str]) -> None:
-    """Both read it, and say who may not come in."""
+    """Read the login as both programs do, and reject a wrong one."""
     (path,) = (each.partition("=")[2] for each in options if each.startswith("--defaults-file="))
     if 'password="right\'%s"' not in Path(path).read_text(encoding="utf-8"):
         sys.exit("ERROR 1045 (28000): Access denied for user 'stream'@'localhost' (using password: YES)")
@@ -73,7 +72,7 @@ def _mysqlbinlog(server: Path, options: Sequence[str]) -> None:
 
 
 def _copy(server: Path, name: str, start: int, out: BinaryIO) -> None:
-    """One file, as it grows: its description, and what stands behind that place. Each event is flushed."""
+    """Copy a growing file: its Format_description event, then everything from ``start``. Flush each event."""
     at = len(MAGIC)
     out.write(MAGIC)
     while True:

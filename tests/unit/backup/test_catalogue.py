@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What the catalogue says: the promise kept, young or broken, since when, and what would mend it."""
+"""The catalogue: whether the PITR window is kept, young or broken, since when, and how to fix it."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from .world import START, World
 
 
 def days(world: World, number: int) -> None:
-    """Four files and a full backup a day."""
+    """Add four binlog files and one full backup per day."""
     for _day in range(number):
         for _file in range(4):
             world.commit(6, HOUR)
@@ -31,24 +31,24 @@ def days(world: World, number: int) -> None:
         world.back_up()
 
 
-def said(world: World, promise: float = 5, **changes: Any) -> Catalogue:
+def catalogue_of(world: World, promise: float = 5, **changes: Any) -> Catalogue:
     return catalogue(dataclasses.replace(world.contents, **changes), promise, world.now)
 
 
-def test_a_promise_is_young_until_it_can_be_kept() -> None:
+def test_pitr_window_is_young_until_history_is_long_enough() -> None:
     world = World()
-    assert said(world).promise.state == BROKEN and "full backup now" in said(world).promise.mend
+    assert catalogue_of(world).promise.state == BROKEN and "full backup now" in catalogue_of(world).promise.mend
     world.back_up()
     began = world.now
     days(world, 4)
-    found = said(world)
+    found = catalogue_of(world)
     assert (found.promise.state, found.promise.since, found.promise.until) == (YOUNG, began, began + 5 * DAY)
     assert not found.gaps and not found.promise.mend
     days(world, 2)
-    assert (said(world).promise.state, said(world).promise.since) == (KEPT, began + 5 * DAY)
+    assert (catalogue_of(world).promise.state, catalogue_of(world).promise.since) == (KEPT, began + 5 * DAY)
 
 
-def test_since_when_it_is_kept_outlives_the_backups_it_began_with() -> None:
+def test_kept_since_survives_expiry_of_first_backups() -> None:
     world = World()
     world.back_up()
     since = world.now + 5 * DAY
@@ -57,32 +57,36 @@ def test_since_when_it_is_kept_outlives_the_backups_it_began_with() -> None:
         found = plan(world.contents, Policy(days=5), world.now)
         assert isinstance(found, Plan)
         world.apply(found)
-    assert len(world.backups) < 8 and said(world).promise.state == KEPT and said(world).promise.since == since
+    assert (
+        len(world.backups) < 8
+        and catalogue_of(world).promise.state == KEPT
+        and catalogue_of(world).promise.since == since
+    )
 
 
-def test_a_gap_breaks_it_until_it_is_as_old_as_the_promise() -> None:
+def test_gap_breaks_pitr_window_until_it_ages_out() -> None:
     world = fortnight()
     world.stop()
     stopped = world.now
     world.commit(3, HOUR)
     world.resume(purged=True)
     world.commit(2, HOUR)
-    found = said(world)
+    found = catalogue_of(world)
     assert (found.promise.state, found.promise.since, found.promise.until) == (BROKEN, stopped, None)
-    assert found.promise.why == "3 transactions were purged before the stream had them"
+    assert found.promise.why == "3 transactions were purged before they were archived"
     assert found.promise.mend.startswith("Take a full backup now")
     assert [(gap.start, gap.end) for gap in found.gaps] == [(stopped, None)]
     world.back_up()
     mended = world.now
     days(world, 3)
-    found = said(world)
+    found = catalogue_of(world)
     assert (found.promise.state, found.promise.since, found.promise.until) == (BROKEN, stopped, mended + 5 * DAY)
     assert [(gap.start, gap.end) for gap in found.gaps] == [(stopped, mended)]
     days(world, 3)
-    assert (said(world).promise.state, said(world).promise.since) == (KEPT, mended + 5 * DAY)
+    assert (catalogue_of(world).promise.state, catalogue_of(world).promise.since) == (KEPT, mended + 5 * DAY)
 
 
-def test_two_gaps_that_follow_each_other_are_one_broken_promise() -> None:
+def test_consecutive_gaps_count_as_one_broken_period() -> None:
     world = fortnight()
     stopped = world.now
     for _gap in range(2):
@@ -91,59 +95,59 @@ def test_two_gaps_that_follow_each_other_are_one_broken_promise() -> None:
         world.resume(purged=True)
         world.back_up()
         days(world, 4)
-    found = said(world)
+    found = catalogue_of(world)
     assert len(found.gaps) == 2 and found.gaps[0].end is not None and found.gaps[0].end < world.now - 5 * DAY
     assert (found.promise.state, found.promise.since) == (BROKEN, stopped)
 
 
-def test_a_stream_that_stands_is_told_from_a_missing_backup() -> None:
+def test_stalled_archiver_is_distinguished_from_missing_backup() -> None:
     world = fortnight()
     world.stop()
     stopped = world.status.through
     world.pause(300)
-    found = said(world)
-    assert found.promise.state == BROKEN and found.promise.since == stopped and "stream run" in found.promise.mend
+    found = catalogue_of(world)
+    assert found.promise.state == BROKEN and found.promise.since == stopped and "archiver running" in found.promise.mend
     assert found.stream is not None and found.stream.behind_s == world.now - stopped
-    # Nobody writes the status any more.
+    # The status is no longer updated.
     old = dataclasses.replace(world.status, at=world.now - 60, state="streaming")
-    assert (said(world, status=old).stream or old).state == SILENT
-    # A minute behind is no gap yet.
+    assert (catalogue_of(world, status=old).stream or old).state == SILENT
+    # One minute of lag is not a gap yet.
     world = fortnight()
     world.stop()
     world.pause(59)
-    assert said(world).promise.state == KEPT and not said(world).gaps
+    assert catalogue_of(world).promise.state == KEPT and not catalogue_of(world).gaps
 
 
-def test_a_file_that_is_lost_can_be_brought_back() -> None:
+def test_lost_binlog_file_suggests_offsite_copy() -> None:
     world = fortnight()
     for backup in world.backups[12:]:
         backup.full = dataclasses.replace(backup.full, problem="a file is missing")
     file = world.files[50].entry
-    found = said(world, absent=frozenset({(file.epoch, file.stored)}))
+    found = catalogue_of(world, absent=frozenset({(file.epoch, file.stored)}))
     assert found.promise.state == BROKEN and "binlog.000051" in found.promise.why and "off-site" in found.promise.mend
 
 
-def test_failovers_are_no_gaps() -> None:
+def test_failover_is_not_a_gap() -> None:
     world = fortnight()
     for to in ("db2", "db3", "db1"):
         world.failover(to, alone=1)
         days(world, 1)
-    found = said(world)
+    found = catalogue_of(world)
     assert found.promise.state == KEPT and not found.gaps and len(found.covered) == 1
 
 
-def test_each_backup_says_from_when_to_when_and_how_it_was_proven() -> None:
+def test_each_backup_reports_range_and_verification() -> None:
     world = fortnight()
     world.prove(7, "42 rows differ")
     world.prove(9)
-    found = said(world).fulls
+    found = catalogue_of(world).fulls
     assert [entry.name for entry in found] == [backup.full.name for backup in world.backups]
     assert all(entry.end == world.files[-1].entry.last / 1e6 or entry.end == world.now for entry in found)
     assert (found[7].proven_at, found[7].verdict) == (None, "42 rows differ")
     assert (found[9].proven_at, found[9].verdict) == (world.now, "pass")
 
 
-def test_it_is_json_and_an_empty_repository_is_one() -> None:
+def test_catalogue_is_json_even_for_empty_repository() -> None:
     for contents in (fortnight().contents, Contents("ledger"), Contents("ledger", status=Status(START, "connecting"))):
         found = catalogue(contents, 15, START).as_json()
         assert json.loads(json.dumps(found, allow_nan=False))["cluster"] == "ledger"

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What is said to be covered can be restored, and retention takes none of it: against ``World.restorable``, which looks
-at every transaction."""
+"""Every covered second is restorable, and retention removes none of them.
+
+The reference is ``World.restorable``, which examines every single transaction.
+"""
 
 from __future__ import annotations
 
@@ -54,7 +56,7 @@ STEPS = st.one_of(
 
 
 def do(world: World, step: tuple[Any, ...]) -> None:
-    """One step that is no retention."""
+    """Apply one step other than retention."""
     name, *arguments = step
     if name == "failover" and arguments[0] == world.primary:
         return
@@ -66,71 +68,73 @@ def do(world: World, step: tuple[Any, ...]) -> None:
 
 
 def agree(world: World) -> None:
-    """What is said to be covered can be restored; and what can be restored from a backup that was done is covered."""
+    """Check that covered seconds are restorable, and that seconds restorable from a finished backup are covered."""
     whole = covered(world)
     short = dataclasses.replace(world.contents, entries=live(world.entries))
     read = union(reach.span for reach in reaches(short, Stream(short)).values())
     for second, found in itertools.product(world.moments(), (whole, read)):
         if holds(found, second):
-            assert world.restorable(second), "said to be covered, and it is not"
+            assert world.restorable(second), "reported as covered, but not restorable"
         elif world.known(second) and not world.life:
-            assert not world.restorable(second, taken=True), "covered, and not said to be"
+            assert not world.restorable(second, taken=True), "restorable, but not reported as covered"
 
 
 BACKUP, LONG_BACKUP = ("back_up", 0, 5.0, False), ("back_up", 0, 5 * HOUR, False)
 ONE, TWO = ("commit", 1, 1.0), ("commit", 2, 1.0)
 KEEP_A_DAY = ("retain", 0, 1.0)
 HISTORIES: dict[str, list[tuple[Any, ...]]] = {
-    "a name is given again after a reset, and the stream stands": [
+    "a GTID is reused after a reset, and the archiver stalls": [
         *(ONE, ("reset",), BACKUP, ("stop",), ONE, BACKUP, ("pause", HOUR), KEEP_A_DAY)
     ],
-    "the newest transaction is a dead primary's": [
+    "the newest transaction is unacknowledged": [
         *(BACKUP, ("pause", DAY), ("failover", "db2", 1, 0), ("stop",), BACKUP, ("rotate",), KEEP_A_DAY)
     ],
-    "the stream has no transaction yet": [
+    "the archive has no transaction yet": [
         *(("stop",), ONE, BACKUP, ("pause", DAY), ("back_up", 1, 5.0, False), ONE, BACKUP, KEEP_A_DAY)
     ],
-    "a backup is younger than what it holds": [
+    "a backup is newer than its last transaction": [
         *(ONE, ("pause", DAY), ("stop",), LONG_BACKUP, ("commit", 2, HOUR), ("resume", True, 0), LONG_BACKUP),
         *(("pause", DAY), ONE, ("retain", 0, 2.5)),
     ],
     "another source sends what the first had purged": [
         *(("stop",), BACKUP, TWO, ("resume", True, 1), ("failover", "db2", 0, 2), ("rotate",))
     ],
-    "of a file that came twice the first copy went, and a late replica is backed up": [
+    "the first copy of a resent file expired, and a lagging replica is backed up": [
         *(TWO, ("rotate",), BACKUP, ("failover", "db2", 0, 2), ("retain", 1, 0.0), ("rotate",)),
         *(("back_up", 2, 5.0, False), ("rotate",), KEEP_A_DAY),
     ],
-    "a file comes again, and not to its end": [
+    "a file is partly resent": [
         *(TWO, BACKUP, ("fail_over_twice", "db2", "db3", 2, 1), ("fail_over_twice", "db2", "db3", 1, 0), KEEP_A_DAY)
     ],
-    "a file comes again, and not to its end; then there is a gap": [
+    "a file is partly resent; then there is a gap": [
         *(BACKUP, TWO, ("fail_over_twice", "db2", "db3", 2, 1), ("stop",), ONE, ("resume", True, 0))
     ],
-    "the open file has only what came before": [ONE, BACKUP, ("failover", "db2", 0, 1)],
-    "what the first source had purged is in the open file, and the days begin there": [
+    "the open file has only earlier transactions": [ONE, BACKUP, ("failover", "db2", 0, 1)],
+    "what the first source had purged is in the open file, where the window starts": [
         *(LONG_BACKUP, ("stop",), ("pause", DAY), ("commit", 2, 8 * HOUR), ("resume", True, 1)),
         *(("failover", "db2", 0, 2), LONG_BACKUP, LONG_BACKUP, ("retain", 2, 1.0)),
     ],
 }
 
 
-@pytest.mark.parametrize("says_previous", [False, True])
+@pytest.mark.parametrize("reports_previous", [False, True])
 @pytest.mark.parametrize("history", HISTORIES)
-def test_what_is_promised_stays_where(history: str, says_previous: bool) -> None:
-    keep_promises(HISTORIES[history], says_previous)
+def test_retention_preserves_pitr_window_in_known_histories(history: str, reports_previous: bool) -> None:
+    check_pitr_window(HISTORIES[history], reports_previous)
 
 
 @settings(max_examples=150, deadline=None)
 @given(st.lists(STEPS, min_size=12, max_size=40), st.booleans())
-def test_whatever_happens_what_is_promised_stays(steps: list[tuple[Any, ...]], says_previous: bool) -> None:
-    keep_promises(steps, says_previous)
+def test_retention_preserves_pitr_window_in_random_histories(
+    steps: list[tuple[Any, ...]], reports_previous: bool
+) -> None:
+    check_pitr_window(steps, reports_previous)
 
 
-def keep_promises(steps: list[tuple[Any, ...]], says_previous: bool) -> None:
-    """:param says_previous: the stream tells what the log held before the open file."""
+def check_pitr_window(steps: list[tuple[Any, ...]], reports_previous: bool) -> None:
+    """:param reports_previous: the archiver's status has the Previous_gtids of the open file."""
     world = World()
-    world.says_previous = says_previous
+    world.reports_previous = reports_previous
     for step in steps:
         if step[0] != "retain":
             do(world, step)
@@ -145,13 +149,13 @@ def keep_promises(steps: list[tuple[Any, ...]], says_previous: bool) -> None:
         assert [second for second in before if not world.restorable(second)] == []
         assert not proven or any(backup in world.backups for backup in proven)
         again = planned(world, policy)
-        assert not again.fulls and not again.files, "what may go goes at once"
+        assert not again.fulls and not again.files, "one run removes everything that has expired"
         agree(world)
     agree(world)
 
 
 def fortnight(days: int = 15, files: int = 4, proven: int = 7) -> World:
-    """A full backup and four files a day, the eighth of them restored."""
+    """Build a history with one full backup and four files per day; the eighth backup is verified."""
     world = World()
     for day in range(days):
         world.back_up(proven=day == proven)
@@ -162,19 +166,19 @@ def fortnight(days: int = 15, files: int = 4, proven: int = 7) -> World:
 
 
 def lost(world: World, policy: Policy, found: Plan) -> list[float]:
-    """Promised seconds that were there before, and would not be afterwards."""
+    """Return the seconds of the PITR window that were restorable before the plan and would not be after it."""
     before = [second for second in world.moments(world.now - policy.days * DAY) if world.restorable(second)]
     world.apply(found)
     return [second for second in before if not world.restorable(second)]
 
 
-def test_one_file_or_backup_too_many_is_found_out() -> None:
-    """The check of the property above can fail."""
+def test_check_detects_removal_of_one_file_or_backup_too_many() -> None:
+    """Shows that the check of the property above can fail."""
     policy = Policy(days=5)
     found = planned(fortnight(), policy)
     assert [each.name for each in found.fulls] and found.files and not lost(fortnight(), policy, found)
-    assert "restored" in found.kept[fortnight().backups[7].full.name]
-    # Up to the last restored backup nothing else may go; without it, the window's own base counts.
+    assert "restore verification" in found.kept[fortnight().backups[7].full.name]
+    # Nothing else may be removed back to the last verified backup; without one, the window's base backup counts.
     unproven = fortnight()
     unproven.backups[7].full = dataclasses.replace(unproven.backups[7].full, proofs=())
     found = planned(unproven, policy)
@@ -187,15 +191,15 @@ def test_one_file_or_backup_too_many_is_found_out() -> None:
     assert lost(unproven, policy, dataclasses.replace(found, fulls=(*found.fulls, Leaving(base.name, span))))
 
 
-def test_a_number_of_backups_is_kept_with_all_they_need() -> None:
+def test_keep_fulls_retains_backups_with_their_binlog() -> None:
     world = fortnight()
     found = planned(world, Policy(fulls=2))
     assert set(found.kept) == {world.backups[number].full.name for number in (7, 13, 14)}
     assert found.files == tuple(file.entry for file in world.files[:28])
 
 
-def test_what_only_a_dead_primary_had_holds_nothing_up() -> None:
-    """No backup ever has these transactions."""
+def test_unacknowledged_transactions_do_not_block_retention() -> None:
+    """No backup will ever contain these transactions."""
     world = World()
     world.back_up()
     world.commit(3, HOUR)
@@ -205,7 +209,7 @@ def test_what_only_a_dead_primary_had_holds_nothing_up() -> None:
         world.commit(6, 4 * HOUR)
         world.rotate()
     assert planned(world, Policy(days=2)).files[0] == world.files[0].entry
-    # From a copy that has them nothing goes on after the failover.
+    # A backup that contains them cannot be rolled forward past the failover.
     errant = World()
     errant.commit(3, HOUR)
     errant.back_up()
@@ -219,7 +223,7 @@ def test_what_only_a_dead_primary_had_holds_nothing_up() -> None:
     assert covered(errant)[0].end < epoch.at
 
 
-def test_what_is_struck_is_struck_in_every_copy() -> None:
+def test_unacknowledged_transactions_are_discarded_from_every_copy() -> None:
     world = World()
     world.commit(2, HOUR)
     world.failover("db2", again=1)
@@ -234,7 +238,7 @@ def test_what_is_struck_is_struck_in_every_copy() -> None:
     assert planned(world, Policy(fulls=1)).files == tuple(file.entry for file in world.files[:-1])
 
 
-def test_a_part_that_comes_again_does_not_mend_the_whole() -> None:
+def test_partially_resent_file_does_not_close_gap() -> None:
     world = World()
     world.commit()
     world.rotate()
@@ -249,7 +253,7 @@ def test_a_part_that_comes_again_does_not_mend_the_whole() -> None:
     assert reach.span.end == second.at < third.at and lost.file in reach.why and reach.mend
 
 
-def test_a_backup_does_not_reach_back_over_what_it_holds_and_the_stream_lacks() -> None:
+def test_backup_does_not_cover_earlier_transactions_missing_from_archive() -> None:
     world = World()
     world.commit(3, HOUR)
     world.stop()
@@ -260,8 +264,8 @@ def test_a_backup_does_not_reach_back_over_what_it_holds_and_the_stream_lacks() 
     assert [span.start for span in covered(world)] == [world.backups[0].full.manifest.finished_at]
 
 
-def test_a_reset_that_the_stream_did_not_notice_is_seen_by_the_next_file() -> None:
-    """Seen on MySQL 8.4: a connected stream gets nothing of the new first file, and goes on with the second."""
+def test_unnoticed_reset_is_detected_from_next_file() -> None:
+    """Observed on MySQL 8.4: a connected archiver gets nothing of the new first file and continues with the second."""
     world = World()
     world.commit(20, HOUR)
     world.back_up()
@@ -277,13 +281,13 @@ def test_a_reset_that_the_stream_did_not_notice_is_seen_by_the_next_file() -> No
     world.commit(3, HOUR)
     agree(world)
     world.rotate()
-    world.says_previous = False
+    world.reports_previous = False
     assert [span.end for span in covered(world)] == [before, world.backups[1].full.manifest.finished_at, world.now]
     agree(world)
 
 
-def test_a_file_that_is_brought_back_finds_its_backup_still_there() -> None:
-    """The days begin behind a file that is lost: for now the backup before it covers none of their seconds."""
+def test_backup_before_lost_file_is_retained() -> None:
+    """The retention period starts after a lost file, so for now the backup before it covers none of the period."""
     world = World()
     for _week in range(3):
         world.back_up()
@@ -296,14 +300,14 @@ def test_a_file_that_is_brought_back_finds_its_backup_still_there() -> None:
     assert not lost(world, policy, found)
 
 
-def test_where_the_stream_goes_on_nothing_goes() -> None:
+def test_newest_binlog_file_is_always_retained() -> None:
     world = fortnight()
     world.back_up(proven=True)
     found = planned(world, Policy(fulls=1))
     assert len(found.fulls) == 15 and found.files == tuple(file.entry for file in world.files[:-1])
 
 
-def test_nothing_goes_because_nothing_comes_or_a_clock_jumps() -> None:
+def test_idle_archive_or_clock_jump_expires_nothing() -> None:
     world = fortnight()
     usual = planned(world, Policy(days=5))
     later = plan(world.contents, Policy(days=5), world.now + 400 * DAY)
@@ -325,24 +329,24 @@ def test_nothing_goes_because_nothing_comes_or_a_clock_jumps() -> None:
     [
         (Policy(), "neither"),
         (Policy(fulls=-1, days=3), "less than 0"),
-        (Policy(days=7, promise=15), "the last 15 days is promised, and keep_days is 7"),
+        (Policy(days=7, promise=15), "(promise_days) is 15 days, but keep_days is 7"),
         (Policy(fulls=30, promise=15), "keep_days is not set"),
     ],
 )
-def test_a_policy_that_contradicts_itself_removes_nothing(policy: Policy, against: str) -> None:
+def test_invalid_policy_removes_nothing(policy: Policy, against: str) -> None:
     found = plan(fortnight().contents, policy, START)
     assert isinstance(found, Refusal) and found.codes == ("retention_contradicts",)
     assert against in found.reasons[0].message and found.reasons[0].next_step
 
 
-def test_what_cannot_be_read_might_be_needed() -> None:
+def test_unreadable_part_blocks_retention() -> None:
     world = fortnight()
     damage = Damage("full/x/manifest.json", "manifest_broken", "a backup's manifest cannot be read", "Bring it back.")
     found = plan(dataclasses.replace(world.contents, damages=(damage,)), Policy(days=5), world.now)
     assert isinstance(found, Refusal) and found.codes == ("retention_blind",)
 
 
-def test_a_backup_that_lacks_files_is_no_backup_to_rely_on() -> None:
+def test_backup_with_missing_files_is_not_relied_on() -> None:
     world = fortnight()
     for number in range(9, 15):
         world.backups[number].full = dataclasses.replace(world.backups[number].full, problem="a file is missing")

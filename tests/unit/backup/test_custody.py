@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What is finished is taken, and nothing else; here all users are one. Real ones: tests/integration/backup."""
+"""Ownership transfer takes finished files and nothing else. One user here; several in tests/integration/backup."""
 
 from __future__ import annotations
 
@@ -20,10 +20,10 @@ EPOCH = "0001-a"
 
 
 class Place:
-    """A repository with an epoch, and its custody."""
+    """A repository with one epoch, and its ownership transfer."""
 
     def __init__(self, directory: Path) -> None:
-        self.said: list[str] = []
+        self.logged: list[str] = []
         self.repository = Repository.open(str(directory / "r"), "ledger", create=True)
         self.custody = self.opened()
         self.epoch = Path(self.repository.stream) / EPOCH
@@ -32,7 +32,7 @@ class Place:
 
     def opened(self) -> Custody:
         me, group = os.geteuid(), os.getegid()
-        return Custody(self.repository.directory, "ledger", me, group, group, self.said.append)
+        return Custody(self.repository.directory, "ledger", me, group, group, self.logged.append)
 
     def closed(self, name: str, epoch: str = EPOCH) -> None:
         line = index.Closed(epoch, name, name, 1, "", "", EMPTY, EMPTY, 0, 0, 0)
@@ -55,43 +55,43 @@ def place(tmp_path: Path) -> Place:
     return Place(tmp_path)
 
 
-def test_files_are_taken_once_the_index_has_them(place: Place) -> None:
+def test_binlog_files_are_transferred_once_indexed(place: Place) -> None:
     file, part = place.epoch / "binlog.000001", place.epoch / "binlog.000002.part"
     file.write_text("x")
     part.write_text("x")
-    place.custody.look()
+    place.custody.poll()
     assert (mode(place.epoch), mode(file), mode(part)) == (0o1775, 0o644, 0o644)
     place.closed(file.name)
-    place.custody.look()
+    place.custody.poll()
     assert (mode(file), mode(part)) == (0o640, 0o644)
-    # Another process begins with what is there.
+    # A new process starts with the existing files.
     file.chmod(0o600)
-    place.opened().look()
-    assert mode(file) == 0o640 and not place.said
+    place.opened().poll()
+    assert mode(file) == 0o640 and not place.logged
 
 
-def test_a_backup_is_taken_once_it_has_its_manifest(place: Place) -> None:
+def test_backup_is_transferred_once_it_has_manifest(place: Place) -> None:
     made = place.full()
-    place.custody.look()
+    place.custody.poll()
     assert (mode(made), mode(made / "data" / "ibdata1")) == (0o755, 0o644)
     (made / "manifest.json").write_text("{}")
-    place.custody.look()
+    place.custody.poll()
     assert (mode(made), mode(made / "data"), mode(made / "data" / "ibdata1")) == (0o750, 0o750, 0o640)
 
 
-def test_who_has_it_open_for_writing_could_write_on(place: Place) -> None:
+def test_file_open_for_writing_is_not_transferred(place: Place) -> None:
     file = place.epoch / "binlog.000001"
     with file.open("w") as held:
         held.write("x")
         held.flush()
         place.closed(file.name)
-        place.custody.look()
+        place.custody.poll()
         assert mode(file) == 0o644
-    place.custody.look()
+    place.custody.poll()
     assert mode(file) == 0o640
 
 
-def test_no_link_is_followed_and_nothing_outside_is_touched(place: Place, tmp_path: Path) -> None:
+def test_symlinks_and_paths_outside_repository_are_ignored(place: Place, tmp_path: Path) -> None:
     outside = tmp_path / "outside"
     outside.mkdir(mode=0o700)
     precious = outside / "precious"
@@ -114,14 +114,14 @@ def test_no_link_is_followed_and_nothing_outside_is_touched(place: Place, tmp_pa
     with (Path(place.repository.stream) / "index.jsonl").open("a") as lines:
         lines.write('[]\n{"kind": []}\n{"kind": "closed", "epoch": 7}\nno line\n')
     for _each in range(3):
-        place.custody.look()
+        place.custody.poll()
     assert (mode(outside), mode(precious)) == (0o700, 0o600)
-    assert len(place.said) == 4, "each once"
+    assert len(place.logged) == 4, "each once"
 
 
-# --- retention where users are parted --------------------------------------------------------------------------------
+# --- retention in a shared repository --------------------------------------------------------------------------------
 @pytest.mark.parametrize("parted", [True, False])
-def test_a_line_that_the_writer_made_up_removes_nothing(tmp_path: Path, parted: bool) -> None:
+def test_forged_index_line_removes_nothing(tmp_path: Path, parted: bool) -> None:
     world = fortnight()
     repository = world.write(tmp_path / "r")
     there = {file.entry: Path(repository.stream) / file.entry.epoch / file.entry.stored for file in world.files}

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What a full backup is made of, without servers: rows counted in a dump, files put away, what was interrupted."""
+"""The parts of a full backup, without servers: row counting, finalizing, snapshots and interruptions."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ VALUES = st.text("ab(),'\\\n`\";", max_size=8)
     columns=st.booleans(),
     size=st.integers(1, 60),
 )
-def test_rows_of_mysqldump_are_counted_in_pieces_of_any_size(tables: Any, columns: bool, size: int) -> None:
+def test_mysqldump_rows_are_counted_in_chunks_of_any_size(tables: Any, columns: bool, size: int) -> None:
     lines = []
     for (schema, table), values in tables.items():
         quoted = "`" + table.replace("`", "``") + "`"
@@ -61,37 +61,37 @@ def test_rows_of_mysqldump_are_counted_in_pieces_of_any_size(tables: Any, column
     text = "\n".join([*lines, "-- Dump completed on 2026-12-23", ""]).encode()
     counter = OfMysqldump()
     for at in range(0, len(text), size):
-        counter.take(text[at : at + size])
+        counter.feed(text[at : at + size])
     assert dict(counter.rows) == {name: len(values) for name, values in tables.items() if values}
     assert counter.complete
 
 
-def test_a_dump_that_was_cut_off_is_not_complete() -> None:
+def test_truncated_dump_is_incomplete() -> None:
     counter = OfMysqldump()
-    counter.take(b"USE `a`;\nINSERT INTO `t` VALUES (1,'x'),(2,'")
+    counter.feed(b"USE `a`;\nINSERT INTO `t` VALUES (1,'x'),(2,'")
     assert not counter.complete and counter.rows["a", "t"] == 2
-    counter.take(b"-- Dump completed on 2026-12-23');\n")
+    counter.feed(b"-- Dump completed on 2026-12-23');\n")
     assert not counter.complete
 
 
 @given(size=st.integers(1, 40))
-def test_rows_of_mydumper(size: int) -> None:
+def test_mydumper_rows_are_counted(size: int) -> None:
     text = b'/*!40101 SET NAMES binary*/;\nINSERT INTO `big` (`b`,`c`) VALUES\n("\\n(",1),\n("(",2);\nINSERT'
     text += b' INTO `big` (`b`,`c`) VALUES\n("",3);\n'
     counter = OfMydumper()
     for at in range(0, len(text), size):
-        counter.take("a.big.sql", text[at : at + size])
+        counter.feed("a.big.sql", text[at : at + size])
     assert counter.rows == {("a", "big"): 3}
 
 
-def test_files_of_mydumper_are_taken_for_their_tables() -> None:
+def test_mydumper_files_are_mapped_to_tables() -> None:
     counter = OfMydumper()
     for name in ("a.t.sql", "a.u.00000.sql", "a.u.00001.sql", "a.t-schema.sql", "a-schema-create.sql", "metadata"):
-        counter.take(name, b"INSERT INTO `x` VALUES\n(1);\n")
+        counter.feed(name, b"INSERT INTO `x` VALUES\n(1);\n")
     assert counter.rows == {("a", "t"): 1, ("a", "u"): 2}
 
 
-def test_rows_that_are_missing_are_told() -> None:
+def test_missing_rows_are_reported() -> None:
     tables = (manifest.Table("a", "t", 3), manifest.Table("a", "empty", 0))
     logical._compare(tables, {("a", "t"): 3})
     with pytest.raises(HaError, match=r"a\.t: 2 of 3") as caught:
@@ -99,8 +99,10 @@ def test_rows_that_are_missing_are_told() -> None:
     assert caught.value.code == "copy_incomplete"
 
 
-def dumped(program: Path, monkeypatch: pytest.MonkeyPatch, text: str, works: Iterator[bool], data: int = 0) -> Any:
-    """What comes of a mydumper that is this script."""
+def dumped(
+    program: Path, monkeypatch: pytest.MonkeyPatch, text: str, is_tool_active: Iterator[bool], data: int = 0
+) -> Any:
+    """Run a backup with this script in place of mydumper."""
 
     def query(sql: str, *_values: Any, within: float) -> list[dict[str, str]]:
         return [{"schema": "app", "table": name} for name in ("broken", "good")] if "'VIEW'" in sql else []
@@ -108,7 +110,7 @@ def dumped(program: Path, monkeypatch: pytest.MonkeyPatch, text: str, works: Ite
     def take(_job: Any, program: Any, way: Any) -> Any:
         way.prepare(SimpleNamespace(query=query, execute=lambda *_sql, within: None))
         program.start()
-        definitions = SimpleNamespace(still_held=lambda: None, works=lambda *_who: next(works))
+        definitions = SimpleNamespace(still_held=lambda: None, is_tool_active=lambda *_who: next(is_tool_active))
         try:
             return None, way.follow(None, definitions)
         finally:
@@ -125,23 +127,23 @@ def dumped(program: Path, monkeypatch: pytest.MonkeyPatch, text: str, works: Ite
         directory=str(program.parent),
         throttle=Throttle(data, threads=2),
         readers=1,
-        sealing=stored.Sealing(),
-        patience=SimpleNamespace(statement=1.0, copy=1.0),
-        say=lambda _line: None,
+        codec=stored.Sealing(),
+        timeouts=SimpleNamespace(statement=1.0, copy=1.0),
+        report_progress=lambda _line: None,
     )
     return logical.mydumper(job)
 
 
-def test_a_view_that_mydumper_passes_over_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_view_skipped_by_mydumper_is_reported(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     write = f"echo >{tmp_path}/dump/app.good-schema-view.sql"
     (warning,) = dumped(tmp_path / "mydumper", monkeypatch, write, itertools.repeat(True)).warnings
-    assert "left out 1 views (app.broken)" in warning
+    assert "skipped 1 views (app.broken)" in warning
 
 
 @pytest.mark.parametrize(
     ("largest", "ours"), [(None, False), (0, False), ((1 << 63) - 1, False), (-1, True), ((1 << 64) - 1, True)]
 )
-def test_a_key_up_to_which_mydumper_would_count_for_ever(largest: Any, ours: bool) -> None:
+def test_key_that_overflows_mydumper_uses_fallback_dump(largest: Any, ours: bool) -> None:
     session = mock.Mock()
     session.query.return_value = [{"schema": "app", "table": "t", "name": "id"}]
     session.one.return_value = {"largest": largest}
@@ -149,7 +151,7 @@ def test_a_key_up_to_which_mydumper_would_count_for_ever(largest: Any, ours: boo
 
 
 @pytest.mark.parametrize(("errno", "code"), [(1525, "tablespace_outside"), (3862, "clone_failed")])
-def test_a_tablespace_that_no_clone_can_hold_is_named(monkeypatch: pytest.MonkeyPatch, errno: int, code: str) -> None:
+def test_external_tablespace_is_reported(monkeypatch: pytest.MonkeyPatch, errno: int, code: str) -> None:
     evidence = {"errno": errno, "clone": {"error": "Incorrect file path value: '/fast/app/t.ibd'"}}
     for name in ("prepare", "from_donor"):
         monkeypatch.setattr(physical, name, mock.Mock())
@@ -159,13 +161,13 @@ def test_a_tablespace_that_no_clone_can_hold_is_named(monkeypatch: pytest.Monkey
     assert caught.value.code == code and ("/fast/app/t.ibd" in caught.value.message) == (errno == 1525)
 
 
-def test_a_clone_has_all_of_its_threads_from_the_start(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_clone_starts_with_all_threads(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     own, prepare = mock.MagicMock(), mock.Mock(side_effect=HaError("clone_failed", ""))
     monkeypatch.setattr(physical, "OwnServer", own)
     monkeypatch.setattr(physical, "prepare", prepare)
     monkeypatch.setattr(physical, "read_clone_facts", mock.MagicMock())
     own.return_value.__exit__.return_value = None
-    job = mock.Mock(directory=str(tmp_path), sealing=stored.Sealing(), throttle=Throttle(data=50, threads=3))
+    job = mock.Mock(directory=str(tmp_path), codec=stored.Sealing(), throttle=Throttle(data=50, threads=3))
     with pytest.raises(HaError):
         physical.take(job)
     options = own.return_value.__enter__.return_value.start.call_args.args
@@ -173,18 +175,18 @@ def test_a_clone_has_all_of_its_threads_from_the_start(tmp_path: Path, monkeypat
     assert prepare.call_args.kwargs["throttle"] == Throttle(data=50)
 
 
-def test_a_program_that_neither_works_nor_ends_is_given_up(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """As mydumper 0.10 hangs now and then, after its last row."""
-    monkeypatch.setattr(logical, "_EVERY", 0.05)
-    monkeypatch.setattr(logical, "_STANDS_STILL", 0.06)
-    works = iter([True, True, False, False, False, False])
+def test_hung_dump_tool_fails_the_backup(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """mydumper 0.10 occasionally hangs after its last row."""
+    monkeypatch.setattr(logical, "_POLL_INTERVAL", 0.05)
+    monkeypatch.setattr(logical, "_HANG_TIMEOUT", 0.06)
+    is_tool_active = iter([True, True, False, False, False, False])
     with pytest.raises(HaError) as caught:
-        dumped(tmp_path / "mydumper", monkeypatch, "exec sleep 60", works)
-    assert caught.value.code == "backup_program_stuck" and len(list(works)) <= 3
+        dumped(tmp_path / "mydumper", monkeypatch, "exec sleep 60", is_tool_active)
+    assert caught.value.code == "backup_program_stuck" and len(list(is_tool_active)) <= 3
 
 
 @pytest.mark.parametrize(("data", "least"), [(0, 0.0), (4, 0.7)])
-def test_mydumper_writes_no_more_a_second_than_it_may(
+def test_mydumper_respects_bandwidth_limit(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, data: int, least: float
 ) -> None:
     write = f"for n in 1 2 3 4; do head -c 1048576 /dev/zero >{tmp_path}/dump/a.$n.sql; sleep 0.05; done"
@@ -193,19 +195,19 @@ def test_mydumper_writes_no_more_a_second_than_it_may(
     assert least <= time.monotonic() - began < 10
 
 
-# --- putting away ----------------------------------------------------------------------------------------------------
-@pytest.mark.parametrize("sealing", [stored.Sealing(), stored.Sealing(bytes(32), compress=True)])
-def test_every_file_is_put_away_with_its_digest(
-    tmp_path: Path, sealing: stored.Sealing, monkeypatch: pytest.MonkeyPatch
+# --- finalizing ------------------------------------------------------------------------------------------------------
+@pytest.mark.parametrize("codec", [stored.Sealing(), stored.Sealing(bytes(32), compress=True)])
+def test_every_file_is_finalized_with_checksum(
+    tmp_path: Path, codec: stored.Sealing, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(keep, "_GIVE_BACK_EVERY", stored.FRAME)
+    monkeypatch.setattr(keep, "_PUNCH_HOLE_EVERY", stored.FRAME)
     (tmp_path / "data" / "app").mkdir(parents=True)
     wanted = {"data/ibdata1": b"x" * 3_000_000, "data/app/t.ibd": b"y", "accounts.sql": b""}
     for name, data in wanted.items():
         (tmp_path / name).write_bytes(data)
     ready = manifest.File("dump.sql", 3, "aa")
     (tmp_path / "dump.sql").write_bytes(b"zzz")
-    files, total = keep.put_away(str(tmp_path), sealing, (ready,), threads=2)
+    files, total = keep.put_away(str(tmp_path), codec, (ready,), threads=2)
     assert total == sum(map(len, wanted.values())) and ready in files and len(files) == 4
     assert {str(each.relative_to(tmp_path)) for each in tmp_path.rglob("*") if each.is_file()} == {
         f.path for f in files
@@ -213,12 +215,12 @@ def test_every_file_is_put_away_with_its_digest(
     for file in files:
         lies = tmp_path / file.path
         if file != ready:
-            plain = file.path.removesuffix(stored.endings(sealing))
+            plain = file.path.removesuffix(stored.endings(codec))
             assert b"".join(stored.pieces(str(lies), bytes(32))) == wanted[plain]
             assert lies.stat().st_size == file.size
 
 
-def test_only_what_was_interrupted_is_cleared_away(tmp_path: Path) -> None:
+def test_only_interrupted_backups_are_removed(tmp_path: Path) -> None:
     for name in (NAME, "20261223T021500Z-mydumper", "somebody's", "20261223T031500Z-clone.old"):
         (tmp_path / name / "data").mkdir(parents=True)
     (tmp_path / NAME / manifest.MANIFEST).write_text("")
@@ -240,37 +242,37 @@ def test_only_what_was_interrupted_is_cleared_away(tmp_path: Path) -> None:
         ("what?", ""),
     ],
 )
-def test_what_programs_say_of_their_version(said: str, version: str) -> None:
+def test_program_version_is_parsed(said: str, version: str) -> None:
     assert version_in(said) == version
 
 
-def test_a_mysqld_behind_a_link_is_called_where_it_lies(tmp_path: Path) -> None:
+def test_symlinked_mysqld_is_resolved(tmp_path: Path) -> None:
     (tmp_path / "unpacked").touch(mode=0o755)
     (tmp_path / "mysqld").symlink_to("unpacked")
     assert find(str(tmp_path / "mysqld")) == str(tmp_path / "unpacked")
 
 
-def test_a_login_is_written_so_that_it_is_read_as_it_is() -> None:
+def test_option_file_escapes_login() -> None:
     text = option_file(Login("b", 'p"w\\#\n', ca="/ca.pem"), "10.0.0.1", 33062)
     assert 'password="p\\"w\\\\#\\n"\n' in text and 'ssl-mode="VERIFY_IDENTITY"' not in text
     assert "ssl-mode=VERIFY_IDENTITY" in text and text.count("[mydumper]") == 1
-    assert "explain_format = TRADITIONAL" in text.partition("[mydumper]")[2], "or no table is cut into chunks"
+    assert "explain_format = TRADITIONAL" in text.partition("[mydumper]")[2], "or no table is split into chunks"
 
 
-def test_what_a_person_set_for_other_programs_is_not_passed_on(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_operator_client_settings_are_not_inherited(monkeypatch: pytest.MonkeyPatch) -> None:
     for name in ("MYSQL_HOST", "MYSQL_PWD", "MYSQL_TEST_LOGIN_FILE", "AWS_CA_BUNDLE", "SSL_CERT_FILE"):
         monkeypatch.setenv(name, "of a person")
     assert [name for name, value in environment().items() if value == "of a person"] == ["SSL_CERT_FILE"]
 
 
-def test_the_position_of_xtrabackup_may_go_on_in_further_lines() -> None:
+def test_xtrabackup_gtid_set_may_span_lines() -> None:
     one, other = "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5", "4e11fa47-71ca-11e1-9e33-c80aa9429562:1-9"
     assert str(position(f"binlog.000002\t157\t{one},\n{other}\n")) == f"{one},{other}"
 
 
-# --- the instant -----------------------------------------------------------------------------------------------------
+# --- the snapshot ----------------------------------------------------------------------------------------------------
 class Server:
-    """Answers what it is asked; keeps what it was told."""
+    """A fake session that answers queries and records statements."""
 
     name, usable = "db1", True
 
@@ -306,16 +308,16 @@ class Server:
         return open_together(server, [server], program, "b", within=1, sleep=lambda _seconds: None)
 
 
-def test_the_program_starts_while_commits_are_held_and_they_are_let_go() -> None:
+def test_tool_starts_under_read_lock_which_is_then_released() -> None:
     server = Server(long=1, refuses=1)
     assert str(server.instant()).endswith(":1-5")
     held = server.told[server.told.index("start") - 2 :]
     assert [each.split()[0] for each in held] == ["FLUSH", "START", "start", "UNLOCK"]
-    # What was refused is let go as well, for it keeps a part of what it asked for.
+    # A failed lock request is released too, because it keeps some of its locks.
     assert server.told.count("UNLOCK TABLES") == 2
 
 
-def test_commits_are_let_go_whatever_happens() -> None:
+def test_read_lock_is_released_on_error() -> None:
     def fails() -> bool:
         raise HaError("backup_program_failed", "no")
 
@@ -328,11 +330,11 @@ def test_commits_are_let_go_whatever_happens() -> None:
     assert caught.value.code == "snapshot_not_locked"
 
 
-def test_a_program_that_has_ended_read_everything_in_that_instant() -> None:
+def test_tool_that_exited_under_read_lock_is_consistent() -> None:
     assert str(Server(opened=0).instant(lambda: False)).endswith(":1-5")
 
 
-# --- by itself -------------------------------------------------------------------------------------------------------
+# --- in the background -----------------------------------------------------------------------------------------------
 def followed(full: Path, work: Any) -> Any:
     seen = background.part(str(full), work, run="", seconds=0.0)
     while seen.result is None:
@@ -340,22 +342,22 @@ def followed(full: Path, work: Any) -> Any:
     return seen
 
 
-def test_it_goes_on_by_itself_and_says_how_far_it_is(tmp_path: Path) -> None:
-    def work(say: Any) -> Any:
+def test_background_backup_reports_progress(tmp_path: Path) -> None:
+    def work(report_progress: Any) -> Any:
         time.sleep(0.3)
-        say("half")
+        report_progress("half")
         time.sleep(0.6)
         return {"by": os.getpid()}
 
     first = background.part(str(tmp_path), work, run="", seconds=0.5)
     assert (first.line, first.result, first.joined) == ("half", None, False)
-    # Somebody else who wants one follows this one.
+    # A second caller attaches to the running backup.
     second = background.part(str(tmp_path), work, run="", seconds=5)
     assert second.joined and second.run == first.run and second.result and second.result["by"] != os.getpid()
     assert followed(tmp_path, lambda _say: {"by": 0}).result == {"by": 0}
 
 
-def test_its_error_is_told_and_so_is_its_death(tmp_path: Path) -> None:
+def test_background_error_and_kill_are_reported(tmp_path: Path) -> None:
     def fails(_say: Any) -> Any:
         raise HaError("disk_space_short", "no room", evidence={"free": 0}, next_step="Make some.")
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Which server is backed up, and everything that speaks against it. Each reason is shown alone."""
+"""The choice of the backup source, and each reason for a refusal on its own."""
 
 from __future__ import annotations
 
@@ -48,10 +48,10 @@ PROGRAMS = {
 
 
 class World:
-    """db1 is the primary, db2 acknowledges, db3 only follows."""
+    """db1 is the primary, db2 a semi-sync replica, db3 an asynchronous replica."""
 
     def __init__(self, method: str = "clone") -> None:
-        self.wanted = Wanted(method)
+        self.options = Wanted(method)
         self.states = {"db1": ServerState("db1", uuid(1), 1, "8.4.6", gtids(100))}
         for number, acknowledges in ((2, True), (3, False)):
             self.states[f"db{number}"] = ServerState(
@@ -88,7 +88,7 @@ class World:
         return self
 
     def ask(self, **changes: Any) -> World:
-        self.wanted = dataclasses.replace(self.wanted, **changes)
+        self.options = dataclasses.replace(self.options, **changes)
         return self
 
     def host(self, **changes: Any) -> World:
@@ -97,7 +97,7 @@ class World:
 
     def decide(self) -> Take | Refusal:
         members = tuple(Member(f"db{n}", f"10.0.0.{n}") for n in (1, 2, 3))
-        return decide(self.wanted, Observation(members, {**self.states, **self.silent}), self.sources, self.here)
+        return decide(self.options, Observation(members, {**self.states, **self.silent}), self.sources, self.here)
 
     def taken(self) -> Take:
         found = self.decide()
@@ -110,7 +110,7 @@ class World:
         return found.codes
 
 
-def test_a_replica_that_does_not_acknowledge_comes_first_and_the_primary_last() -> None:
+def test_async_replica_is_preferred_and_primary_is_last() -> None:
     assert World().taken().source == "db3"
     found = World().source("db3", late=True).taken()
     assert found.source == "db2" and not found.warnings
@@ -118,8 +118,8 @@ def test_a_replica_that_does_not_acknowledge_comes_first_and_the_primary_last() 
     assert found.source == "db1" and "is the primary" in found.warnings[0]
 
 
-def test_a_replica_that_is_a_little_late_comes_before_the_primary() -> None:
-    """The backup is as exact as any, and the primary is not slowed down at its busiest."""
+def test_lagging_replica_is_preferred_to_primary() -> None:
+    """The backup is just as consistent, and the primary is not slowed down at its busiest."""
     found = World().source("db3", late=True).source("db2", late=True).taken()
     assert found.source == "db3" and "in time" in found.warnings[0]
     assert World().source("db3", late=True).ask(source="db3").taken().warnings == found.warnings
@@ -135,29 +135,29 @@ BEHIND: dict[str, Any] = {
 
 
 @pytest.mark.parametrize("changes", BEHIND.values(), ids=BEHIND)
-def test_a_replica_that_is_behind_or_stuck_is_no_source(changes: Any) -> None:
+def test_stopped_or_delayed_replica_is_not_a_source(changes: Any) -> None:
     assert World().state("db3", **changes).taken().source == "db2"
     assert World().state("db3", **changes).ask(source="db3").refused() == ("source_behind",)
 
 
-def test_what_only_one_server_has_does_not_get_into_a_backup() -> None:
+def test_replica_with_errant_transactions_is_not_a_source() -> None:
     own = World().state("db3", executed=gtids(100) | gtids(2, 3))
     assert own.taken().source == "db2"
     assert own.ask(source="db3").refused() == ("errant_transactions",)
 
 
-def test_a_busy_primary_is_asked_only_by_name() -> None:
+def test_busy_primary_is_used_only_if_named() -> None:
     alone = World().gone("db2", "db3").source("db1", at_work=BUSY + 1)
     assert alone.refused() == ("primary_busy",)
     assert alone.ask(source="db1").taken().source == "db1"
 
 
-def test_while_the_primary_is_dead_a_replica_is_still_backed_up() -> None:
+def test_replica_is_backed_up_while_primary_is_down() -> None:
     world = World().gone("db1")
     world.state("db2", receiver=Receiver("CONNECTING", "10.0.0.1", 3306, uuid(1)))
     world.state("db3", receiver=Receiver("CONNECTING", "10.0.0.1", 3306, uuid(1)))
     found = world.taken()
-    assert found.source == "db3" and "nothing names a primary" in found.warnings[0]
+    assert found.source == "db3" and "the primary is unknown or unreachable" in found.warnings[0]
 
 
 AGAINST: list[tuple[World, str]] = [
@@ -185,11 +185,11 @@ AGAINST: list[tuple[World, str]] = [
 
 
 @pytest.mark.parametrize(("world", "code"), AGAINST, ids=[f"{code}-{n}" for n, (_world, code) in enumerate(AGAINST)])
-def test_each_reason_alone(world: World, code: str) -> None:
+def test_each_refusal_reason_alone(world: World, code: str) -> None:
     assert world.refused() == (code,)
 
 
-def test_all_reasons_at_once() -> None:
+def test_all_refusal_reasons_are_reported_together() -> None:
     world = World().host(free=0).source("db3", tls=False, encrypted=1).ask(source="db3")
     assert world.refused() == ("disk_space_short", "donor_without_tls", "keyring_missing")
     nobody = World()
@@ -200,25 +200,25 @@ def test_all_reasons_at_once() -> None:
     assert all(name in found.reasons[1].message for name in nobody.states)
 
 
-def test_nobody_answers() -> None:
+def test_refused_if_no_server_is_reachable() -> None:
     assert World().gone("db1", "db2", "db3").refused() == ("member_does_not_answer",) * 3
 
 
-def test_mysqlpump_is_refused_whatever_is_there() -> None:
+def test_mysqlpump_is_always_refused() -> None:
     world = World().gone("db1", "db2", "db3").ask(method="mysqlpump")
     assert world.refused() == ("method_inconsistent",)
 
 
-def test_what_only_a_clone_needs_does_not_stop_a_dump() -> None:
+def test_clone_requirements_do_not_apply_to_dumps() -> None:
     world = World("mydumper").source("db3", plugins=frozenset(), tls=False, encrypted=1)
     assert world.taken().source == "db3"
-    # Compressed on its way, it is never there as it is.
+    # The dump is compressed as it is written and never stored uncompressed.
     small = World("mysqldump").host(free=5 << 30)
     assert small.refused() == ("disk_space_short",)
     assert small.ask(compress=True).taken().source == "db3"
 
 
-def test_of_a_group_a_secondary_is_backed_up_that_is_online_whether_a_little_behind_or_ahead() -> None:
+def test_online_group_secondary_is_backed_up_whether_behind_or_ahead() -> None:
     world, online = World(), {"@group": "1", "group_replication_group_name": uuid(9)}
     for last, name in enumerate(("db2", "db1", "db3"), 1):
         world.state(name, settings=online, executed=gtids(last, 9), receiver=None, applier=None, semi_sync=SemiSync())

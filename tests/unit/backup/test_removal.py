@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A repository on disk: read with its damages, and thinned out; killed at every step, the next run ends it."""
+"""Reading a damaged repository, and retention on disk: the next run completes one that was killed at any step."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ POLICY = Policy(days=5)
 
 
 class Killed(BaseException):
-    """The process ends here."""
+    """Simulates the death of the process."""
 
 
 def files(repository: Repository) -> set[str]:
@@ -44,12 +44,12 @@ def removed(repository: Repository) -> set[str]:
     return {entry.file for entry in index.entries(lines) if isinstance(entry, index.Removed)}
 
 
-def test_what_was_written_is_read(tmp_path: Path) -> None:
+def test_repository_round_trip(tmp_path: Path) -> None:
     world = fortnight()
     assert read(world.write(tmp_path / "r")) == world.contents
 
 
-def test_what_goes_is_written_down_and_the_rest_is_untouched(tmp_path: Path) -> None:
+def test_removals_are_recorded_and_the_rest_is_untouched(tmp_path: Path) -> None:
     world = fortnight(proven=-1)
     repository = world.write(tmp_path / "r")
     before = files(repository)
@@ -68,7 +68,7 @@ def test_what_goes_is_written_down_and_the_rest_is_untouched(tmp_path: Path) -> 
     assert not again.fulls and not again.files
 
 
-def test_killed_at_every_step_the_next_run_ends_it(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_next_run_completes_removal_killed_at_any_step(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     world = fortnight(days=5, files=1)
     whole = world.write(tmp_path / "whole")
     removal.remove(whole, Policy(days=2), world.now)
@@ -91,7 +91,7 @@ def test_killed_at_every_step_the_next_run_ends_it(tmp_path: Path, monkeypatch: 
             reached.append(seen[-1])
         monkeypatch.setattr(fault_points, "reach", lambda _point: None)
         half = read(repository)
-        assert not half.damages and not half.absent, "what is gone was written down first"
+        assert not half.damages and not half.absent, "removals are recorded before files are deleted"
         removal.remove(repository, Policy(days=2), world.now)
         assert files(repository) == files(whole), reached[-1]
         assert removed(repository) == removed(whole)
@@ -104,20 +104,20 @@ def test_killed_at_every_step_the_next_run_ends_it(tmp_path: Path, monkeypatch: 
     }
 
 
-def test_the_stream_goes_on_meanwhile(tmp_path: Path) -> None:
-    """Both append to one index, and neither cuts off what the other wrote."""
+def test_archiver_continues_during_removal(tmp_path: Path) -> None:
+    """Both append to one index, and neither truncates the other's lines."""
     world = fortnight()
     repository = world.write(tmp_path / "r")
     with repository.writing("stream"):
         archive = Archive(repository)
         removed_now = removal.remove(repository, POLICY, world.now).files
-        archive.go(Begin("failover", "binlog.000001"), "uuid-of-another", "8.4.2")
+        archive.prepare(Begin("failover", "binlog.000001"), "uuid-of-another", "8.4.2")
         archive.close()
     assert removed(repository) == {file.file for file in removed_now}
     assert read(repository).epochs[-1].server_uuid == "uuid-of-another" and not read(repository).damages
 
 
-def test_one_removes_at_a_time(tmp_path: Path) -> None:
+def test_concurrent_removal_is_refused(tmp_path: Path) -> None:
     repository = fortnight().write(tmp_path / "r")
     with repository.writing("full"), pytest.raises(HaError) as caught:
         removal.remove(repository, POLICY, 0)
@@ -153,9 +153,7 @@ def damaged(tmp_path: Path, part: str, text: Any) -> tuple[World, Repository, Co
         ("stream/index.jsonl", lambda old: old.replace("0001-", "0002-", 1), "index_broken"),
     ],
 )
-def test_a_damaged_part_is_told_hides_nothing_else_and_nothing_is_removed(
-    tmp_path: Path, part: str, text: Any, code: str
-) -> None:
+def test_damaged_part_is_reported_and_blocks_removal_only(tmp_path: Path, part: str, text: Any, code: str) -> None:
     world, repository, found = damaged(tmp_path, part, text)
     assert [damage.code for damage in found.damages] == [code]
     assert found.damages[0].next_step or code.startswith("manifest_")
@@ -167,17 +165,17 @@ def test_a_damaged_part_is_told_hides_nothing_else_and_nothing_is_removed(
     assert caught.value.code == "retention_blind" and files(repository) == before
 
 
-def test_the_index_is_believed_up_to_its_break(tmp_path: Path) -> None:
+def test_index_is_trusted_up_to_broken_line(tmp_path: Path) -> None:
     world, _repository, found = damaged(tmp_path, "stream/index.jsonl", lambda old: old.replace("000020", "000021", 1))
     assert found.entries == tuple(world.entries[: len(found.entries)]) and 15 < len(found.entries) < 25
 
 
-def test_a_status_that_is_half_written_costs_nothing_but_itself(tmp_path: Path) -> None:
+def test_truncated_status_affects_nothing_else(tmp_path: Path) -> None:
     _world, _repository, found = damaged(tmp_path, "stream/status.json", '{"at": 17')
     assert found.status is None and [damage.part for damage in found.damages] == ["stream/status.json"]
 
 
-def test_no_name_leads_out_of_the_repository(tmp_path: Path) -> None:
+def test_names_outside_repository_are_rejected(tmp_path: Path) -> None:
     world = fortnight()
     repository = world.write(tmp_path / "r")
     epoch = world.files[0].entry.epoch
@@ -186,7 +184,7 @@ def test_no_name_leads_out_of_the_repository(tmp_path: Path) -> None:
     assert [damage.code for damage in found.damages] == ["index_broken"] and found.entries == tuple(world.entries)
 
 
-def test_what_was_interrupted_is_no_backup_and_what_is_missing_is_said(tmp_path: Path) -> None:
+def test_interrupted_backup_is_not_listed_and_missing_files_are_reported(tmp_path: Path) -> None:
     world = fortnight()
     repository = world.write(tmp_path / "r")
     full = Path(repository.full)
@@ -201,7 +199,7 @@ def test_what_was_interrupted_is_no_backup_and_what_is_missing_is_said(tmp_path:
 
 
 # --- the index has two writers ---------------------------------------------------------------------------------------
-def test_who_appends_reads_the_end_first(tmp_path: Path) -> None:
+def test_append_reads_last_index_line_first(tmp_path: Path) -> None:
     repository = Repository.open(str(tmp_path / "r"), "ledger", create=True)
     entries = fortnight(days=1).entries
     for entry in entries:
@@ -218,7 +216,7 @@ def test_who_appends_reads_the_end_first(tmp_path: Path) -> None:
     assert not reader.read().damages
 
 
-def test_long_lines_are_read_whole(tmp_path: Path) -> None:
+def test_long_index_lines_are_read_completely(tmp_path: Path) -> None:
     repository = Repository.open(str(tmp_path / "r"), "ledger", create=True)
     long = [index.Epoch(f"000{number}-{'x' * 40_000}", "", "", "start", 1.0) for number in range(3)]
     for each in long:
@@ -235,7 +233,7 @@ def config(tmp_path: Path, repository: Repository, **changes: Any) -> str:
     return str(path)
 
 
-def test_the_program_says_what_went(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_program_prints_what_was_removed(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     world = fortnight()
     repository = world.write(tmp_path / "r")
     assert removal.main(["--config", config(tmp_path, repository), "--dry-run"]) == 0
@@ -257,7 +255,7 @@ def test_the_program_says_what_went(tmp_path: Path, capsys: pytest.CaptureFixtur
         ({"token_file": "/x"}, "config_invalid"),
     ],
 )
-def test_bad_settings_remove_nothing(
+def test_invalid_settings_remove_nothing(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], changes: dict[str, Any], code: str
 ) -> None:
     repository = fortnight().write(tmp_path / "r")

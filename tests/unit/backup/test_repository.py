@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A repository's own files: whose it is, the index, manifests. What was written is read, and all of it."""
+"""A repository's metadata: its identity, the index and manifests survive a round trip, and damage is detected."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def written() -> list[str]:
     return lines
 
 
-def test_the_index_is_read_as_it_was_written() -> None:
+def test_index_round_trip() -> None:
     assert tuple(index.entries(written())) == ENTRIES
 
 
@@ -45,18 +45,18 @@ def test_the_index_is_read_as_it_was_written() -> None:
         (lambda lines: [lines[0], "[]"], 2),
     ],
 )
-def test_a_line_that_was_changed_or_lost_is_noticed(broken: object, number: int) -> None:
+def test_changed_or_lost_index_line_is_detected(broken: object, number: int) -> None:
     with pytest.raises(HaError) as caught:
         list(index.entries(broken(written())))  # type: ignore[operator]
     assert (caught.value.code, caught.value.evidence["line"]) == ("index_broken", number)
 
 
-def test_a_newer_release_may_say_more() -> None:
+def test_unknown_fields_of_newer_release_are_ignored() -> None:
     found = {**json.loads(written()[0]), "weather": "fine"}
     assert list(index.entries([json.dumps(found)])) == [ENTRIES[0]]
 
 
-def test_a_manifest_is_read_as_it_was_written() -> None:
+def test_manifest_round_trip() -> None:
     file, table = manifest.File("a/b", 3, "cc"), manifest.Table("s", "t", 7, "dd")
     server = ("db2", UUID, "8.4.2", GtidSet.parse(f"{UUID}:1-9"))
     settings = {"innodb_page_size": "4096"}
@@ -72,7 +72,7 @@ def test_a_manifest_is_read_as_it_was_written() -> None:
     )
 
 
-def test_a_repository_belongs_to_one_cluster(tmp_path: Path) -> None:
+def test_repository_belongs_to_one_cluster(tmp_path: Path) -> None:
     place = str(tmp_path / "made" / "here")
     with pytest.raises(HaError, match="holds no repository"):
         Repository.open(place, "ledger")
@@ -87,7 +87,7 @@ def test_a_repository_belongs_to_one_cluster(tmp_path: Path) -> None:
     assert caught.value.code == "repository_newer"
 
 
-def test_nothing_is_made_where_something_else_lies(tmp_path: Path) -> None:
+def test_repository_is_not_created_in_non_empty_directory(tmp_path: Path) -> None:
     (tmp_path / "somebodys.txt").write_text("")
     with pytest.raises(HaError) as caught:
         Repository.open(str(tmp_path), "ledger", create=True)
@@ -96,22 +96,22 @@ def test_nothing_is_made_where_something_else_lies(tmp_path: Path) -> None:
     ]
 
 
-def test_what_any_home_has_keeps_nobody_out(tmp_path: Path) -> None:
-    """Ansible leaves a directory with whomever it becomes, and the repository is its user's home."""
+def test_dot_files_do_not_prevent_creation(tmp_path: Path) -> None:
+    """Ansible leaves a directory in the home of its become_user, and the repository is that user's home."""
     for name in (".ansible", "lost+found"):
         (tmp_path / name).mkdir()
     assert Repository.open(str(tmp_path), "ledger", create=True).cluster == "ledger"
 
 
-def test_one_writes_at_a_time(tmp_path: Path) -> None:
+def test_write_lock_is_exclusive(tmp_path: Path) -> None:
     place = Repository.open(str(tmp_path / "r"), "ledger", create=True)
     with place.writing("stream"), place.writing("full"):
         with pytest.raises(HaError) as caught, place.writing("stream"):
-            pytest.fail("two at once")
+            pytest.fail("two writers hold the lock")
         assert caught.value.code == "repository_busy"
     with place.writing("stream"):
         pass
 
 
-def test_files_are_sorted_as_the_server_counts() -> None:
+def test_binlog_names_sort_numerically() -> None:
     assert sorted(["binlog.1000000", "binlog.999999", "binlog.000002"], key=natural)[-1] == "binlog.1000000"

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Full backups by a timer: what came of each is kept, told, and made up for by the next one that is taken."""
+"""Scheduled full backups: each result is recorded and reported, and a success clears earlier failures."""
 
 from __future__ import annotations
 
@@ -33,13 +33,15 @@ FULL_DISK = schedule.failed(250, "disk_space_short", "no room", "Make some.")
         ([BEGAN[0]], False, (100, 100, 1, "backup_interrupted")),
         ([BEGAN[0], TAKEN, BEGAN[1], FULL_DISK], False, (200, 200, 1, "disk_space_short")),
         ([BEGAN[0], BEGAN[1], FULL_DISK], False, (100, 200, 2, "disk_space_short")),
-        # One at work has not made up for the others yet.
+        # A running backup has not cleared the earlier failures yet.
         ([BEGAN[0], FULL_DISK, BEGAN[1]], True, (100, 100, 1, "disk_space_short")),
         ([BEGAN[0], FULL_DISK, BEGAN[1], BEGAN[2]], False, (100, 300, 3, "backup_interrupted")),
         ([BEGAN[0], FULL_DISK, BEGAN[1], TAKEN], False, None),
     ],
 )
-def test_since_when_and_why(lines: list[str], at_work: bool, found: Optional[tuple[float, float, int, str]]) -> None:
+def test_failure_reports_start_time_and_reason(
+    lines: list[str], at_work: bool, found: Optional[tuple[float, float, int, str]]
+) -> None:
     said = schedule.look("nightly", lines, at_work=at_work)
     assert (said and (said.since, said.at, said.times, said.code)) == found
     assert said is None or said.next_step
@@ -62,17 +64,17 @@ def settings(directory: Path, **changes: Any) -> str:
 
 
 def failed(directory: Path) -> tuple[Failed, ...]:
-    """As the catalogue says it."""
+    """Return the failed schedules as the catalogue reports them."""
     return catalogue(read(Repository.open(str(directory / "r"))), 15, 0.0).failed
 
 
-def test_a_backup_that_failed_is_known_and_the_next_one_makes_up_for_it(
+def test_failure_is_recorded_and_cleared_by_next_success(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     outcomes: list[Any] = []
 
     def back_up(*_given: Any) -> Any:
-        assert not failed(tmp_path) or failed(tmp_path)[0].code != schedule.KILLED, "it is at work"
+        assert not failed(tmp_path) or failed(tmp_path)[0].code != schedule.KILLED, "it is still running"
         outcome = outcomes.pop(0)
         if isinstance(outcome, HaError):
             raise outcome
@@ -80,7 +82,7 @@ def test_a_backup_that_failed_is_known_and_the_next_one_makes_up_for_it(
         return SimpleNamespace(warnings=("the source is the primary",)), made
 
     monkeypatch.setattr(run, "back_up", back_up)
-    late = HaError("source_behind", "db2 is late", next_step="Mend its replication.")
+    late = HaError("source_behind", "db2 is late", next_step="Fix its replication.")
     slept: list[float] = []
     loaded = config.load(settings(tmp_path, tries=2))
     outcomes += [late, late]
@@ -89,7 +91,7 @@ def test_a_backup_that_failed_is_known_and_the_next_one_makes_up_for_it(
     assert len(slept) == 1
     (said,) = failed(tmp_path)
     assert (said.schedule, said.method, said.code, said.times) == ("nightly", "clone", "source_behind", 1)
-    assert (said.why, said.next_step) == ("db2 is late", "Mend its replication.")
+    assert (said.why, said.next_step) == ("db2 is late", "Fix its replication.")
     assert (Path(tmp_path) / "r/full/schedule-nightly.jsonl").stat().st_mode & 0o777 == 0o640
     outcomes += [late, "20260101T000000Z-clone"]
     service.take(loaded, lambda _line: None, slept.append)
@@ -99,7 +101,7 @@ def test_a_backup_that_failed_is_known_and_the_next_one_makes_up_for_it(
     assert "[source_behind]" in capsys.readouterr().err and len(failed(tmp_path)) == 1
 
 
-def test_who_was_killed_is_told_from_who_is_at_work(tmp_path: Path) -> None:
+def test_killed_backup_is_distinguished_from_running_one(tmp_path: Path) -> None:
     repository = Repository.open(str(tmp_path / "r"), "ledger", create=True)
     path = Path(repository.full) / schedule.file_of("nightly")
     path.write_text(BEGAN[0])
@@ -111,7 +113,7 @@ def test_who_was_killed_is_told_from_who_is_at_work(tmp_path: Path) -> None:
     assert [damage.part for damage in read(repository).damages] == ["full/schedule-nightly.jsonl"]
 
 
-def test_it_can_be_asked_beforehand(
+def test_dry_run_prints_plan(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr(run, "plan", lambda *_given: Take("clone", "db2", 5_000_000, Program(), ("it is late",)))
@@ -123,15 +125,15 @@ def test_it_can_be_asked_beforehand(
 @pytest.mark.parametrize(
     ("changes", "line"),
     [
-        ({"method": "mysqlpump"}, "method is one of"),
-        ({"schedule": "../x"}, "schedule is made of"),
+        ({"method": "mysqlpump"}, "method must be one of"),
+        ({"schedule": "../x"}, "schedule must consist of"),
         ({"threads": 0}, "threads must be at least 1"),
         ({"members": []}, "members is empty"),
         ({"program": "mysqld"}, "program must be an absolute path"),
         ({"on_calendar": "daily"}, "unknown key 'on_calendar'"),
     ],
 )
-def test_a_wrong_configuration_is_not_tried(
+def test_invalid_configuration_takes_no_backup(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], changes: dict[str, Any], line: str
 ) -> None:
     assert service.main(["--config", settings(tmp_path, **changes)]) == service.EXIT_CONFIG

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What is stored is read back, byte for byte; and what is not what was stored is told, with its place."""
+"""Stored files are read back byte for byte, and any damage is reported with its offset."""
 
 from __future__ import annotations
 
@@ -20,20 +20,20 @@ from hypothesis import strategies as st
 
 KEY = bytes(range(32))
 SEALINGS = (Sealing(), Sealing(compress=True), Sealing(key=KEY), Sealing(key=KEY, compress=True))
-every = pytest.mark.parametrize("sealing", SEALINGS, ids=[endings(each) or "plain" for each in SEALINGS])
-encrypted = pytest.mark.parametrize("sealing", SEALINGS[2:], ids=[endings(each) for each in SEALINGS[2:]])
+every = pytest.mark.parametrize("codec", SEALINGS, ids=[endings(each) or "plain" for each in SEALINGS])
+encrypted = pytest.mark.parametrize("codec", SEALINGS[2:], ids=[endings(each) for each in SEALINGS[2:]])
 
 
 def some(size: int, seed: int = 0) -> bytes:
-    """Half of it can be compressed."""
+    """Return data of which half is compressible."""
     return random.Random(seed).randbytes(size // 2) + (b"ab" * size)[: size - size // 2]
 
 
-def write(place: Path, sealing: Sealing, *parts: bytes | None) -> tuple[str, Writer]:
-    """None flushes."""
-    path = str(place / f"file{endings(sealing)}")
+def write(place: Path, codec: Sealing, *parts: bytes | None) -> tuple[str, Writer]:
+    """Write the parts to a file; None flushes."""
+    path = str(place / f"file{endings(codec)}")
     handle = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
-    writer = Writer(handle, sealing)
+    writer = Writer(handle, codec)
     for part in parts:
         if part is None:
             writer.flush()
@@ -50,32 +50,32 @@ def read(path: str, key: bytes | None = KEY, **how: Any) -> bytes:
 
 @every
 @pytest.mark.parametrize("size", [0, 1, stored.FRAME - 1, stored.FRAME, stored.FRAME + 1, 3 * stored.FRAME + 7])
-def test_what_was_written_is_read(tmp_path: Path, sealing: Sealing, size: int) -> None:
+def test_round_trip(tmp_path: Path, codec: Sealing, size: int) -> None:
     data = some(size)
-    path, writer = write(tmp_path, sealing, data)
+    path, writer = write(tmp_path, codec, data)
     found = list(pieces(path, KEY))
     assert b"".join(found) == data and all(0 < len(piece) <= stored.FRAME for piece in found)
     assert (writer.size, writer.sha256) == (size, hashlib.sha256(data).hexdigest())
-    lies = Path(path).read_bytes()
-    assert (writer.stored_size, writer.stored_sha256) == (len(lies), hashlib.sha256(lies).hexdigest())
+    stored_bytes = Path(path).read_bytes()
+    assert (writer.stored_size, writer.stored_sha256) == (len(stored_bytes), hashlib.sha256(stored_bytes).hexdigest())
 
 
 @every
 @settings(max_examples=30, deadline=None)
 @given(parts=st.lists(st.one_of(st.none(), st.binary(max_size=3000))))
-def test_in_parts_of_any_size(tmp_path_factory: Any, sealing: Sealing, parts: list[bytes | None]) -> None:
-    path, _writer = write(tmp_path_factory.mktemp("parts"), sealing, *parts)
+def test_round_trip_in_parts_of_any_size(tmp_path_factory: Any, codec: Sealing, parts: list[bytes | None]) -> None:
+    path, _writer = write(tmp_path_factory.mktemp("parts"), codec, *parts)
     assert read(path) == b"".join(part for part in parts if part)
 
 
-def test_the_program_zstd_reads_what_is_only_compressed(tmp_path: Path) -> None:
+def test_zstd_program_reads_compressed_file(tmp_path: Path) -> None:
     for parts in ((), (some(2_500_000),), (b"one", None, b"two")):
         path, _writer = write(tmp_path, SEALINGS[1], *parts)
         told = subprocess.run(["zstd", "-dc", path], capture_output=True, check=True)
         assert told.stdout == b"".join(part for part in parts if part)
 
 
-def test_one_large_frame_that_the_program_wrote_is_read_in_pieces(tmp_path: Path) -> None:
+def test_large_frame_from_zstd_program_is_read_in_chunks(tmp_path: Path) -> None:
     data = some(5_000_000)
     (tmp_path / "plain").write_bytes(data)
     subprocess.run(["zstd", "-q", tmp_path / "plain"], check=True)
@@ -84,11 +84,11 @@ def test_one_large_frame_that_the_program_wrote_is_read_in_pieces(tmp_path: Path
 
 
 @every
-def test_what_was_flushed_is_there_after_a_crash(tmp_path: Path, sealing: Sealing) -> None:
-    """The writer was never closed, and began one more frame that is torn."""
-    path = str(tmp_path / f"file{endings(sealing)}")
+def test_flushed_data_survives_crash(tmp_path: Path, codec: Sealing) -> None:
+    """The writer was never closed, and its last frame is torn."""
+    path = str(tmp_path / f"file{endings(codec)}")
     handle = os.open(path, os.O_WRONLY | os.O_CREAT, 0o600)
-    writer = Writer(handle, sealing)
+    writer = Writer(handle, codec)
     writer.write(some(1_500_000))
     writer.flush()
     whole = writer.stored_size
@@ -96,54 +96,54 @@ def test_what_was_flushed_is_there_after_a_crash(tmp_path: Path, sealing: Sealin
     writer.flush()
     os.close(handle)
     assert read(path, unfinished=True) == some(1_500_000) + b"later"
-    if sealing != Sealing():
+    if codec != Sealing():
         os.truncate(path, writer.stored_size - 2)
         assert read(path, unfinished=True) == some(1_500_000)
         with pytest.raises(HaError) as caught:
             read(path)
         assert (caught.value.code, caught.value.evidence["offset"]) == ("stored_damaged", whole)
-        # Of a power loss: the file has its length, and nothing was written there.
+        # After a power loss: the file has its length, but the data was never written.
         with open(path, "r+b") as file:
             file.seek(whole)
             file.write(b"\0" * 40)
         assert read(path, unfinished=True) == some(1_500_000)
 
 
-@pytest.mark.parametrize("sealing", SEALINGS[1:], ids=[endings(each) for each in SEALINGS[1:]])
+@pytest.mark.parametrize("codec", SEALINGS[1:], ids=[endings(each) for each in SEALINGS[1:]])
 @settings(max_examples=150, deadline=None)
 @given(data=st.data())
-def test_any_flipped_bit_is_told_with_its_place(tmp_path_factory: Any, sealing: Sealing, data: Any) -> None:
-    path, _writer = write(tmp_path_factory.mktemp("flip"), sealing, some(300), None, some(200, 1), None, some(50, 2))
-    lies = bytearray(Path(path).read_bytes())
-    place, bit = data.draw(st.integers(0, len(lies) - 1)), data.draw(st.integers(0, 7))
-    lies[place] ^= 1 << bit
-    Path(path).write_bytes(lies)
+def test_any_flipped_bit_is_reported_with_offset(tmp_path_factory: Any, codec: Sealing, data: Any) -> None:
+    path, _writer = write(tmp_path_factory.mktemp("flip"), codec, some(300), None, some(200, 1), None, some(50, 2))
+    stored_bytes = bytearray(Path(path).read_bytes())
+    place, bit = data.draw(st.integers(0, len(stored_bytes) - 1)), data.draw(st.integers(0, 7))
+    stored_bytes[place] ^= 1 << bit
+    Path(path).write_bytes(stored_bytes)
     try:
         found = read(path)
     except HaError as error:
         assert error.code == "stored_damaged" and error.evidence["offset"] <= place
         assert path in error.message and str(error.evidence["offset"]) in error.message
     else:
-        # zstd has a bit in its header that means nothing.
-        assert sealing.key is None and found == some(300) + some(200, 1) + some(50, 2)
+        # One bit of the zstd header is unused.
+        assert codec.key is None and found == some(300) + some(200, 1) + some(50, 2)
 
 
-def frames(lies: bytes) -> list[bytes]:
-    """Header and frames of an encrypted file."""
-    found, at = [lies[: stored._HEADER.size]], stored._HEADER.size
-    while at < len(lies):
-        size = 4 + (int.from_bytes(lies[at : at + 4], "big") & 0x7FFFFFFF)
-        found.append(lies[at : at + size])
+def frames(stored_bytes: bytes) -> list[bytes]:
+    """Split an encrypted file into its header and frames."""
+    found, at = [stored_bytes[: stored._HEADER.size]], stored._HEADER.size
+    while at < len(stored_bytes):
+        size = 4 + (int.from_bytes(stored_bytes[at : at + 4], "big") & 0x7FFFFFFF)
+        found.append(stored_bytes[at : at + size])
         at += size
     return found
 
 
 @encrypted
-def test_a_frame_that_is_missing_moved_or_of_another_file_is_told(tmp_path: Path, sealing: Sealing) -> None:
+def test_missing_moved_or_foreign_frame_is_detected(tmp_path: Path, codec: Sealing) -> None:
     parts = (b"one", None, b"two", None, b"three", None, b"four")
-    path, _writer = write(tmp_path, sealing, *parts)
+    path, _writer = write(tmp_path, codec, *parts)
     header, one, two, three, four = frames(Path(path).read_bytes())
-    write(tmp_path, sealing, *parts)
+    write(tmp_path, codec, *parts)
     other = frames(Path(path).read_bytes())
     for changed, place in (
         ((header, two, three, four), 0),
@@ -167,21 +167,21 @@ def test_a_frame_that_is_missing_moved_or_of_another_file_is_told(tmp_path: Path
 
 
 @encrypted
-def test_no_key_and_another_key(tmp_path: Path, sealing: Sealing) -> None:
-    path, _writer = write(tmp_path, sealing, b"x")
+def test_missing_or_wrong_key_is_reported(tmp_path: Path, codec: Sealing) -> None:
+    path, _writer = write(tmp_path, codec, b"x")
     for key, code in ((None, "stored_key_missing"), (bytes(32), "stored_key_wrong")):
         with pytest.raises(HaError) as caught:
             read(path, key)
         assert caught.value.code == code and path in caught.value.message
-    assert b"x" * 9 not in Path(write(tmp_path, sealing, b"x" * 99)[0]).read_bytes()
+    assert b"x" * 9 not in Path(write(tmp_path, codec, b"x" * 99)[0]).read_bytes()
 
 
 @every
-def test_a_full_disk_takes_nothing_away(tmp_path: Path, sealing: Sealing, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A part of a frame gets onto the disk, then no more. Later there is room again."""
-    path = str(tmp_path / f"file{endings(sealing)}")
+def test_full_disk_loses_no_data(tmp_path: Path, codec: Sealing, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Part of a frame is written before the disk is full. Later there is space again."""
+    path = str(tmp_path / f"file{endings(codec)}")
     handle = os.open(path, os.O_WRONLY | os.O_CREAT, 0o600)
-    writer, real, room = Writer(handle, sealing), os.write, [1_200_000]
+    writer, real, room = Writer(handle, codec), os.write, [1_200_000]
 
     def until_full(to: int, data: Any) -> int:
         if not room[0]:
@@ -201,7 +201,7 @@ def test_a_full_disk_takes_nothing_away(tmp_path: Path, sealing: Sealing, monkey
     writer.write(b"more")
     writer.flush()
     room[0] = 0
-    if sealing.key is not None:
+    if codec.key is not None:
         with pytest.raises(OSError, match="No space"):
             writer.close()
     room[0] = 100
@@ -211,7 +211,7 @@ def test_a_full_disk_takes_nothing_away(tmp_path: Path, sealing: Sealing, monkey
     assert writer.stored_sha256 == hashlib.sha256(Path(path).read_bytes()).hexdigest()
 
 
-def test_a_key_is_read_from_a_private_file(tmp_path: Path) -> None:
+def test_key_is_read_from_private_file(tmp_path: Path) -> None:
     file = tmp_path / "key"
     for text, mode, code in (
         (base64.b64encode(KEY).decode() + "\n", 0o600, ""),
@@ -230,7 +230,7 @@ def test_a_key_is_read_from_a_private_file(tmp_path: Path) -> None:
     assert "\\x" not in repr(Sealing(key=KEY))
 
 
-def test_what_the_host_lacks_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_library_is_reported(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     path, _writer = write(tmp_path, SEALINGS[3], b"x")
     for place, name, value, code in (
         (stored.zstd, "zstd", None, "zstd_missing"),

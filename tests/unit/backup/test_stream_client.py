@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The stream through MySQL's own client: a stand-in writes as mysqlbinlog does, from files of real servers."""
+"""The mysqlbinlog engine, with a fake client that writes like mysqlbinlog from files of real servers."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ MEMBER = Member("db1", "127.0.0.1", 1)
 
 
 class Server:
-    """What the stand-ins read."""
+    """The directory that the fake clients read."""
 
     def __init__(self, place: Path) -> None:
         self.place = place
@@ -52,15 +52,15 @@ class Server:
         self.deaf = False
         self.encrypted = "No"
         self.more = EMPTY
-        """Transactions that it has executed, and that are in no file."""
+        """Executed transactions that are in no binlog file."""
 
     def write(self, name: str, data: bytes) -> None:
-        """Append, and say what there is then."""
+        """Append to a binlog file and update the server's answers."""
         with (self.place / name).open("ab") as file:
             file.write(data)
-        self.say()
+        self.publish()
 
-    def say(self) -> None:
+    def publish(self) -> None:
         files = {path.name: path.read_bytes() for path in sorted(self.place.glob("binlog.*"))}
         self.executed = union(
             each.gtid.as_set() for data in files.values() for each in samples.whole(data) if each.gtid
@@ -93,20 +93,20 @@ class Server:
 
 @pytest.fixture
 def server(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Server:
-    """Its stream says more often than once a second how far it is."""
-    monkeypatch.setattr(run, "_TELL_EVERY", 0.02)
+    """A fake server, with the archiver writing its status more often than once a second."""
+    monkeypatch.setattr(run, "_STATUS_INTERVAL", 0.02)
     monkeypatch.setattr(client, "HEARTBEAT", 0.05)
     return Server(tmp_path / "server")
 
 
 class Running:
-    """The stream at work, in a thread."""
+    """The archiver, running in a thread."""
 
-    def __init__(self, place: Path, program: str, login: Login = LOGIN, sealing: Sealing = AS_IT_IS) -> None:
+    def __init__(self, place: Path, program: str, login: Login = LOGIN, codec: Sealing = AS_IT_IS) -> None:
         self.repository = Repository.open(str(place / "r"), "ledger", create=True)
-        self.said: list[str] = []
+        self.logged: list[str] = []
         self.clients = client.Clients(login, 4242, program)
-        self._stream = run.Stream(self.repository, [MEMBER], client.NAME, self.clients, self.said.append, sealing)
+        self._stream = run.Stream(self.repository, [MEMBER], client.NAME, self.clients, self.logged.append, codec)
         self._thread = threading.Thread(target=self._stream.run)
 
     def __enter__(self) -> Running:
@@ -126,7 +126,7 @@ class Running:
     def until(self, found: Callable[[], object]) -> None:
         ends = time.monotonic() + 30
         while not found():
-            assert time.monotonic() < ends, (self.said, self.status())
+            assert time.monotonic() < ends, (self.logged, self.status())
             time.sleep(0.01)
 
     def until_has(self, gtids: GtidSet) -> None:
@@ -137,7 +137,7 @@ class Running:
 
 
 def clients_of(server: Server) -> list[int]:
-    """Processes that receive from it."""
+    """Return the PIDs of the clients that receive from this server."""
     found = []
     for place in Path("/proc").glob("[0-9]*"):
         with suppress(OSError):
@@ -147,9 +147,9 @@ def clients_of(server: Server) -> list[int]:
     return found
 
 
-# --- what it writes --------------------------------------------------------------------------------------------------
+# --- the client's output ---------------------------------------------------------------------------------------------
 def written(data: bytes, start: int) -> bytes:
-    """By mysqlbinlog, when it is asked for that place."""
+    """Return what mysqlbinlog writes when asked for this position."""
     events = list(served.events(data))
     description = events[0] if start == 4 else served.made(15, events[0][19:-4], flags=0)
     return raw.MAGIC + description + data[max(start, 4 + len(events[0])) :]
@@ -157,7 +157,7 @@ def written(data: bytes, start: int) -> bytes:
 
 @settings(max_examples=30)
 @given(st.integers(0, 2**32), st.sampled_from([130, 1 << 24]))
-def test_what_it_writes_is_what_the_source_has_sent(seed: int, largest: int) -> None:
+def test_client_output_converts_to_source_packets(seed: int, largest: int) -> None:
     chance = random.Random(seed)
     name, data = chance.choice(FILES)
     start = chance.choice([4, *samples.event_offsets(data)[1:-1]])
@@ -170,19 +170,19 @@ def test_what_it_writes_is_what_the_source_has_sent(seed: int, largest: int) -> 
             came += packets.feed(left[:size])
             left = left[size:]
         assert packets.whole
-        # Before it the source names the file.
+        # The source announces the file first.
         assert came == served.sent([(name, data)], name, start, heartbeat=False)[len(raw.turn(name, start)) :]
 
 
-def test_what_is_no_log_is_refused() -> None:
+def test_output_that_is_not_a_binlog_is_refused() -> None:
     for data in (b"ERROR", raw.MAGIC + bytes(19)):
         with pytest.raises(HaError, match="mysqlbinlog wrote"):
             raw.Packets().feed(data)
 
 
-def test_a_source_that_has_nothing_new_is_told_to_be_idle(tmp_path: Path) -> None:
+def test_idle_source_is_reported_as_idle(tmp_path: Path) -> None:
     archive = Archive(Repository.open(str(tmp_path / "r"), "ledger", create=True))
-    archive.go(plan.Begin(index.START, "binlog.000001"), UUID, "8.4.2")
+    archive.prepare(plan.Begin(index.START, "binlog.000001"), UUID, "8.4.2")
     copier = Copier(archive)
     came = bytearray(raw.turn("binlog.000001", 4) + raw.nothing_new("binlog.000001"))
     assert copier.feed(came, len(came)) == len(came)
@@ -190,8 +190,8 @@ def test_a_source_that_has_nothing_new_is_told_to_be_idle(tmp_path: Path) -> Non
     archive.close()
 
 
-# --- the stream ------------------------------------------------------------------------------------------------------
-def test_what_is_kept_is_the_sources_however_often_the_client_is_killed(tmp_path: Path, server: Server) -> None:
+# --- the archiver ----------------------------------------------------------------------------------------------------
+def test_archive_matches_source_after_client_kills(tmp_path: Path, server: Server) -> None:
     chance = random.Random(5)
     program = standin.install(tmp_path / "bin", server.place)
     server.write(*FILES[0])
@@ -214,7 +214,7 @@ def test_what_is_kept_is_the_sources_however_often_the_client_is_killed(tmp_path
     assert stream.status()["engine"] == "mysqlbinlog"
 
 
-def test_many_small_files_that_are_there_already_come_one_after_the_other(tmp_path: Path, server: Server) -> None:
+def test_many_existing_small_files_arrive_on_one_connection(tmp_path: Path, server: Server) -> None:
     program = standin.install(tmp_path / "bin", server.place)
     server.write(*FILES[0])
     with Running(tmp_path, program) as stream:
@@ -225,13 +225,11 @@ def test_many_small_files_that_are_there_already_come_one_after_the_other(tmp_pa
         stream.until_has(server.executed)
         stream.until_idle()
     assert stored(stream.repository) == dict(FILES)
-    assert len([said for said in stream.said if "goes on" in said]) == 1, stream.said
+    assert len([logged for logged in stream.logged if "resuming at" in logged]) == 1, stream.logged
 
 
-def test_a_client_that_receives_nothing_is_started_again(
-    tmp_path: Path, server: Server, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """The link is dead, and nobody says so: the source has executed what never came."""
+def test_stalled_client_is_restarted(tmp_path: Path, server: Server, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The connection is silently dead: the source has executed transactions that never arrived."""
     monkeypatch.setattr(client.Client, "silence", 0.5)
     program = standin.install(tmp_path / "bin", server.place)
     server.write(*FILES[0])
@@ -239,16 +237,16 @@ def test_a_client_that_receives_nothing_is_started_again(
         stream.until_idle()
         first = clients_of(server)
         server.deaf = True
-        server.say()
+        server.publish()
         time.sleep(0.8)
-        assert clients_of(server) == first, "nothing new is no reason"
+        assert clients_of(server) == first, "an idle source is no reason to restart"
         server.more = GtidSet.parse(f"{UUID}:1000")
-        server.say()
-        stream.until(lambda: any("silent" in said for said in stream.said))
+        server.publish()
+        stream.until(lambda: any("sent nothing" in logged for logged in stream.logged))
 
 
-def test_a_source_that_began_its_log_anew_goes_into_a_new_epoch(tmp_path: Path, server: Server) -> None:
-    """Though it has every transaction that we have, so that only the next file shows it."""
+def test_binlog_reset_starts_new_epoch(tmp_path: Path, server: Server) -> None:
+    """The source has every archived transaction, so only the next file reveals the reset."""
     program = standin.install(tmp_path / "bin", server.place)
     server.write(*FILES[0])
     with Running(tmp_path, program) as stream:
@@ -262,10 +260,10 @@ def test_a_source_that_began_its_log_anew_goes_into_a_new_epoch(tmp_path: Path, 
     assert begun == ["start", "reset"]
 
 
-def test_after_an_outage_a_dead_link_is_noticed_as_soon_as_before_it(
+def test_read_timeout_returns_to_normal_after_outage(
     tmp_path: Path, server: Server, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A source may be silent because it reads a large event: only until something new has come do we wait longer."""
+    """A source sends nothing while it reads a large event, so the timeout is longer until new data arrives."""
     monkeypatch.setattr(client.Client, "silence", 0.3)
     program = standin.install(tmp_path / "bin", server.place)
     name, data = FILES[0]
@@ -274,28 +272,28 @@ def test_after_an_outage_a_dead_link_is_noticed_as_soon_as_before_it(
     with Running(tmp_path, program) as stream:
         stream.until_idle()
         server.more, server.deaf = GtidSet.parse(f"{UUID}:1000"), True
-        server.say()
-        stream.until(lambda: any("silent for 1.2 s" in said for said in stream.said))
+        server.publish()
+        stream.until(lambda: any("sent nothing for 1.2 s" in logged for logged in stream.logged))
         server.more, server.deaf = EMPTY, False
         server.write(name, data[end:])
         server.write(*FILES[1])
         stream.until_has(server.executed)
-        before = len(stream.said)
+        before = len(stream.logged)
         server.more, server.deaf = GtidSet.parse(f"{UUID}:1000"), True
-        server.say()
-        stream.until(lambda: any("silent" in said for said in stream.said[before:]))
-        assert "silent for 0.3 s" in next(said for said in stream.said[before:] if "silent" in said)
+        server.publish()
+        stream.until(lambda: any("sent nothing" in logged for logged in stream.logged[before:]))
+        assert "sent nothing for 0.3 s" in next(logged for logged in stream.logged[before:] if "sent nothing" in logged)
 
 
-def test_a_file_that_is_named_once_more_after_its_end_stays_as_it_is(tmp_path: Path) -> None:
-    """As a client does that has not opened the next one yet."""
+def test_repeated_rotate_for_closed_file_changes_nothing(tmp_path: Path) -> None:
+    """A client that has not opened the next file yet causes this."""
     repository = Repository.open(str(tmp_path / "r"), "ledger", create=True)
     archive = Archive(repository)
-    archive.go(plan.Begin(index.START, FILES[0][0]), UUID, "9.7.4")
+    archive.prepare(plan.Begin(index.START, FILES[0][0]), UUID, "9.7.4")
     copier = Copier(archive)
     for name, data in FILES:
-        for said in (served.sent([(name, data)], name, 4, heartbeat=False), raw.turn(name, len(data))):
-            assert copier.feed(bytearray(said), len(said)) == len(said)
+        for logged in (served.sent([(name, data)], name, 4, heartbeat=False), raw.turn(name, len(data))):
+            assert copier.feed(bytearray(logged), len(logged)) == len(logged)
     copier.flush()
     archive.end()
     with pytest.raises(HaError) as caught:
@@ -305,50 +303,50 @@ def test_a_file_that_is_named_once_more_after_its_end_stays_as_it_is(tmp_path: P
     assert stored(repository) == dict(FILES)
 
 
-# --- what a person has to mend ---------------------------------------------------------------------------------------
+# --- errors that need an operator ------------------------------------------------------------------------------------
 @pytest.mark.parametrize(
     ("version", "code", "says"),
     [
         ("Ver 8.0.25 for Linux on x86_64", "backup_program_unfit", "is too old"),
         ("Ver 3.4 for Linux on x86_64", "backup_program_unfit", "is too old"),
-        ("from 11.8.3-MariaDB, client 15.2 for debian-linux-gnu", "backup_program_unfit", "is MariaDB's"),
-        ("", "backup_program_missing", "has no"),
+        ("from 11.8.3-MariaDB, client 15.2 for debian-linux-gnu", "backup_program_unfit", "is from MariaDB"),
+        ("", "backup_program_missing", "is not installed"),
     ],
 )
-def test_a_client_that_cannot_do_it_is_named_with_what_to_do(
+def test_unsuitable_client_is_reported_with_hint(
     tmp_path: Path, server: Server, version: str, code: str, says: str
 ) -> None:
     program = standin.install(tmp_path / "bin", server.place, version) if version else str(tmp_path / "none")
     with Running(tmp_path, program) as stream:
         stream.until(lambda: "Install" in stream.status().get("message", ""))
-    (said,) = stream.said
-    assert says in said and "Next: Install" in said
+    (logged,) = stream.logged
+    assert says in logged and "Next: Install" in logged
     with pytest.raises(HaError) as caught:
         official.programs(program)
     assert caught.value.code == code and "Install" in caught.value.next_step
 
 
-def test_a_login_that_the_server_refuses_is_said(tmp_path: Path, server: Server) -> None:
+def test_refused_login_is_reported(tmp_path: Path, server: Server) -> None:
     server.write(*FILES[0])
     program, login = standin.install(tmp_path / "bin", server.place), Login("stream", "wrong")
     with pytest.raises(ConnectFailed) as caught:
         client.Clients(login, 1, program)(MEMBER)
     assert (caught.value.kind, caught.value.errno) == ("login_failed", 1045)
     with Running(tmp_path, program, login) as stream:
-        stream.until(lambda: stream.said)
-    assert "Access denied" in stream.said[0] and "Next: Check the account" in stream.said[0]
+        stream.until(lambda: stream.logged)
+    assert "Access denied" in stream.logged[0] and "Next: Check the account" in stream.logged[0]
 
 
-def test_what_the_server_refuses_the_client_is_said(tmp_path: Path, server: Server) -> None:
+def test_refused_binlog_dump_is_reported(tmp_path: Path, server: Server) -> None:
     server.refuses = "Could not find first log file name in binary log index file"
     server.write(*FILES[0])
     with Running(tmp_path, standin.install(tmp_path / "bin", server.place)) as stream:
-        stream.until(lambda: any(server.refuses in said for said in stream.said))
+        stream.until(lambda: any(server.refuses in logged for logged in stream.logged))
     assert stored(stream.repository) == dict(FILES[:1])
 
 
 @pytest.mark.parametrize("asked_for", ["SHOW BINARY LOGS", "refuses"])
-def test_a_right_that_is_missing_is_named(tmp_path: Path, server: Server, asked_for: str) -> None:
+def test_missing_privilege_is_reported(tmp_path: Path, server: Server, asked_for: str) -> None:
     server.write(*FILES[0])
     answers = server.place / "answers.json"
     denied = "1227 (42000) at line 5: Access denied; you need (at least one of) the SUPER privilege(s)"
@@ -358,26 +356,28 @@ def test_a_right_that_is_missing_is_named(tmp_path: Path, server: Server, asked_
         assert "grant the account REPLICATION SLAVE and REPLICATION CLIENT" in stream.status()["message"]
 
 
-def test_a_log_that_is_encrypted_there_is_not_kept_in_clear_text(tmp_path: Path, server: Server) -> None:
+def test_encrypted_binlog_is_not_stored_in_clear_text(tmp_path: Path, server: Server) -> None:
     server.encrypted = "Yes"
     server.write(*FILES[0])
     program, key = standin.install(tmp_path / "bin", server.place), bytes(32)
     with Running(tmp_path, program) as stream:
-        stream.until(lambda: stream.said)
-    assert "[stream_key_missing]" in stream.said[0] and "backup_key_file" in stream.said[0]
+        stream.until(lambda: stream.logged)
+    assert "[stream_key_missing]" in stream.logged[0] and "backup_key_file" in stream.logged[0]
     assert not stored(stream.repository)
-    with Running(tmp_path, program, sealing=Sealing(key)) as stream:
+    with Running(tmp_path, program, codec=Sealing(key)) as stream:
         stream.until_has(server.executed)
     assert stored(stream.repository, key) == dict(FILES[:1])
 
 
-def test_a_status_that_finds_no_room_does_not_end_the_stream(tmp_path: Path, server: Server) -> None:
+def test_unwritable_status_does_not_stop_archiver(tmp_path: Path, server: Server) -> None:
     server.write(*FILES[0])
     stream = Running(tmp_path, standin.install(tmp_path / "bin", server.place))
     new = Path(stream.repository.stream, "status.json.new")
     new.symlink_to("/dev/full")
     with stream:
-        stream.until(lambda: any("No space left" in said and "Make room" in said for said in stream.said))
+        stream.until(
+            lambda: any("No space left" in logged and "Free up disk space" in logged for logged in stream.logged)
+        )
         new.unlink()
         stream.until_has(server.executed)
     assert stored(stream.repository) == dict(FILES[:1])
@@ -393,7 +393,7 @@ def asked(server: Server, place: Path) -> Iterator[official.Statements]:
         statements.close()
 
 
-def test_answers_are_as_they_were(tmp_path: Path, server: Server) -> None:
+def test_mysql_client_values_are_unescaped(tmp_path: Path, server: Server) -> None:
     server.write(*FILES[0])
     told = json.loads((server.place / "answers.json").read_text())
     told["odd"] = [{"a": "tab\\tline\\nback\\\\slash", "b": "NULL"}, {"a": "", "b": "2"}]
@@ -405,7 +405,7 @@ def test_answers_are_as_they_were(tmp_path: Path, server: Server) -> None:
         assert statements.one("SELECT %s", ("it's 100% odd",), within=10) == rows[0]
 
 
-def test_an_engine_that_there_is_not_is_refused_with_its_line(tmp_path: Path) -> None:
+def test_unknown_engine_is_refused_with_line_number(tmp_path: Path) -> None:
     path = tmp_path / "stream.json"
     given = {"cluster": "ledger", "directory": "/r", "members": [{"name": "db1", "host": "h"}], "user": "s"}
     for engine, program, wrong in (

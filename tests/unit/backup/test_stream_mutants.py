@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The stream without one of its guards: the test of that guard has to notice it."""
+"""Mutation tests of the binlog archiver: with one guard removed, that guard's test must fail."""
 
 from __future__ import annotations
 
@@ -21,37 +21,39 @@ from ansible_collections.lossless.mysql_ha.tests.unit.backup.test_stream_client 
 NOT_RAISED = {"expected_exception": pytest.fail.Exception, "match": "DID NOT RAISE"}
 
 
-def test_without_checksums_a_flipped_bit_is_kept(tmp_path, monkeypatch):
+def test_without_checksums_flipped_bit_is_archived(tmp_path, monkeypatch):
     monkeypatch.setattr(copier, "zlib", SimpleNamespace(crc32=lambda *_bytes: copier.ENDS_WELL))
-    with pytest.raises(AssertionError, match="nobody noticed"):
-        guards.test_a_bit_that_is_flipped_on_the_way_is_not_kept(tmp_path, 2000)
+    with pytest.raises(AssertionError, match="the flipped bit was not detected"):
+        guards.test_bit_flipped_in_transit_is_not_archived(tmp_path, 2000)
 
 
-def test_without_comparing_the_overlap_another_log_is_appended(tmp_path, monkeypatch):
+def test_without_overlap_check_different_binlog_is_appended(tmp_path, monkeypatch):
     blind = SimpleNamespace(update=lambda _bytes: None, hexdigest=lambda: "")
     monkeypatch.setattr(part, "hashlib", SimpleNamespace(sha256=lambda *_bytes: blind))
     with pytest.raises(**NOT_RAISED):
-        guards.test_another_log_under_the_same_names_is_noticed(tmp_path)
+        guards.test_different_binlog_with_same_file_names_is_detected(tmp_path)
 
 
-def test_without_reading_what_came_before_a_file_a_reset_goes_unseen(tmp_path, monkeypatch):
+def test_without_previous_gtids_check_reset_is_missed(tmp_path, monkeypatch):
     monkeypatch.setattr(archive.Archive, "previous", lambda _self, _gtids: None)
     with pytest.raises(**NOT_RAISED):
-        guards.test_a_log_that_is_begun_anew_meanwhile_is_noticed(tmp_path)
+        guards.test_binlog_reset_while_connected_is_detected(tmp_path)
 
 
-def test_without_naming_the_dead_primary_s_surplus_it_counts_as_kept(tmp_path, monkeypatch):
-    go = archive.Archive.go
+def test_without_recording_unacknowledged_gtids_they_count_as_archived(tmp_path, monkeypatch):
+    prepare = archive.Archive.prepare
 
     def forgetful(self, decision, *source):
-        return go(self, dataclasses.replace(decision, alone=EMPTY) if hasattr(decision, "alone") else decision, *source)
+        return prepare(
+            self, dataclasses.replace(decision, alone=EMPTY) if hasattr(decision, "alone") else decision, *source
+        )
 
-    monkeypatch.setattr(archive.Archive, "go", forgetful)
+    monkeypatch.setattr(archive.Archive, "prepare", forgetful)
     with pytest.raises(AssertionError, match=r"GtidSet.* == GtidSet"):
-        guards.test_names_that_are_given_again_are_not_taken_for_what_we_have(tmp_path)
+        guards.test_reused_gtids_do_not_count_as_archived(tmp_path)
 
 
-def test_with_errors_of_writing_passed_over_a_full_disk_goes_unsaid(tmp_path, monkeypatch):
+def test_with_write_errors_ignored_full_disk_is_not_reported(tmp_path, monkeypatch):
     write = archive.Archive.write
 
     def careless(self, data):
@@ -60,11 +62,11 @@ def test_with_errors_of_writing_passed_over_a_full_disk_goes_unsaid(tmp_path, mo
 
     monkeypatch.setattr(archive.Archive, "write", careless)
     with pytest.raises(AssertionError):
-        guards.test_a_full_disk_loses_nothing(tmp_path, monkeypatch)
+        guards.test_full_disk_loses_nothing(tmp_path, monkeypatch)
 
 
 @pytest.mark.parametrize("locked", [True, False])
-def test_a_second_streamer_is_refused_by_the_lock_alone(tmp_path, monkeypatch, locked):
+def test_only_the_lock_refuses_second_archiver(tmp_path, monkeypatch, locked):
     if not locked:
         monkeypatch.setattr(repository, "_turn", lambda _path, _ends: os.open(os.devnull, os.O_RDONLY))
     server, refused = Server(tmp_path / "server"), []

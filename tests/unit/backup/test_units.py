@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The services of the backup host."""
+"""The systemd units of the backup host."""
 
 from __future__ import annotations
 
@@ -8,8 +8,8 @@ from pathlib import Path
 TEMPLATES = Path(__file__).resolve().parents[3] / "roles" / "backup" / "templates"
 
 
-def test_none_begins_before_the_disk_of_the_repository_is_mounted() -> None:
-    """Under the mount it would begin another repository, or end for good with an error of its configuration."""
+def test_units_wait_for_repository_mount() -> None:
+    """Before the mount, a service would create a second repository or fail permanently with a configuration error."""
     units = {path.name: path.read_text().partition("[Service]")[0] for path in TEMPLATES.glob("*.service.j2")}
     assert units
     line = "\nRequiresMountsFor=\"{{ backup_directory | replace('%', '%%') }}\"\n"

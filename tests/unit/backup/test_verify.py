@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Reading the archive again: whatever one bit is wrong, its file is named, and the place."""
+"""Verification of the archived binlog: any flipped bit is reported with its file and offset."""
 
 from __future__ import annotations
 
@@ -16,10 +16,10 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.ve
 from ansible_collections.lossless.mysql_ha.tests.unit.backup.test_stream import FILES, KEY, executed, receive
 
 
-def kept(place: Path, sealing: Sealing = AS_IT_IS) -> Repository:
+def kept(place: Path, codec: Sealing = AS_IT_IS) -> Repository:
     repository = Repository.open(str(place / "r"), "ledger", create=True)
-    receive(repository, random.Random(3), None, FILES, sealing)
-    archive = Archive(repository, sealing)
+    receive(repository, random.Random(3), None, FILES, codec)
+    archive = Archive(repository, codec)
     said = {"epoch": archive.epoch, "file": archive.known.file, "position": archive.known.size}
     archive.close()
     (Path(repository.stream) / "status.json").write_text(json.dumps(said))
@@ -30,16 +30,16 @@ def paths(repository: Repository) -> list[Path]:
     return sorted(Path(repository.stream).glob("0*/*"))
 
 
-def test_what_is_whole_is_whole(tmp_path: Path) -> None:
+def test_intact_archive_has_no_problems(tmp_path: Path) -> None:
     found = verify(kept(tmp_path))
     assert (found.problems, found.files) == ((), len(FILES) - 1)
     assert found.gtids <= executed() and found.transactions
 
 
-@pytest.mark.parametrize("sealing", [AS_IT_IS, Sealing(KEY, compress=True)], ids=["plain", "sealed"])
-def test_any_flipped_bit_is_named_with_its_place(tmp_path: Path, sealing: Sealing) -> None:
-    repository = kept(tmp_path, sealing)
-    assert verify(repository, sealing.key).problems == ()
+@pytest.mark.parametrize("codec", [AS_IT_IS, Sealing(KEY, compress=True)], ids=["plain", "encrypted"])
+def test_any_flipped_bit_is_reported_with_offset(tmp_path: Path, codec: Sealing) -> None:
+    repository = kept(tmp_path, codec)
+    assert verify(repository, codec.key).problems == ()
     chance = random.Random(5)
     for path in paths(repository):
         before = path.read_bytes()
@@ -49,14 +49,14 @@ def test_any_flipped_bit_is_named_with_its_place(tmp_path: Path, sealing: Sealin
             data = bytearray(before)
             data[offset] ^= 1 << chance.randrange(8)
             path.write_bytes(data)
-            (problem,) = verify(repository, sealing.key).problems
+            (problem,) = verify(repository, codec.key).problems
             assert problem.file.endswith(path.name)
             if problem.offset is not None:
                 assert problem.offset <= offset
         path.write_bytes(before)
 
 
-def test_a_file_that_is_gone_or_shorter_is_noticed(tmp_path: Path) -> None:
+def test_missing_or_truncated_file_is_detected(tmp_path: Path) -> None:
     repository = kept(tmp_path)
     first, second, *_others = paths(repository)
     os.unlink(first)
@@ -65,8 +65,8 @@ def test_a_file_that_is_gone_or_shorter_is_noticed(tmp_path: Path) -> None:
     assert [problem.code for problem in verify(repository).problems] == ["file_missing", "file_damaged"]
 
 
-def test_while_it_is_written_to_nothing_is_wrong(tmp_path: Path) -> None:
-    """The last file ends anywhere."""
+def test_open_file_is_not_reported_as_damaged(tmp_path: Path) -> None:
+    """The last file may end anywhere."""
     repository = kept(tmp_path)
     (Path(repository.stream) / "status.json").unlink()
     last = paths(repository)[-1]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A copy goes to the disk while it is made, and no error of the disk is lost by that."""
+"""A clone is flushed to disk while it is written, without losing a disk error."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ def grow(path, megabytes):
     os.utime(path, (megabytes, megabytes))
 
 
-def test_large_files_are_synced_whenever_they_have_changed(tmp_path, monkeypatch):
+def test_large_files_are_synced_after_each_change(tmp_path, monkeypatch):
     synced = queue.SimpleQueue()
     monkeypatch.setattr(os, "fdatasync", lambda handle: synced.put(os.fstat(handle).st_size >> 20))
     (tmp_path / "bank").mkdir()
@@ -31,7 +31,7 @@ def test_large_files_are_synced_whenever_they_have_changed(tmp_path, monkeypatch
         assert synced.get(timeout=30) == 30
 
 
-def test_a_write_that_failed_ends_the_backup(tmp_path, monkeypatch):
+def test_failed_write_fails_the_backup(tmp_path, monkeypatch):
     asked = threading.Event()
 
     def fails(_handle):
@@ -44,7 +44,7 @@ def test_a_write_that_failed_ends_the_backup(tmp_path, monkeypatch):
         assert asked.wait(30)
 
 
-def test_a_file_that_is_renamed_meanwhile_is_no_error(tmp_path, monkeypatch):
+def test_concurrent_rename_is_not_an_error(tmp_path, monkeypatch):
     synced = queue.SimpleQueue()
 
     def renames(handle):
@@ -59,11 +59,11 @@ def test_a_file_that_is_renamed_meanwhile_is_no_error(tmp_path, monkeypatch):
         assert {synced.get(timeout=30) for _time in range(3)} == {10, 20}
 
 
-@pytest.mark.parametrize("sealing", [Sealing(compress=True), Sealing(key=b"k" * 32)])
-def test_what_is_sealed_afterwards_is_not_pushed_onto_the_disk(tmp_path, monkeypatch, sealing):
+@pytest.mark.parametrize("codec", [Sealing(compress=True), Sealing(key=b"k" * 32)])
+def test_no_early_flush_before_compression_or_encryption(tmp_path, monkeypatch, codec):
     synced = threading.Event()
     monkeypatch.setattr(os, "fdatasync", lambda _handle: synced.set())
     monkeypatch.setattr(write_back, "_EVERY", 0.001)
     grow(tmp_path / "entry.ibd", 10)
-    with write_back.meanwhile(str(tmp_path), sealing):
+    with write_back.meanwhile(str(tmp_path), codec):
         assert not synced.wait(0.2)

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A cluster that commits, its stream and its full backups, in memory or on disk; and what can be restored, found by
-looking at every single transaction instead of at sets and intervals."""
+"""A model of a cluster with its archived binlog and full backups, in memory or on disk.
+
+It computes what is restorable from every single transaction, instead of from sets and intervals.
+"""
 
 from __future__ import annotations
 
@@ -23,9 +25,9 @@ SERVERS = {f"db{number}": f"{number}{number}111111-0000-0000-0000-00000000000{nu
 
 @dataclasses.dataclass(frozen=True)
 class Commit:
-    """``identity`` is its own for ever; a GTID may be given twice, when a server lost what it had.
+    """A transaction. ``identity`` is unique forever; a GTID may be reused after a server lost transactions.
 
-    ``life``: how often the log had been reset.
+    ``life``: the number of binlog resets before it.
     """
 
     identity: int
@@ -61,14 +63,14 @@ class Backup:
 
 
 def _leads(backup: Backup, wanted: list[Commit], kept: list[Commit]) -> bool:
-    """Whether what it lacks is kept, in the order in which it was committed: files are applied one after the other."""
+    """Return whether the transactions that the backup lacks are archived in commit order, as files are applied."""
     lacking = [commit for commit in wanted if commit not in backup.commits]
     rest = iter(kept)
     return backup.commits.issubset(wanted) and all(each.life == backup.life and each in rest for each in lacking)
 
 
 class World:
-    """What the cluster committed (``history``), what the stream has, what was backed up."""
+    """The cluster's committed transactions (``history``), the archived binlog and the backups."""
 
     def __init__(self, start: float = START) -> None:
         self.now = start
@@ -83,18 +85,18 @@ class World:
         self.lost: set[Commit] = set()
         self.life = 0
         self.deaf = False
-        self.says_previous = False
+        self.reports_previous = False
         self.streaming = True
         self._unseen: list[Commit] = []
         self._count = 0
         self._before = EMPTY
         self._had = EMPTY
         self._had_at = 0
-        """What the stream has, and when the last of it was committed: retention takes nothing from that."""
+        """The archived GTIDs and their last commit time. Retention does not change them."""
         self._file = 0
         self._epoch("start")
 
-    # --- what happens ------------------------------------------------------------------------------------------------
+    # --- events ------------------------------------------------------------------------------------------------------
     def commit(self, number: int = 1, apart: float = 1.0) -> None:
         for _each in range(number):
             self.now += apart
@@ -111,11 +113,11 @@ class World:
 
     @property
     def log(self) -> list[Commit]:
-        """What gtid_executed names."""
+        """Return the transactions in gtid_executed."""
         return [commit for commit in self.history if commit.life == self.life]
 
     def pause(self, seconds: float) -> None:
-        """Nothing is committed."""
+        """Let time pass without commits."""
         self.now += seconds
 
     def rotate(self) -> None:
@@ -125,7 +127,7 @@ class World:
         self._file += 1
 
     def _close(self) -> None:
-        """What the stream has of the file becomes a closed one."""
+        """Close the archived part of the current file."""
         epoch = next(entry.name for entry in reversed(self.entries) if isinstance(entry, index.Epoch))
         name = f"binlog.{self._file:06d}"
         times = [int(commit.at * 1e6) for commit in self.open] or [0]
@@ -150,7 +152,7 @@ class World:
         self.open = []
 
     def _epoch(self, reason: str, missing: GtidSet = EMPTY, alone: GtidSet = EMPTY, again: int = 0) -> None:
-        """``again``: the source's file begins so many transactions ago, and is sent whole."""
+        """Start an epoch. ``again``: the source's file starts this many transactions back and is sent in full."""
         number = 1 + sum(isinstance(entry, index.Epoch) for entry in self.entries)
         uuid = SERVERS[self.primary]
         self.entries.append(index.Epoch(f"{number:04d}-{uuid}", uuid, "8.4.2", reason, self.now, missing, alone))
@@ -161,7 +163,7 @@ class World:
         self._before = gtids(log[: len(log) - len(self.open)])
 
     def failover(self, to: str, alone: int = 0, again: int = 0) -> None:
-        """Another server is primary. ``alone``: so many last transactions only the old one and the stream have."""
+        """Fail over. ``alone``: the number of last transactions that only the old primary and the archive have."""
         self.resume()
         lost = []
         for _each in range(alone):
@@ -178,7 +180,7 @@ class World:
         self._epoch("failover", alone=gtids(lost), again=again)
 
     def fail_over_twice(self, over: str, to: str, again: int, came: int) -> None:
-        """Of the file that ``over`` sends whole, only the first transactions have come when ``to`` is primary."""
+        """Fail over to ``to`` when only the first transactions of the file that ``over`` resends have arrived."""
         self.failover(over, again=again)
         self.open = self.open[:came]
         self.failover(to)
@@ -187,7 +189,7 @@ class World:
         self.streaming = False
 
     def resume(self, purged: bool = False, there: int = 0) -> None:
-        """The stream goes on; or finds that what it missed was purged, but for the last ones that are still there."""
+        """Resume archiving. With ``purged``, all missed transactions but the last ``there`` have been purged."""
         missed, self._unseen, self.streaming = self._unseen, [], True
         gone = missed[: max(len(missed) - there, 0)]
         if purged and gone:
@@ -198,16 +200,16 @@ class World:
             self.open += missed
 
     def reset(self, unseen: bool = False) -> None:
-        """RESET BINARY LOGS AND GTIDS: the data stay, GTIDs begin anew.
+        """RESET BINARY LOGS AND GTIDS: the data stays, and GTIDs start again.
 
-        :param unseen: the stream was connected, gets nothing of the new first file, and goes on with the second.
+        :param unseen: the archiver stays connected, gets nothing of the new first file, and continues with the second.
         """
         self.resume()
         if not self.log:
-            return  # it is as it was
+            return  # nothing changes
         if unseen:
             self.life += 1
-            self.deaf = self.says_previous = True
+            self.deaf = self.reports_previous = True
             return
         self._close()
         had = gtids(self.log)
@@ -216,9 +218,9 @@ class World:
         self._epoch("reset", alone=had)
 
     def back_up(self, behind: int = 0, takes: float = 5.0, proven: bool = False) -> None:
-        """``behind``: of a replica that lacks so many transactions."""
+        """Take a backup. ``behind``: of a replica that lacks this many transactions."""
         began = self.now
-        # Across a reset no replica follows.
+        # No replica replicates across a reset.
         held = self.history[: len(self.history) - min(behind, len(self.log))]
         self.now += takes
         about = manifest.Manifest(
@@ -247,14 +249,14 @@ class World:
         backup.full = dataclasses.replace(backup.full, proofs=proofs)
 
     def apply(self, plan: Plan) -> None:
-        """What retention removes is removed."""
+        """Apply a retention plan."""
         leaving = {each.name for each in plan.fulls}
         self.backups = [backup for backup in self.backups if backup.full.name not in leaving]
         self.gone += [Gone(each.name, self.now, each.span.start, each.span.end) for each in plan.fulls]
         self.entries += [index.Removed(file.epoch, file.file, self.now) for file in plan.files]
         self.files = [file for file in self.files if file.entry not in plan.files]
 
-    # --- what is seen of it ------------------------------------------------------------------------------------------
+    # --- observations ------------------------------------------------------------------------------------------------
     @property
     def status(self) -> Status:
         epoch = next(entry for entry in reversed(self.entries) if isinstance(entry, index.Epoch))
@@ -267,7 +269,7 @@ class World:
             durable=self._had | self._before | gtids(self.open),
             durable_at=int(self.open[-1].at * 1e6) if self.open else self._had_at,
             lag_s=0.0 if self.streaming and not self.deaf else None,
-            previous=self._before if self.says_previous else None,
+            previous=self._before if self.reports_previous else None,
         )
 
     @property
@@ -281,9 +283,9 @@ class World:
         )
 
     def restorable(self, second: float, *, taken: bool = False) -> bool:
-        """Whether some backup, and transactions that are kept, make exactly what was committed up to then.
+        """Return whether a backup and archived transactions reproduce exactly what was committed up to ``second``.
 
-        :param taken: a backup that was done by that second.
+        :param taken: use only backups that had finished by then.
         """
         wanted = [commit for commit in self.history if commit.at <= second]
         kept = [commit for file in self.files for commit in file.commits] + self.open
@@ -294,9 +296,9 @@ class World:
         )
 
     def known(self, second: float) -> bool:
-        """Whether one can know that nothing else was committed up to then: by a next commit that is there.
+        """Return whether a later archived commit proves that nothing else was committed up to ``second``.
 
-        While the open file has what another source had purged, its status does not show it.
+        The status does not show that the open file contains transactions that another source had purged.
         """
         if gtids(self.open) & gtids(self.missed):
             return False
@@ -304,12 +306,12 @@ class World:
         return following not in self.missed | self.lost and second <= self.status.through
 
     def moments(self, since: float = 0.0) -> list[float]:
-        """One moment between any two events."""
+        """Return one point in time between every two events."""
         times = {commit.at for commit in self.history} | {backup.full.manifest.finished_at for backup in self.backups}
         return sorted(at + 0.25 for at in times if at + 0.25 <= self.now and at >= since)
 
     def write(self, place: Path, stand: Optional[float] = None) -> Repository:
-        """The same on disk."""
+        """Write the model as a repository on disk."""
         repository = Repository.open(str(place), "ledger", create=True)
         index_file.append(repository, self.entries)
         for file in self.files:
@@ -333,10 +335,12 @@ class World:
 
 
 def schedule(end: float = 0.0) -> World:
-    """A bit more than a fortnight as it comes: a file every four hours, a full backup a day, every third one restored,
-    two failovers, and a night in which the stream stood and the primary purged what it needed.
+    """Build a realistic history of just over two weeks.
 
-    :param end: when it shall be over.
+    It has a binlog file every four hours, a daily full backup with every third one verified, two failovers, and a night
+    in which the archiver was down and the primary purged what it needed.
+
+    :param end: the time at which the history ends.
     """
     world = World(end - schedule().now + START if end else START)
     for day in range(17):

@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What a logical copy needs besides its tables: accounts and general tablespaces, which no program writes out for
-another server, and routines, triggers and events, which mydumper 0.10 writes in a form that no server takes.
+"""Dump the objects that a logical backup needs in addition to its tables.
 
-Each file is for the program ``mysql``. A statement ends with ``;;`` at the end of a line.
+No dump tool writes accounts and general tablespaces in a form that another server can load, and mydumper 0.10 writes
+routines, triggers and events in a form that no server accepts.
+
+Each file is input for the ``mysql`` client. A statement ends with ``;;`` at the end of a line.
 """
 
 from __future__ import annotations
@@ -14,7 +16,7 @@ from .content import SYSTEM
 
 ACCOUNTS, PROGRAMS, TABLESPACES = "accounts.sql", "programs.sql", "tablespaces.sql"
 _HEAD = b"SET NAMES utf8mb4;\nDELIMITER ;;\n"
-# Roles first: an account may have one by default.
+# Roles come first: an account may have one as its default role.
 _ACCOUNTS = """SELECT u.User AS user, u.Host AS host FROM mysql.user u
     WHERE u.User NOT IN ('mysql.sys', 'mysql.session', 'mysql.infoschema')
     ORDER BY NOT EXISTS (SELECT 1 FROM mysql.role_edges r WHERE r.FROM_USER = u.User AND r.FROM_HOST = u.Host), 1, 2"""
@@ -22,7 +24,7 @@ _NOT_SYSTEM = f"NOT IN ({', '.join(['%s'] * len(SYSTEM))})"
 _PROGRAMS = (
     "SELECT ROUTINE_SCHEMA AS `schema`, ROUTINE_TYPE AS kind, ROUTINE_NAME AS name FROM information_schema.ROUTINES"
     f" WHERE ROUTINE_SCHEMA {_NOT_SYSTEM} ORDER BY 1, 2, 3",
-    # They fire in the order in which they are made.
+    # Triggers fire in the order in which they are created.
     "SELECT TRIGGER_SCHEMA AS `schema`, 'TRIGGER' AS kind, TRIGGER_NAME AS name FROM information_schema.TRIGGERS"
     f" WHERE TRIGGER_SCHEMA {_NOT_SYSTEM} ORDER BY 1, ACTION_ORDER, 3",
     "SELECT EVENT_SCHEMA AS `schema`, 'EVENT' AS kind, EVENT_NAME AS name FROM information_schema.EVENTS"
@@ -35,20 +37,20 @@ _TABLESPACES = (
 
 
 def accounts(session: Session, *, within: float) -> bytes:
-    """Every account with its grants and the hash of its password."""
-    # Hashes hold any byte, which a text would lose.
+    """Dump every account with its grants and password hash."""
+    # A hash can contain any byte, which a text literal would corrupt.
     session.execute("SET SESSION print_identified_with_as_hex = ON", within=within)
     found = session.query(_ACCOUNTS, within=within)
     names = [f"{identifier(str(row['user']))}@{identifier(str(row['host']))}" for row in found]
-    made = [_only(session.one(f"SHOW CREATE USER {name}", within=within)) for name in names]
-    lines = [f"CREATE USER IF NOT EXISTS {each[len('CREATE USER ') :]}" for each in made]
+    statements = [_only_value(session.one(f"SHOW CREATE USER {name}", within=within)) for name in names]
+    lines = [f"CREATE USER IF NOT EXISTS {each[len('CREATE USER ') :]}" for each in statements]
     for name in names:
-        lines += [_only(row) for row in session.query(f"SHOW GRANTS FOR {name}", within=within)]
+        lines += [_only_value(row) for row in session.query(f"SHOW GRANTS FOR {name}", within=within)]
     return _file(line.encode() for line in lines)
 
 
 def tablespaces(session: Session, *, within: float) -> bytes:
-    """Those that tables share. Wherever their files were, they come into the data directory."""
+    """Dump the general tablespaces. They are restored into the data directory, wherever their files were."""
     return _file(
         f"CREATE TABLESPACE {identifier(str(row['name']))} FILE_BLOCK_SIZE = {int(row['block'])}".encode()
         for row in session.query(_TABLESPACES, within=within)
@@ -56,7 +58,7 @@ def tablespaces(session: Session, *, within: float) -> bytes:
 
 
 def programs(session: Session, *, within: float) -> bytes:
-    """Routines, triggers and events of all schemas, each in the character set in which it was written."""
+    """Dump the routines, triggers and events of all schemas, each in its original character set."""
     found = [row for sql in _PROGRAMS for row in session.query(sql, SYSTEM, within=within)]
     lines: list[bytes] = []
     session.execute("SET SESSION character_set_results = binary", within=within)
@@ -65,13 +67,13 @@ def programs(session: Session, *, within: float) -> bytes:
         shown = session.query_exact(
             f"SHOW CREATE {kind} {identifier(schema)}.{identifier(name)}", within=within, most=1
         )
-        lines += _as_made(schema, kind, dict(zip(shown.columns, shown.rows[0])))
+        lines += _create_statements(schema, kind, dict(zip(shown.columns, shown.rows[0])))
     session.execute("SET SESSION character_set_results = utf8mb4", within=within)
     return _file(lines)
 
 
-def _as_made(schema: str, kind: str, shown: Mapping[str, bytes]) -> Iterator[bytes]:
-    """With the settings of the session that made it, for these are a part of it."""
+def _create_statements(schema: str, kind: str, shown: Mapping[str, bytes]) -> Iterator[bytes]:
+    """Yield the CREATE statement with the session settings it was created under, which are part of the object."""
     yield b"SET NAMES utf8mb4"
     yield f"USE {identifier(schema)}".encode()
     yield b"SET character_set_client = '%s', collation_connection = '%s'" % (
@@ -84,7 +86,7 @@ def _as_made(schema: str, kind: str, shown: Mapping[str, bytes]) -> Iterator[byt
     yield shown["SQL Original Statement" if kind == "TRIGGER" else f"Create {kind.title()}"]
 
 
-def _only(row: Mapping[str, Any]) -> str:
+def _only_value(row: Mapping[str, Any]) -> str:
     return str(next(iter(row.values())))
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The configuration file of full backups that a timer takes: one private JSON object for each schedule."""
+"""The configuration file of scheduled full backups: one private JSON object per schedule."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ from .copied import Patience
 from .plan import Wanted
 from .run import Request
 
-_NEXT_STEP = "Correct the variables of the role backup and run it again."
-_WRITES = "Run the role backup: it writes this file."
-_TURN = 86400.0
+_NEXT_STEP = "Correct the variables of the backup role and run it again."
+_MISSING_HINT = "Run the backup role, which writes this file."
+_LOCK_TIMEOUT = 86400.0
 
 
 @dataclasses.dataclass(frozen=True)
 class Config:
-    """``schedule``: the name under which is kept what came of it; ``tries``: how often it is tried at a time."""
+    """``schedule``: the name under which results are recorded; ``tries``: attempts per scheduled run."""
 
     schedule: str
     members: tuple[Member, ...]
@@ -51,21 +51,21 @@ _OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
 
 
 def load(path: str) -> Config:
-    """Read and check the file, and the key that it names.
+    """Read and validate the file and the key that it refers to.
 
     :raises HaError: ``config_unreadable``, ``config_not_private``, ``config_invalid`` with the line,
         ``stored_key_invalid``.
     """
-    document = Document(read_private(path, _WRITES), path, _NEXT_STEP)
+    document = Document(read_private(path, _MISSING_HINT), path, _NEXT_STEP)
     values = document.fields(document.data, (), _REQUIRED, _OPTIONAL)
     document.require_absolute(values, "directory", "key_file", "program")
     if not re.fullmatch(r"[a-z][a-z0-9_]*", values["schedule"]):
-        raise document.invalid(("schedule",), "schedule is made of small letters, digits and underscores")
+        raise document.invalid(("schedule",), "schedule must consist of lowercase letters, digits and underscores")
     if values["method"] not in METHODS:
-        raise document.invalid(("method",), f"method is one of {', '.join(METHODS)}")
-    for key, least in {"threads": 1, "tries": 1, "data_bandwidth": 0, "network_bandwidth": 0}.items():
-        if values[key] < least:
-            raise document.invalid((key,), f"{key} must be at least {least}")
+        raise document.invalid(("method",), f"method must be one of {', '.join(METHODS)}")
+    for key, minimum in {"threads": 1, "tries": 1, "data_bandwidth": 0, "network_bandwidth": 0}.items():
+        if values[key] < minimum:
+            raise document.invalid((key,), f"{key} must be at least {minimum}")
     members = tuple(Member(**each) for each in document.members(values["members"], MEMBER_REQUIRED, MEMBER_OPTIONAL))
     if not members:
         raise document.invalid(("members",), "members is empty")
@@ -78,7 +78,7 @@ def load(path: str) -> Config:
         threads=values["threads"],
         program=values["program"],
         throttle=Throttle(values["data_bandwidth"], values["network_bandwidth"], values["threads"]),
-        patience=Patience(start=600.0, turn=_TURN),
+        timeouts=Patience(start=600.0, lock=_LOCK_TIMEOUT),
     )
     login = Login(values["user"], values["password"], ca=values["ca"])
     return Config(values["schedule"], members, login, request, values["tries"])

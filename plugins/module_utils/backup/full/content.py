@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What the tables of a server hold: how many rows, and a checksum by which two copies can be compared.
+"""Row counts and checksums of a server's tables, for comparing two copies.
 
-The checksum is computed by the server, of every value of every row (``rows/canonical``). Rows without a key may be
-there twice; theirs has a sum behind a colon, for equal rows cancel each other in the rest of it.
+The server computes the checksum over every value of every row (``rows/canonical``). A table without a key may have
+duplicate rows, which cancel out in the digest, so its checksum also has a sum after a colon.
 """
 
 from __future__ import annotations
@@ -33,23 +33,23 @@ _VIEWS = (
 
 
 def schemas(session: Session, *, within: float) -> tuple[str, ...]:
-    """Those of the applications, and ours."""
+    """Return the application schemas and the collection's own."""
     found = (str(row["name"]) for row in session.query(_SCHEMAS, within=within))
     return tuple(name for name in found if name.lower() not in SYSTEM)
 
 
 def names(session: Session, *, within: float) -> list[tuple[str, str]]:
-    """Schema and name of every table that holds data of its own, the largest first."""
+    """Return the schema and name of every base table, largest first."""
     return [(str(row["schema"]), str(row["table"])) for row in session.query(_TABLES, SYSTEM, within=within)]
 
 
 def views(session: Session, *, within: float) -> list[str]:
-    """Each as schema.name."""
+    """Return every view as schema.name."""
     return [f"{row['schema']}.{row['table']}" for row in session.query(_VIEWS, SYSTEM, within=within)]
 
 
 def having(session: Session, columns: str, *, within: float) -> frozenset[tuple[str, str]]:
-    """Those of ``names`` that have such a column. ``columns``: SQL, a condition on information_schema.COLUMNS."""
+    """Return the base tables with a column that matches ``columns``, a SQL condition on information_schema.COLUMNS."""
     sql = "SELECT DISTINCT TABLE_SCHEMA AS `schema`, TABLE_NAME AS `table` FROM information_schema.COLUMNS"
     found = {(str(row["schema"]), str(row["table"])) for row in session.query(f"{sql} WHERE {columns}", within=within)}
     return frozenset(found.intersection(names(session, within=within)))
@@ -62,16 +62,16 @@ def tables(
     within: float,
     table_within: float,
     said: Optional[Callable[[int, int], None]] = None,
-    also: Optional[Callable[[Session, str, str], None]] = None,
+    on_table: Optional[Callable[[Session, str, str], None]] = None,
 ) -> tuple[Table, ...]:
-    """What every table holds, each session reading one at a time.
+    """Return the row count and checksum of every table. Each session reads one table at a time.
 
-    :param sessions: of one server, which see the same: nobody writes there, or they share a snapshot.
-    :param said: takes how many tables are done, and how many there are.
-    :param also: what else is done with each table, by the session that reads it.
-    :raises HaError: a session's.
+    :param sessions: sessions of one server that see the same data: there are no writes, or they share a snapshot.
+    :param on_progress: called with the number of finished tables and the total.
+    :param on_table: called for each table with the session that reads it.
+    :raises HaError: a session's error.
     """
-    every = names(sessions[0], within=within)
+    all_tables = names(sessions[0], within=within)
     free: queue.SimpleQueue[Session] = queue.SimpleQueue()
     for session in sessions:
         free.put(session)
@@ -79,20 +79,20 @@ def tables(
     def one(name: tuple[str, str]) -> Table:
         session = free.get()
         try:
-            if also is not None:
-                also(session, *name)
+            if on_table is not None:
+                on_table(session, *name)
             return table(session, *name, checksum=checksums, within=within, table_within=table_within)
         finally:
             free.put(session)
 
     found: list[Table] = []
     with concurrent.futures.ThreadPoolExecutor(len(sessions)) as pool:
-        work = [pool.submit(one, name) for name in every]
+        work = [pool.submit(one, name) for name in all_tables]
         try:
             for done in concurrent.futures.as_completed(work):
                 found.append(done.result())
                 if said is not None:
-                    said(len(found), len(every))
+                    said(len(found), len(all_tables))
         except HaError:
             for each in work:
                 each.cancel()
@@ -108,7 +108,7 @@ def layout(session: Session, schema: str, name: str, *, within: float) -> Layout
     if found is None:
         raise HaError(
             "table_gone",
-            f"{session.name}: the table {schema}.{name} went while it was to be read",
+            f"{session.name}: table {schema}.{name} was dropped or renamed before it could be read",
             evidence={"table": f"{schema}.{name}"},
             next_step="Take the backup again.",
         )
@@ -116,18 +116,18 @@ def layout(session: Session, schema: str, name: str, *, within: float) -> Layout
 
 
 def table(session: Session, schema: str, name: str, *, checksum: bool, within: float, table_within: float) -> Table:
-    """What one table holds.
+    """Return the row count and checksum of one table.
 
-    :param table_within: seconds for reading it.
+    :param table_within: timeout in seconds for reading it.
     """
     where = f"FROM {quoted(schema)}.{quoted(name)}"
     if not checksum:
         row = session.one(f"SELECT COUNT(*) AS number {where}".replace("%%", "%"), within=table_within)
         return Table(schema, name, int(row["number"]))
     found = layout(session, schema, name, within=within)
-    asked = canonical.aggregate(canonical.compared(found), multiset=not found.keys)
-    # Only beside bound values is a percent sign written twice.
-    row = session.one(f"SELECT {asked} {where}".replace("%%", "%"), within=table_within)
+    aggregates = canonical.aggregate(canonical.compared(found), multiset=not found.keys)
+    # Percent signs are doubled only in statements with bound values.
+    row = session.one(f"SELECT {aggregates} {where}".replace("%%", "%"), within=table_within)
     total = f":{row['total'] or 0}" if not found.keys else ""
-    # Of no rows at all the server makes as many zeros as it has room for.
+    # For an empty table the server returns zeros up to the maximum length.
     return Table(schema, name, int(row["number"]), f"{str(row['digest'])[:DIGITS]}{total}")

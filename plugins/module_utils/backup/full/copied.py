@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What every method is given, and what it brings."""
+"""Input and result types shared by all backup methods."""
 
 from __future__ import annotations
 
@@ -16,23 +16,26 @@ from ..stored import Sealing
 
 @dataclasses.dataclass(frozen=True)
 class Patience:
-    """Seconds. ``statement``: for one; ``start``: for a server of this host; ``copy``: for all of the copy; ``turn``:
-    for another backup that is being taken, or removed."""
+    """Timeouts in seconds.
+
+    ``statement``: for one statement; ``start``: for the local mysqld; ``copy``: for the whole copy; ``lock``: for
+    another backup or for retention to release the repository.
+    """
 
     statement: float = 15.0
     start: float = 300.0
     copy: float = 86400.0
-    turn: float = 0.0
+    lock: float = 0.0
 
 
 @dataclasses.dataclass(frozen=True)
 class Job:
-    """One copy to be made.
+    """The input of a backup method.
 
-    :param directory: where it goes; it is there, and empty.
-    :param connect: opens a further connection to the source.
-    :param readers: how many sessions read at once.
-    :param say: takes a line for a person.
+    :param directory: the target directory, which exists and is empty.
+    :param connect: opens another connection to the source.
+    :param readers: the number of sessions that read in parallel.
+    :param report_progress: called with a line of progress.
     """
 
     source: Member
@@ -40,20 +43,20 @@ class Job:
     connect: Callable[[], Session]
     program: str
     directory: str
-    sealing: Sealing
+    codec: Sealing
     throttle: Throttle
     checksums: bool
     readers: int
-    patience: Patience
+    timeouts: Patience
     data: int
-    say: Callable[[str], None]
+    report_progress: Callable[[str], None]
 
 
 @dataclasses.dataclass(frozen=True)
 class Copied:
-    """A copy that was checked. ``gtids``: the transactions in it, exactly.
+    """A checked copy. ``gtids``: exactly the transactions that it contains.
 
-    :param files: those that are put away already; ``data``: how many bytes these had.
+    :param files: the files that are already finalized; ``data``: their original size in bytes.
     """
 
     gtids: GtidSet

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""How many rows of which table stand in what mysqldump or mydumper wrote. Pure: bytes in, numbers out.
+r"""Count the rows per table in the output of mysqldump and mydumper. Pure: bytes in, counts out.
 
-Neither writes a line break into a value: both write it as ``\\n``.
+Neither tool writes a literal line break in a value: both escape it as ``\n``.
 """
 
 from __future__ import annotations
@@ -12,52 +12,52 @@ from collections import Counter
 _NAME = rb"`((?:[^`]|``)+)`"
 _USE = re.compile(rb"USE " + _NAME + rb";")
 _INSERT = re.compile(rb"INSERT INTO " + _NAME + rb"(?: \((?:" + _NAME + rb"(?:, )?)+\))? VALUES ")
-# Written so that a value without an end is given up at once.
+# Written so that an unterminated value fails immediately, without backtracking.
 _VALUE_ENDS = re.compile(rb"[^'\\]*(?:\\.[^'\\]*)*'", re.DOTALL)
 _VALUE = re.compile(rb"'" + _VALUE_ENDS.pattern, re.DOTALL)
 _DATA = re.compile(r"(?P<schema>[^.]+)\.(?P<table>.+?)(?:\.\d{5,})?\.sql")
 _NO_ROWS = re.compile(r".*-schema(?:-create|-post|-triggers|-view)?\.sql")
 _LONGEST_HEAD = 1 << 20
-"""Bytes of an INSERT before its first value at most: 4096 columns of 64 letters."""
+"""Maximum bytes of an INSERT before its first value: 4096 columns of 64 characters."""
 
 
 class OfMysqldump:
-    """Takes its output piece by piece; ``rows`` has the numbers by schema and table."""
+    """Row counter for mysqldump output, fed in chunks. ``rows`` has the counts by schema and table."""
 
     def __init__(self) -> None:
         self.rows: Counter[tuple[str, str]] = Counter()
         self.complete = False
         self._schema = ""
         self._table = ""
-        self._inside = False
-        """Of a value that the last piece did not end."""
-        self._left = b""
+        self._in_value = False
+        """Whether the last chunk ended inside a quoted value."""
+        self._carry = b""
 
-    def take(self, piece: bytes) -> None:
-        data, self._left = self._left + piece, b""
+    def feed(self, chunk: bytes) -> None:
+        data, self._carry = self._carry + chunk, b""
         at = 0
         while at < len(data):
             end = data.find(b"\n", at)
-            whole = end >= 0
-            line = data[at : end if whole else len(data)]
-            at = end + 1 if whole else len(data)
+            line_complete = end >= 0
+            line = data[at : end if line_complete else len(data)]
+            at = end + 1 if line_complete else len(data)
             if self._table:
-                self._values(line, whole)
-            elif not self._begins(line, whole):
-                self._left = line
-            if whole:
-                self._table, self._inside = "", False
+                self._values(line, line_complete)
+            elif not self._parse_line_start(line, line_complete):
+                self._carry = line
+            if line_complete:
+                self._table, self._in_value = "", False
 
-    def _begins(self, line: bytes, whole: bool) -> bool:
-        """Whether enough of the line is there to know what it is."""
+    def _parse_line_start(self, line: bytes, line_complete: bool) -> bool:
+        """Parse the start of a line, and return whether enough of it has arrived to classify it."""
         if line.startswith(b"INSERT INTO "):
             head = _INSERT.match(line)
             if head is None:
-                return whole or len(line) > _LONGEST_HEAD
+                return line_complete or len(line) > _LONGEST_HEAD
             self._table = _text(head[1])
-            self._values(line[head.end() :], whole)
+            self._values(line[head.end() :], line_complete)
             return True
-        if not whole:
+        if not line_complete:
             return len(line) > _LONGEST_HEAD
         used = _USE.match(line)
         if used:
@@ -65,45 +65,45 @@ class OfMysqldump:
         self.complete = line.startswith(b"-- Dump completed") or (self.complete and not line)
         return True
 
-    def _values(self, line: bytes, whole: bool) -> None:
-        if self._inside:
+    def _values(self, line: bytes, line_complete: bool) -> None:
+        if self._in_value:
             end = _VALUE_ENDS.match(line)
             if end is None:
-                self._keep(line, whole)
+                self._carry_backslash(line, line_complete)
                 return
             line = line[end.end() :]
-            self._inside = False
+            self._in_value = False
         bare = _VALUE.sub(b"", line)
         begun = bare.find(b"'")
         if begun >= 0:
-            self._inside = True
-            # What is left of a value that goes on: only its last byte can matter.
-            self._keep(bare[begun + 1 :], whole)
+            self._in_value = True
+            # The value continues in the next chunk; only its last byte can matter.
+            self._carry_backslash(bare[begun + 1 :], line_complete)
             bare = bare[:begun]
         self.rows[self._schema, self._table] += bare.count(b"(")
 
-    def _keep(self, line: bytes, whole: bool) -> None:
-        """A backslash belongs to the byte after it."""
+    def _carry_backslash(self, line: bytes, line_complete: bool) -> None:
+        """Carry a trailing backslash over to the next chunk: it escapes the byte after it."""
         slashes = len(line) - len(line.rstrip(b"\\"))
-        if not whole and slashes % 2:
-            self._left = b"\\"
+        if not line_complete and slashes % 2:
+            self._carry = b"\\"
 
 
 class OfMydumper:
-    """Takes its files piece by piece, each in a thread of its own if need be: a row begins a line."""
+    """Row counter for mydumper files, fed in chunks, possibly one thread per file. Each row starts a line."""
 
     def __init__(self) -> None:
         self._files: dict[str, tuple[int, bool]] = {}
-        """Rows so far, and whether the last piece ended a line."""
+        """By file: the rows so far, and whether the last chunk ended a line."""
 
-    def take(self, name: str, piece: bytes) -> None:
+    def feed(self, name: str, chunk: bytes) -> None:
         rows, at_line = self._files.get(name, (0, True))
-        rows += piece.count(b"\n(") + (at_line and piece.startswith(b"("))
-        self._files[name] = rows, piece.endswith(b"\n")
+        rows += chunk.count(b"\n(") + (at_line and chunk.startswith(b"("))
+        self._files[name] = rows, chunk.endswith(b"\n")
 
     @property
     def rows(self) -> Counter[tuple[str, str]]:
-        """By schema and table, as the files are called: ``schema.table.00000.sql``."""
+        """Return the counts by schema and table, taken from the file names: ``schema.table.00000.sql``."""
         rows: Counter[tuple[str, str]] = Counter()
         for name, (number, _at_line) in self._files.items():
             found = _DATA.fullmatch(name)

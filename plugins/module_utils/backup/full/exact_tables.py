@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Tables of which mydumper 0.10 would lose values without a word: they are written here, as files of its kind.
+"""Dump, in mydumper's file format, the tables that mydumper 0.10 would silently corrupt.
 
-It leaves out columns that are invisible, and those whose default is an expression, CURRENT_TIMESTAMP too; of a FLOAT it
-keeps six digits. So are those that it would never end to cut into chunks.
+It omits invisible columns and columns with an expression default (including CURRENT_TIMESTAMP), and keeps only six
+digits of a FLOAT. Tables that it would never finish splitting into chunks are dumped here too.
 """
 
 from __future__ import annotations
@@ -17,16 +17,16 @@ from . import content
 
 ROUNDED = "DATA_TYPE = 'float' AND GENERATION_EXPRESSION = ''"
 LOST = f"({ROUNDED}) OR LOCATE('DEFAULT_GENERATED', EXTRA) OR LOCATE('INVISIBLE', EXTRA)"
-"""SQL: columns, for ``content.having``."""
+"""SQL conditions on columns, for ``tables_with_columns``."""
 ROWS = 1_000_000
-"""In one file, about."""
-_STATEMENT = 1 << 20
-"""Bytes, about."""
+"""Approximate number of rows per file."""
+_STATEMENT_SIZE = 1 << 20
+"""Approximate size of a statement in bytes."""
 _HEAD = (
     b"SET NAMES utf8mb4;\n"
     b"SET foreign_key_checks = 0, time_zone = '+00:00', sql_mode = 'ALLOW_INVALID_DATES,NO_AUTO_VALUE_ON_ZERO';\n"
 )
-_CUT_BY = """SELECT DISTINCT s.TABLE_SCHEMA AS `schema`, s.TABLE_NAME AS `table`, s.COLUMN_NAME AS name
+_CHUNK_KEYS = """SELECT DISTINCT s.TABLE_SCHEMA AS `schema`, s.TABLE_NAME AS `table`, s.COLUMN_NAME AS name
     FROM information_schema.STATISTICS s JOIN information_schema.COLUMNS c USING (TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME)
     WHERE s.SEQ_IN_INDEX = 1 AND c.DATA_TYPE IN ('smallint', 'mediumint', 'int', 'bigint')
     AND (s.INDEX_NAME = 'PRIMARY' OR (s.TABLE_SCHEMA, s.TABLE_NAME) NOT IN (SELECT TABLE_SCHEMA, TABLE_NAME
@@ -34,11 +34,11 @@ _CUT_BY = """SELECT DISTINCT s.TABLE_SCHEMA AS `schema`, s.TABLE_NAME AS `table`
 
 
 def endless(session: Session, *, within: float, table_within: float) -> set[tuple[str, str]]:
-    """Tables whose largest key is below 0, or needs 64 bits: mydumper counts up to it without a sign, and overflows."""
-    every, found = set(content.names(session, within=within)), set()
-    for row in session.query(_CUT_BY, within=table_within):
+    """Return the tables whose largest key is negative or needs 64 bits: mydumper's unsigned counter overflows."""
+    base_tables, found = set(content.names(session, within=within)), set()
+    for row in session.query(_CHUNK_KEYS, within=table_within):
         schema, table, key = (str(row[part]) for part in ("schema", "table", "name"))
-        if (schema, table) in every:
+        if (schema, table) in base_tables:
             sql = f"SELECT MAX({identifier(key)}) AS largest FROM {identifier(schema)}.{identifier(table)}"
             if not 0 <= int(session.one(sql, within=table_within)["largest"] or 0) < 1 << 63:
                 found.add((schema, table))
@@ -50,47 +50,49 @@ def write(
     schema: str,
     table: str,
     dump: str,
-    pace: Callable[[], None],
+    throttle: Callable[[], None],
     *,
     within: float,
     table_within: float,
 ) -> None:
-    """The definition and the rows of one table, as that session sees them.
+    """Write the definition and rows of one table as this session sees them.
 
-    :param pace: called after each statement; returns when more may be written.
-    :raises HaError: ``copy_incomplete``, ``repository_unusable``; a session's.
+    :param throttle: called after each statement; blocks until more may be written.
+    :raises HaError: ``copy_incomplete``, ``repository_unusable``, or a session's error.
     """
     named = f"{identifier(schema)}.{identifier(table)}"
     if "/" in named:
-        raise _incomplete(named, "no file can bear its name")
-    begin = os.path.join(dump, f"{schema}.{table}")
+        raise _incomplete(named, "its name contains a slash and cannot be a file name")
+    prefix = os.path.join(dump, f"{schema}.{table}")
     definition = session.one(f"SHOW CREATE TABLE {named}", within=within)["Create Table"]
-    _append(f"{begin}-schema.sql", f"{definition};\n".encode())
+    _append(f"{prefix}-schema.sql", f"{definition};\n".encode())
     columns = literals.written(content.layout(session, schema, table, within=within))
     insert = (
         f"INSERT INTO {identifier(table)} ({', '.join(identifier(each.name) for each in columns)}) VALUES\n".encode()
     )
     rows: list[bytes] = []
-    held = written = 0
+    buffered = written = 0
 
     def flush() -> None:
-        nonlocal held, written
-        _append(f"{begin}.{written // ROWS:05}.sql", insert + b",\n".join(rows) + b";\n")
-        held, written = 0, written + len(rows)
+        nonlocal buffered, written
+        _append(f"{prefix}.{written // ROWS:05}.sql", insert + b",\n".join(rows) + b";\n")
+        buffered, written = 0, written + len(rows)
         rows.clear()
-        pace()
+        throttle()
 
-    def take(row: tuple[Any, ...]) -> None:
-        nonlocal held
+    def add_row(row: tuple[Any, ...]) -> None:
+        nonlocal buffered
         if row[0] is None:
-            raise _incomplete(named, "one of its rows, written out, is larger than max_allowed_packet")
+            raise _incomplete(named, "one of its rows is larger than max_allowed_packet as SQL text")
         rows.append(literals.one_line(row[0]))
-        held += len(row[0])
-        if held >= _STATEMENT:
+        buffered += len(row[0])
+        if buffered >= _STATEMENT_SIZE:
             flush()
 
     try:
-        session.each_row(f"SELECT {literals.row(columns).replace('%%', '%')} FROM {named}", take, within=table_within)
+        session.each_row(
+            f"SELECT {literals.row(columns).replace('%%', '%')} FROM {named}", add_row, within=table_within
+        )
     except HaError:
         session.close()
         raise
@@ -103,12 +105,12 @@ def _append(path: str, statement: bytes) -> None:
         with open(path, "ab") as file:
             file.writelines((b"" if file.tell() else _HEAD, statement))
     except OSError as error:
-        # As it is, the session would take it for its own connection's.
+        # The session would mistake a bare OSError for a connection failure.
         raise HaError(
             "repository_unusable",
             f"{path}: {error.strerror}",
             evidence={"path": path, "errno": error.errno},
-            next_step="Make room, or mend that file system; then take the backup again.",
+            next_step="Free up disk space or repair the file system, then take the backup again.",
         ) from error
 
 

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Copies as statements, by mysqldump and by mydumper: at one moment that is known exactly, and with every row.
+"""Logical backups with mysqldump and mydumper, with an exactly known GTID set and verified row counts.
 
-What is believed of the program is only that it writes rows. The moment is made by ``snapshot``; how many rows each
-table has is asked of the server in the same moment, and compared with what was written.
+The dump tool is trusted only to write rows. ``snapshot`` establishes the consistent snapshot. The row count of each
+table is read from the server in the same snapshot and compared with the dump.
 """
 
 from __future__ import annotations
@@ -29,22 +29,22 @@ from .running import Running
 from .snapshot import Definitions, definitions_kept, let_go, open_together
 
 DUMP = "dump"
-_EVERY = 2.0
-"""Seconds between two looks at a program that is at work."""
-_GLANCE = 0.1
-"""Where it may write only so much a second."""
-_REST = 5.0
-"""Seconds at most for which it is stopped at once: the server gives up a client that takes nothing for a minute."""
-_STANDS_STILL = 60.0
-"""Seconds in which a program asks for nothing, after which it is given up."""
-_PIECE = 1 << 20
+_POLL_INTERVAL = 2.0
+"""Seconds between two checks of a running dump tool."""
+_THROTTLED_INTERVAL = 0.1
+"""The same interval when the dump is throttled."""
+_MAX_PAUSE = 5.0
+"""Longest pause of the tool in seconds: the server disconnects a client that reads nothing for a minute."""
+_HANG_TIMEOUT = 60.0
+"""Seconds without a query after which the tool counts as hung."""
+_CHUNK = 1 << 20
 _SHOWN = 5
-"""Tables that are named."""
+"""Maximum number of tables named in a message."""
 
 
 @contextlib.contextmanager
 def _sessions(job: Job) -> Iterator[tuple[Session, Session, list[Session]]]:
-    """One that keeps definitions, one that locks, and those that read."""
+    """Open one session for the backup lock, one for the global read lock, and the readers."""
     opened: list[Session] = []
     try:
         for _each in range(2 + job.readers):
@@ -55,51 +55,51 @@ def _sessions(job: Job) -> Iterator[tuple[Session, Session, list[Session]]]:
             each.close()
 
 
-class _Way(NamedTuple):
-    """What differs between the programs.
+class _DumpSteps(NamedTuple):
+    """The steps that differ between the dump tools.
 
-    :param prepare: called before the program starts, when no definition can change any more.
-    :param follow: called once the snapshot is there; returns when the program has ended well.
-    :param also: see ``content.tables``.
+    :param prepare: called before the tool starts, once DDL is blocked.
+    :param follow: called once the snapshot is open; returns when the tool has exited successfully.
+    :param on_table: called for each table with the session that reads it.
     """
 
     prepare: Callable[[Session], None]
     follow: Callable[[GtidSet, Definitions], None]
-    also: Optional[Callable[[Session, str, str], None]] = None
+    on_table: Optional[Callable[[Session, str, str], None]] = None
 
 
-def _take(job: Job, program: Running, way: _Way) -> tuple[GtidSet, tuple[Table, ...]]:
-    """The moment, the program at work, and what it should have written."""
-    within = job.patience.statement
+def _take(job: Job, program: Running, steps: _DumpSteps) -> tuple[GtidSet, tuple[Table, ...]]:
+    """Open the snapshot and run the tool. Return the GTID set and the tables that the dump must contain."""
+    within = job.timeouts.statement
     try:
         with _sessions(job) as sessions, definitions_kept(sessions[0], within=within) as definitions:
-            _keeper, locker, readers = sessions
-            way.prepare(locker)
-            job.say("holding commits for an instant")
+            _backup_lock_session, locker, readers = sessions
+            steps.prepare(locker)
+            job.report_progress("blocking commits briefly to open a consistent snapshot")
             gtids = open_together(locker, readers, program, job.login.user, within=within)
             reach("backup:snapshot")
             _write(job, beside.ACCOUNTS, beside.accounts(locker, within=within))
             _write(job, beside.TABLESPACES, beside.tablespaces(locker, within=within))
-            with concurrent.futures.ThreadPoolExecutor(1) as beside_it:
-                held = beside_it.submit(
+            with concurrent.futures.ThreadPoolExecutor(1) as executor:
+                counting = executor.submit(
                     content.tables,
                     readers,
                     checksums=job.checksums,
                     within=within,
-                    table_within=job.patience.copy,
-                    also=way.also,
+                    table_within=job.timeouts.copy,
+                    on_table=steps.on_table,
                 )
                 try:
-                    way.follow(gtids, definitions)
-                    job.say("comparing what was written with what is there")
-                    while not held.done():
+                    steps.follow(gtids, definitions)
+                    job.report_progress("comparing the dump's row counts with the source")
+                    while not counting.done():
                         definitions.still_held()
-                        concurrent.futures.wait([held], timeout=_EVERY)
+                        concurrent.futures.wait([counting], timeout=_POLL_INTERVAL)
                 except (HaError, OSError):
                     for reader in readers:
                         reader.close()
                     raise
-            tables = held.result()
+            tables = counting.result()
             definitions.still_held()
             for reader in readers:
                 let_go(reader, "ROLLBACK", within)
@@ -126,9 +126,9 @@ def _compare(tables: Sequence[Table], written: Mapping[tuple[str, str], int]) ->
         shown = "; ".join(f"{name}: {n['written']} of {n['there']}" for name, n in list(differing.items())[:_SHOWN])
         raise HaError(
             "copy_incomplete",
-            f"the program says that it ended well, and did not write every row of {len(differing)} tables: {shown}",
+            f"the dump tool reported success but did not write every row of {len(differing)} tables: {shown}",
             evidence={"tables": dict(list(differing.items())[:100])},
-            next_step="Use another method, or another release of that program; see what it says of these tables.",
+            next_step="Use another method or another release of the tool, and check its messages about these tables.",
         )
 
 
@@ -144,7 +144,7 @@ _MYSQLDUMP = (
     "--triggers",
     "--default-character-set=utf8mb4",
 )
-# In a client that restores it by hand, the transactions count as executed; what is restored is written to no log.
+# For a manual restore with a client: mark the transactions as executed, and keep the restore out of the binlog.
 _BEFORE = """-- Holds exactly these transactions.
 SET @MYSQLDUMP_TEMP_LOG_BIN = @@SESSION.SQL_LOG_BIN;
 SET @@SESSION.SQL_LOG_BIN = 0;
@@ -154,35 +154,35 @@ _AFTER = "SET @@SESSION.SQL_LOG_BIN = @MYSQLDUMP_TEMP_LOG_BIN;\n"
 
 
 def mysqldump(job: Job) -> Copied:
-    """One file of statements, compressed and encrypted on its way.
+    """Take a backup with mysqldump: one SQL file, compressed and encrypted as it is written.
 
-    :raises HaError: ``backup_program_failed``, ``copy_incomplete``; those of ``snapshot``.
+    :raises HaError: ``backup_program_failed``, ``copy_incomplete``, and those of ``snapshot``.
     """
     program = Running(job, _MYSQLDUMP, 1, out=subprocess.PIPE)
-    name = f"{DUMP}.sql{endings(job.sealing)}"
+    name = f"{DUMP}.sql{endings(job.codec)}"
     files: list[File] = []
     sizes: list[int] = []
     warnings: list[str] = []
     rows = OfMysqldump()
 
     def prepare(session: Session) -> None:
-        program.add("--databases", "--", *content.schemas(session, within=job.patience.statement))
-        rounded = sorted(map(".".join, content.having(session, exact_tables.ROUNDED, within=job.patience.statement)))
+        program.add("--databases", "--", *content.schemas(session, within=job.timeouts.statement))
+        rounded = sorted(map(".".join, content.having(session, exact_tables.ROUNDED, within=job.timeouts.statement)))
         if rounded:
             warnings.append(
-                f"mysqldump keeps six digits of a FLOAT, which {len(rounded)} tables have"
-                f" ({', '.join(rounded[:_SHOWN])}); the method clone keeps all"
+                f"mysqldump keeps only six digits of a FLOAT, which affects {len(rounded)} tables"
+                f" ({', '.join(rounded[:_SHOWN])}); the method clone keeps all digits"
             )
 
     def follow(gtids: GtidSet, definitions: Definitions) -> None:
         handle = durable_file.open_file(os.path.join(job.directory, name), os.O_WRONLY | os.O_CREAT, mode=0o640)
         try:
-            writer = Writer(handle, job.sealing)
+            writer = Writer(handle, job.codec)
             writer.write(_BEFORE.format(gtids=gtids).encode())
-            for piece in _pieces(job, program, definitions):
-                rows.take(piece)
-                writer.write(piece)
-            program.ended_well()
+            for chunk in _read_output(job, program, definitions):
+                rows.feed(chunk)
+                writer.write(chunk)
+            program.wait_for_success()
             writer.write(_AFTER.encode())
             writer.close()
             os.fsync(handle)
@@ -191,49 +191,49 @@ def mysqldump(job: Job) -> Copied:
         if not rows.complete:
             raise HaError(
                 "copy_incomplete",
-                "mysqldump says that it ended well, and the last line that it writes is not there",
+                "mysqldump reported success, but its closing 'Dump completed' line is missing",
                 next_step="Take the backup again.",
             )
         files.append(File(name, writer.stored_size, writer.stored_sha256))
         sizes.append(writer.size)
 
-    gtids, tables = _take(job, program, _Way(prepare, follow))
+    gtids, tables = _take(job, program, _DumpSteps(prepare, follow))
     _compare(tables, rows.rows)
     return Copied(gtids, tables, tuple(files), sum(sizes), tuple(warnings))
 
 
-def _pieces(job: Job, program: Running, definitions: Definitions) -> Iterator[bytes]:
-    """What it writes, no faster than it may."""
+def _read_output(job: Job, program: Running, definitions: Definitions) -> Iterator[bytes]:
+    """Yield the tool's output, throttled to the bandwidth limit."""
     out = program.process.stdout
     if out is None:
-        raise AssertionError("its output was asked for")
-    started = looked = time.monotonic()
+        raise AssertionError("stdout is a pipe")
+    started = checked_at = time.monotonic()
     taken = 0
-    while piece := out.read(_PIECE):
-        yield piece
-        taken += len(piece)
+    while chunk := out.read(_CHUNK):
+        yield chunk
+        taken += len(chunk)
         now = time.monotonic()
-        if now - looked >= _EVERY:
-            looked = now
+        if now - checked_at >= _POLL_INTERVAL:
+            checked_at = now
             definitions.still_held()
-            job.say(f"mysqldump has written {size(taken)}, {size(taken / (now - started))}/s")
+            job.report_progress(f"mysqldump has written {size(taken)}, {size(taken / (now - started))}/s")
         if job.throttle.data:
             pause(started + taken / (job.throttle.data << 20) - now)
 
 
 def pause(seconds: float) -> None:
     if seconds > 0:
-        time.sleep(min(seconds, _EVERY))
+        time.sleep(min(seconds, _POLL_INTERVAL))
 
 
 # --- mydumper --------------------------------------------------------------------------------------------------------
 _SYSTEM = f"^(?!({'|'.join(content.SYSTEM)})\\.)"
 _DUMPING = r"Thread \d+:? dumping"
-"""It says so of the first thing that it writes, and it writes nothing before all of its threads have their snapshot."""
+"""Logged for the first object that mydumper writes. It writes nothing until all its threads have their snapshot."""
 
 
 def mydumper(job: Job) -> Copied:
-    """A directory of files, a table at a time restorable, written by several threads.
+    """Take a backup with mydumper: a directory written by several threads, restorable table by table.
 
     :raises HaError: as ``mysqldump``.
     """
@@ -249,81 +249,85 @@ def mydumper(job: Job) -> Copied:
         f"--threads={threads}",
         f"--rows={exact_tables.ROWS}",
         f"--regex={_SYSTEM}",
-        # Ours are held.
+        # Our own sessions hold the locks.
         "--no-locks",
         "--verbose=3",
         *tls,
     ]
     program = Running(job, arguments, threads, begun=_DUMPING)
-    within, started = job.patience.statement, time.monotonic()
-    ours: set[tuple[str, str]] = set()
+    within, started = job.timeouts.statement, time.monotonic()
+    fallback_tables: set[tuple[str, str]] = set()
     views: list[str] = []
 
     def prepare(session: Session) -> None:
         os.mkdir(dump, 0o700)
         _write(job, beside.PROGRAMS, beside.programs(session, within=within))
         views.extend(content.views(session, within=within))
-        ours.update(content.having(session, exact_tables.LOST, within=within))
-        ours.update(exact_tables.endless(session, within=within, table_within=job.patience.copy))
-        omitted = program.file("omitted", "".join(f"{schema}.{table}\n" for schema, table in ours))
+        fallback_tables.update(content.having(session, exact_tables.LOST, within=within))
+        fallback_tables.update(exact_tables.endless(session, within=within, table_within=job.timeouts.copy))
+        omitted = program.file("omitted", "".join(f"{schema}.{table}\n" for schema, table in fallback_tables))
         program.add(f"--omit-from-file={omitted}")
 
-    def so_far() -> int:
+    def bytes_written() -> int:
         return sum(entry.stat().st_size for entry in os.scandir(dump) if entry.name.endswith(".sql"))
 
     def ahead() -> float:
-        """Seconds by which more was written than may be."""
-        return started + so_far() / (job.throttle.data << 20) - time.monotonic() if job.throttle.data else 0.0
+        """Return the seconds by which the dump is ahead of the bandwidth limit."""
+        return started + bytes_written() / (job.throttle.data << 20) - time.monotonic() if job.throttle.data else 0.0
 
-    def also(session: Session, schema: str, table: str) -> None:
-        if (schema, table) in ours:
+    def on_table(session: Session, schema: str, table: str) -> None:
+        if (schema, table) in fallback_tables:
             exact_tables.write(
-                session, schema, table, dump, lambda: pause(ahead()), within=within, table_within=job.patience.copy
+                session, schema, table, dump, lambda: pause(ahead()), within=within, table_within=job.timeouts.copy
             )
 
     def follow(_gtids: GtidSet, definitions: Definitions) -> None:
-        looked = moved = time.monotonic()
+        checked_at = active_at = time.monotonic()
         while True:
             with contextlib.suppress(subprocess.TimeoutExpired):
-                program.process.wait(_GLANCE if job.throttle.data else _EVERY)
+                program.process.wait(_THROTTLED_INTERVAL if job.throttle.data else _POLL_INTERVAL)
                 break
-            program.rest(min(ahead(), _REST))
+            program.rest(min(ahead(), _MAX_PAUSE))
             now = time.monotonic()
-            if now - looked < _EVERY:
+            if now - checked_at < _POLL_INTERVAL:
                 continue
-            looked, taken = now, so_far()
+            checked_at, taken = now, bytes_written()
             definitions.still_held()
-            job.say(f"mydumper has written {size(taken)}, {size(taken / (now - started))}/s")
-            if definitions.works(program, job.login.user):
-                moved = now
-            elif now - moved > _STANDS_STILL:
+            job.report_progress(f"mydumper has written {size(taken)}, {size(taken / (now - started))}/s")
+            if definitions.is_tool_active(program, job.login.user):
+                active_at = now
+            elif now - active_at > _HANG_TIMEOUT:
                 raise HaError(
                     "backup_program_stuck",
-                    f"mydumper asks the server for nothing since {now - moved:.0f} s, and does not end",
-                    evidence={"program": job.program, "written": taken, "said": program.says()},
-                    next_step="Take the backup again. Release 0.10 does so now and then, at its very end.",
+                    f"mydumper has sent no query for {now - active_at:.0f} s and has not exited",
+                    evidence={"program": job.program, "written": taken, "said": program.last_log_lines()},
+                    next_step="Take the backup again. mydumper 0.10 occasionally hangs at the very end.",
                 )
-        program.ended_well()
+        program.wait_for_success()
 
-    gtids, tables = _take(job, program, _Way(prepare, follow, also))
-    warnings = _left_out([view for view in views if not os.path.exists(os.path.join(dump, f"{view}-schema-view.sql"))])
+    gtids, tables = _take(job, program, _DumpSteps(prepare, follow, on_table))
+    warnings = _skipped_view_warnings(
+        [view for view in views if not os.path.exists(os.path.join(dump, f"{view}-schema-view.sql"))]
+    )
     rows = OfMydumper()
     files, data = keep.put_away(
         job.directory,
-        job.sealing,
+        job.codec,
         threads=job.readers,
-        said=lambda done, every: job.say(f"counting rows, and putting it away: {size(done)} of {size(every)}"),
-        read=lambda path, piece: rows.take(os.path.basename(path), piece),
+        on_progress=lambda done, total: job.report_progress(
+            f"counting rows and finalizing: {size(done)} of {size(total)}"
+        ),
+        read=lambda path, chunk: rows.feed(os.path.basename(path), chunk),
     )
     _compare(tables, rows.rows)
     return Copied(gtids, tables, files, data, warnings)
 
 
-def _left_out(views: Sequence[str]) -> tuple[str, ...]:
-    """mydumper passes over a view that the server cannot open, and ends well."""
+def _skipped_view_warnings(views: Sequence[str]) -> tuple[str, ...]:
+    """Return a warning for views that the server cannot open: mydumper skips them and still reports success."""
     if not views:
         return ()
     return (
-        f"mydumper left out {len(views)} views ({', '.join(views[:_SHOWN])}): what they read is gone."
-        " Mend or drop them; the method clone keeps them",
+        f"mydumper skipped {len(views)} views ({', '.join(views[:_SHOWN])}): they refer to objects that do not exist."
+        " Fix or drop them; the method clone keeps them",
     )

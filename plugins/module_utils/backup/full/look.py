@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Reading what a full backup is decided from: the members, this host, the repository. Changes nothing."""
+"""Collect the facts for planning a full backup: the members, the backup host and the repository. Read-only."""
 
 from __future__ import annotations
 
@@ -22,64 +22,72 @@ from ..repository import FULL, shared
 from .plan import PROGRAMS, Here, Program, Source
 from .snapshot import OF_CLIENTS
 
-_AT_WORK = (
+_RUNNING_STATEMENTS = (
     "SELECT COUNT(*) AS number FROM performance_schema.threads WHERE PROCESSLIST_COMMAND IN ('Query', 'Execute')"
     f" AND {OF_CLIENTS}"
 )
 
 
-def sources(members: Members, observation: Observation, *, within: float, patience: float) -> dict[str, Source]:
-    """What else is asked of the members that answered.
+def sources(members: Members, observation: Observation, *, within: float, catch_up_timeout: float) -> dict[str, Source]:
+    """Read the backup-specific facts of the reachable members.
 
-    :param patience: seconds for a replica to execute what the primary had.
+    :param catch_up_timeout: seconds for a replica to apply what the primary had executed.
     """
     name, _uuid = primary_of_record(observation)
-    wanted = str(observation.states[name].executed) if name in observation.states and name else ""
+    primary_gtids = str(observation.states[name].executed) if name in observation.states and name else ""
 
-    def ask(session: Session) -> Source:
+    def read_facts(session: Session) -> Source:
         state = observation.states[session.name]
-        late = bool(wanted) and session.name != name and (state.receiver is not None or state.in_quorum)
+        late = bool(primary_gtids) and session.name != name and (state.receiver is not None or state.in_quorum)
         if late:
-            late = not wait_executed(session, wanted, patience=patience, statement=within)
+            late = not wait_executed(session, primary_gtids, patience=catch_up_timeout, statement=within)
         return Source(
             read_clone_facts(session, members.login.user, within=within),
             late=late,
-            at_work=int(session.one(_AT_WORK, within=within)["number"]),
+            at_work=int(session.one(_RUNNING_STATEMENTS, within=within)["number"]),
         )
 
-    within_all = 3 * within + patience
-    found = members.on_each(list(observation.states), ask, within=within_all)
+    within_all = 3 * within + catch_up_timeout
+    found = members.on_each(list(observation.states), read_facts, within=within_all)
     return {
-        each: said if isinstance(said, Source) else Source(unknown=_silent(each, said, within_all))
-        for each, said in found.items()
+        each: outcome if isinstance(outcome, Source) else Source(unknown=_unreachable_reason(each, outcome, within_all))
+        for each, outcome in found.items()
     }
 
 
-def _silent(name: str, error: Optional[HaError], within: float) -> Reason:
+def _unreachable_reason(name: str, error: Optional[HaError], within: float) -> Reason:
     if error is None:
         return Reason(
-            "member_does_not_answer", f"{name}: no answer within {within:g} s", {"member": name}, "See what it does."
+            "member_does_not_answer",
+            f"{name}: no response within {within:g} s",
+            {"member": name},
+            "Check the server's load and its error log.",
         )
     return Reason(error.code, error.message, error.evidence, error.next_step)
 
 
 def here(directory: str, method: str, program: str, data: Iterable[str]) -> Here:
-    """:param data: data directories that servers say they have, some of them perhaps on this host."""
-    place = directory
-    while not os.path.isdir(place):
-        place = os.path.dirname(place) or "/"
-    about = os.statvfs(place)
+    """Read the facts of the backup host.
+
+    :param data: the data directories that the servers report; some may be on this host.
+    """
+    existing = directory
+    while not os.path.isdir(existing):
+        existing = os.path.dirname(existing) or "/"
+    filesystem = os.statvfs(existing)
     return Here(
         Program(*program_of(PROGRAMS[method], program)),
-        about.f_bavail * about.f_frsize,
-        owner=_other_writer(directory) if place == directory else "",
+        filesystem.f_bavail * filesystem.f_frsize,
+        owner=_other_writer(directory) if existing == directory else "",
         source=next(filter(None, map(server_uuid_of, filter(None, data))), ""),
     )
 
 
 def _other_writer(directory: str) -> str:
-    """Who is to write there, unless that is this process's user. Where users are parted (``custody``), it is the one of
-    the group that may."""
+    """Return the user that should write to the repository, or "" if that is the current user.
+
+    In a repository shared by several users (``custody``), this is the user named like the group with write access.
+    """
     full = os.path.join(directory, FULL)
     with contextlib.suppress(OSError, KeyError):
         if shared(full):

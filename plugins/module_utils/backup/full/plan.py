@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Deciding about a full backup: from which server, and everything that speaks against it, at once. Pure.
+"""Plan a full backup: choose the source, or refuse with all reasons at once. Pure.
 
-Who is copied is slow meanwhile. So a replica is taken before the primary, one that does not acknowledge before one that
-does; one that is a little late after those that are not; and none that stands still, or has what nobody else has.
+A backup slows its source down. So replicas are preferred to the primary, asynchronous replicas to semi-sync ones, and
+up-to-date replicas to lagging ones. A replica with stopped replication or errant transactions is never chosen.
 """
 
 from __future__ import annotations
@@ -19,21 +19,21 @@ from ...topology.diagnose import errant, primary_of_record
 from ..manifest import CLONE, MYDUMPER, MYSQLDUMP, XTRABACKUP
 
 MYSQLPUMP = "mysqlpump"
-"""Is refused."""
+"""Always refused."""
 PROGRAMS: Mapping[str, str] = {
     CLONE: "mysqld",
     MYDUMPER: "mydumper",
     MYSQLDUMP: "mysqldump",
     XTRABACKUP: "xtrabackup",
 }
-"""What has to be on the backup host for a method."""
+"""The program that each method needs on the backup host."""
 BUSY = 16
-"""Statements at work on a primary with which nobody asks it for a backup."""
+"""A primary with more running statements than this is not chosen as the source."""
 
 
 @dataclasses.dataclass(frozen=True)
 class Program:
-    """A program of this host. ``path``: empty where there is none; ``version``: what it says of itself."""
+    """A program on this host. ``path``: empty if it is not installed; ``version``: the version that it reports."""
 
     path: str = ""
     version: str = ""
@@ -41,9 +41,11 @@ class Program:
 
 @dataclasses.dataclass(frozen=True)
 class Here:
-    """This host. ``free``: bytes where the repository is; ``owner``: whose that is, if it is not this process's user's.
+    """Facts about the backup host.
 
-    ``source``: the server whose data directory is on this host, by server_uuid; empty where there is none.
+    :param free: free bytes on the repository's file system.
+    :param owner: the repository's owner, if that is not the current user.
+    :param source: the server_uuid of the server whose data directory is on this host, or empty.
     """
 
     program: Program
@@ -54,11 +56,11 @@ class Here:
 
 @dataclasses.dataclass(frozen=True)
 class Source:
-    """What is asked of a server besides its state.
+    """Facts about a candidate source, in addition to its ``ServerState``.
 
-    :param late: it did not execute in time what the primary had.
-    :param at_work: statements that run there now.
-    :param unknown: why it did not say.
+    :param late: it did not apply the primary's transactions within ``catch_up_timeout``.
+    :param at_work: the number of running statements.
+    :param unknown: why the facts could not be read.
     """
 
     clone: CloneFacts = CloneFacts()
@@ -69,7 +71,7 @@ class Source:
 
 @dataclasses.dataclass(frozen=True)
 class Wanted:
-    """``source``: empty to have it chosen."""
+    """The options that affect the plan. ``source``: empty to choose one automatically."""
 
     method: str = CLONE
     source: str = ""
@@ -78,7 +80,7 @@ class Wanted:
 
 @dataclasses.dataclass(frozen=True)
 class Take:
-    """To be done. ``data``: bytes of the source's data; ``passed_over``: better sources, and why not those."""
+    """The planned backup. ``data``: size of the source's data in bytes; ``passed_over``: rejected sources and why."""
 
     method: str
     source: str
@@ -92,34 +94,36 @@ class Take:
         return f"back up {self.source} by {self.method}, {size(self.data)}"
 
 
-def decide(wanted: Wanted, observation: Observation, sources: Mapping[str, Source], here: Here) -> Union[Take, Refusal]:
-    """Whether, and from whom; ``Refusal`` with every reason against it."""
-    if wanted.method == MYSQLPUMP:
-        return Refusal((_PUMP,))
-    look = _Look(wanted, observation, sources, here)
-    found = {state.name: tuple(look.against(state)) for state in look.candidates()}
-    fit = next((name for name, reasons in found.items() if not reasons), "")
-    worse = {name: "; ".join(reason.message for reason in reasons) for name, reasons in found.items() if reasons}
-    general = list(look.against_host(fit or next(iter(found), "")))
-    if not fit:
-        general += look.nobody(found)
+def decide(
+    options: Wanted, observation: Observation, sources: Mapping[str, Source], host: Here
+) -> Union[Take, Refusal]:
+    """Return the backup plan, or a ``Refusal`` with every reason against it."""
+    if options.method == MYSQLPUMP:
+        return Refusal((_MYSQLPUMP_REFUSAL,))
+    checks = _Checks(options, observation, sources, host)
+    found = {state.name: tuple(checks.source_reasons(state)) for state in checks.candidates()}
+    chosen = next((name for name, reasons in found.items() if not reasons), "")
+    rejected = {name: "; ".join(reason.message for reason in reasons) for name, reasons in found.items() if reasons}
+    general = list(checks.host_reasons(chosen or next(iter(found), "")))
+    if not chosen:
+        general += checks.no_source_reasons(found)
     if general:
         return Refusal(tuple(general))
     warnings = []
-    if fit == look.primary_name and len(observation.members) > 1:
-        warnings.append(f"the source is the primary, {fit}: no replica may be one")
-    if sources[fit].late:
-        warnings.append(f"{fit} did not execute in time what the primary has: the backup is of what it had executed")
-    if look.primary is None:
-        warnings.append("nothing names a primary, or it does not answer: whether the source is late is not known")
-    return Take(wanted.method, fit, sources[fit].clone.data, here.program, tuple(warnings), worse)
+    if chosen == checks.primary_name and len(observation.members) > 1:
+        warnings.append(f"the source is the primary, {chosen}: no replica is eligible")
+    if sources[chosen].late:
+        warnings.append(f"{chosen} did not catch up with the primary in time: the backup contains what it had applied")
+    if checks.primary is None:
+        warnings.append("the primary is unknown or unreachable: the source's replication lag is unknown")
+    return Take(options.method, chosen, sources[chosen].clone.data, host.program, tuple(warnings), rejected)
 
 
-_PUMP = Reason(
+_MYSQLPUMP_REFUSAL = Reason(
     "method_inconsistent",
-    "mysqlpump reads with several sessions that share no snapshot: what it writes was never there at one moment",
+    "mysqlpump reads with several sessions that share no snapshot, so its dump is not consistent",
     {"method": MYSQLPUMP},
-    "Use mydumper, which is parallel and consistent. MySQL 8.4 has no mysqlpump any more.",
+    "Use mydumper, which is parallel and consistent. mysqlpump was removed in MySQL 8.4.",
 )
 
 
@@ -127,25 +131,25 @@ def _reason(code: str, message: str, next_step: str, **evidence: Any) -> Reason:
     return Reason(code, message, evidence, next_step)
 
 
-class _Look:
-    """One situation, taken apart."""
+class _Checks:
+    """The checks for one backup request."""
 
-    def __init__(self, wanted: Wanted, observation: Observation, sources: Mapping[str, Source], here: Here) -> None:
-        self.wanted = wanted
+    def __init__(self, options: Wanted, observation: Observation, sources: Mapping[str, Source], host: Here) -> None:
+        self.options = options
         self.observation = observation
         self.sources = sources
-        self.here = here
+        self.host = host
         name, self.primary_uuid = primary_of_record(observation)
         self.primary_name = name or ""
         self.primary: Optional[ServerState] = observation.states.get(self.primary_name)
 
     def candidates(self) -> list[ServerState]:
-        """Those that answer and may be meant, best first."""
+        """Return the reachable candidate sources, best first."""
         states = self.observation.states
-        if self.wanted.source:
-            return [states[self.wanted.source]] if self.wanted.source in states else []
-        if self.wanted.method == XTRABACKUP and self.here.source:
-            return [state for state in states.values() if state.server_uuid == self.here.source]
+        if self.options.source:
+            return [states[self.options.source]] if self.options.source in states else []
+        if self.options.method == XTRABACKUP and self.host.source:
+            return [state for state in states.values() if state.server_uuid == self.host.source]
 
         def order(state: ServerState) -> tuple[bool, bool, bool, str]:
             late = self.sources[state.name].late
@@ -153,49 +157,54 @@ class _Look:
 
         return sorted(states.values(), key=order)
 
-    def nobody(self, found: Mapping[str, Sequence[Reason]]) -> Iterator[Reason]:
-        """What has to be mended for the best one; and in a word for each of the others."""
-        wanted = self.wanted.source
-        if wanted and wanted not in {member.name for member in self.observation.members}:
+    def no_source_reasons(self, found: Mapping[str, Sequence[Reason]]) -> Iterator[Reason]:
+        """Yield the reasons against the best candidate, and a summary of all candidates."""
+        options = self.options.source
+        if options and options not in {member.name for member in self.observation.members}:
             names = [member.name for member in self.observation.members]
-            yield _reason("unknown_member", f"there is no member {wanted!r}", "Name a member.", members=names)
+            yield _reason(
+                "unknown_member",
+                f"there is no member {options!r}",
+                "Set source to the name of a member.",
+                members=names,
+            )
             return
-        quiet = self.observation.silent.values()
+        unreachable = self.observation.silent.values()
         if not found:
             yield from (
                 _reason("member_does_not_answer", each.message, each.next_step, member=each.name, kind=each.kind)
-                for each in quiet
-                if wanted in ("", each.name)
+                for each in unreachable
+                if options in ("", each.name)
             )
             return
         best, *_others = found.values()
         yield from best
         if len(found) > 1:
-            every = {name: "; ".join(reason.message for reason in reasons) for name, reasons in found.items()}
+            summaries = {name: "; ".join(reason.message for reason in reasons) for name, reasons in found.items()}
             yield _reason(
                 "no_backup_source",
-                "no server can be backed up: " + "; ".join(f"{name}: {why}" for name, why in every.items()),
-                "Mend what is named for one of them, or name a source.",
-                sources=every,
+                "no server can be backed up: " + "; ".join(f"{name}: {why}" for name, why in summaries.items()),
+                "Fix the problem on one of them, or set source.",
+                sources=summaries,
             )
 
     # --- the host ----------------------------------------------------------------------------------------------------
-    def against_host(self, source: str) -> Iterator[Reason]:
-        """:param source: the server that it is about; empty: none."""
-        here, method = self.here, self.wanted.method
-        program = here.program
-        if here.owner:
+    def host_reasons(self, source: str) -> Iterator[Reason]:
+        """Yield the reasons against the backup host. ``source`` is the server to back up, or empty."""
+        host, method = self.host, self.options.method
+        program = host.program
+        if host.owner:
             yield _reason(
                 "repository_of_another_user",
-                f"the repository belongs to {here.owner}: what another user writes there, its service could not remove",
-                f"Run this as {here.owner} (become_user).",
-                owner=here.owner,
+                f"the repository belongs to {host.owner}, whose service could not remove files written by another user",
+                f"Run this as {host.owner} (become_user).",
+                owner=host.owner,
             )
         if not program.path:
             yield _reason(
                 "backup_program_missing",
-                f"this host has no {PROGRAMS[method]}, which the method {method} needs",
-                f"Install it, or say where it is (program). {_WHERE[method]}",
+                f"the method {method} needs {PROGRAMS[method]}, which is not installed on this host",
+                f"Install it, or set program to its path. {_INSTALL_HINT[method]}",
                 program=PROGRAMS[method],
             )
         if source not in self.observation.states:
@@ -203,71 +212,73 @@ class _Look:
         state, needed = self.observation.states[source], self._needed(source)
         if program.path:
             yield from self._program(program, state)
-        if here.free < needed:
+        if host.free < needed:
             yield _reason(
                 "disk_space_short",
-                f"the repository has {size(here.free)} free, and {size(needed)} are needed for a copy of {source}",
-                "Make room, or give it a larger file system.",
-                free=here.free,
+                f"the repository has {size(host.free)} free, but a backup of {source} needs {size(needed)}",
+                "Free up disk space, or move the repository to a larger file system.",
+                free=host.free,
                 needed=needed,
             )
 
     def _needed(self, source: str) -> int:
         data = self.sources[source].clone.data
-        if self.wanted.method == MYSQLDUMP and self.wanted.compress:
-            # Compressed on its way, and never there as it is.
+        if self.options.method == MYSQLDUMP and self.options.compress:
+            # The dump is compressed as it is written and never stored uncompressed.
             return data // 4
-        return int(data * (1 + MARGIN)) + (SPARE if self.wanted.method == CLONE else 0)
+        return int(data * (1 + MARGIN)) + (SPARE if self.options.method == CLONE else 0)
 
     def _program(self, program: Program, state: ServerState) -> Iterator[Reason]:
-        method = self.wanted.method
+        method = self.options.method
         evidence = {"program": program.path, "version": program.version, "server": state.version}
-        ours, theirs = version_tuple(program.version), version_tuple(state.version)
+        program_version, server_version = version_tuple(program.version), version_tuple(state.version)
         if method in (CLONE, MYSQLDUMP) and "mariadb" in program.version.lower():
             yield _reason(
                 "backup_program_unfit",
-                f"{program.path} is MariaDB's ({program.version})",
-                f"Install MySQL's, or say where it is (program). {_WHERE[method]}",
+                f"{program.path} is from MariaDB ({program.version})",
+                f"Install MySQL's, or set program to its path. {_INSTALL_HINT[method]}",
                 **evidence,
             )
-        elif method == CLONE and (not Dialect(ours).clone_compatible(theirs) or ours < theirs):
+        elif method == CLONE and (
+            not Dialect(program_version).clone_compatible(server_version) or program_version < server_version
+        ):
             yield _reason(
                 "versions_differ",
                 f"this host has mysqld {program.version}, and {state.name} runs {state.version}: a clone needs the same"
-                " series, none that is older, and before 8.0.37 the very same release",
-                "Install the server's release here.",
+                " series, a release that is not older, and before 8.0.37 exactly the same release",
+                "Install the source's MySQL release on this host.",
                 **evidence,
             )
-        elif method == MYSQLDUMP and ours[:2] < theirs[:2]:
+        elif method == MYSQLDUMP and program_version[:2] < server_version[:2]:
             yield _reason(
                 "backup_program_unfit",
-                f"{program.path} is of {program.version}, older than {state.name} ({state.version}): it may not know"
-                " everything that is there",
-                "Install the client of the server's series here.",
+                f"{program.path} ({program.version}) is older than {state.name} ({state.version}) and may not dump"
+                " every object",
+                "Install the client of the source's MySQL series on this host.",
                 **evidence,
             )
-        if method == XTRABACKUP and self.here.source != state.server_uuid:
+        if method == XTRABACKUP and self.host.source != state.server_uuid:
             yield _reason(
                 "not_on_donors_host",
-                f"xtrabackup reads the files of {state.name}, and they are not on this host",
-                "Run it on that host, into a directory that the backup host fetches; or use the method clone.",
+                f"xtrabackup reads the data files of {state.name}, which are not on this host",
+                "Run it on that host, into a directory that the backup host fetches, or use the method clone.",
                 member=state.name,
             )
 
     # --- a source ----------------------------------------------------------------------------------------------------
-    def against(self, state: ServerState) -> Iterator[Reason]:
-        name, own = state.name, self.sources[state.name]
-        if own.unknown is not None:
-            yield own.unknown
+    def source_reasons(self, state: ServerState) -> Iterator[Reason]:
+        name, facts = state.name, self.sources[state.name]
+        if facts.unknown is not None:
+            yield facts.unknown
             return
         if state.server_uuid == self.primary_uuid:
-            if own.at_work > BUSY and not self.wanted.source:
+            if facts.at_work > BUSY and not self.options.source:
                 yield _reason(
                     "primary_busy",
-                    f"{name} is the primary, and {own.at_work} statements are at work there",
-                    "Mend a replica; or name the primary as the source, if it has to be.",
+                    f"{name} is the primary and is running {facts.at_work} statements",
+                    "Fix a replica, or set source to the primary if you must.",
                     member=name,
-                    at_work=own.at_work,
+                    at_work=facts.at_work,
                 )
         else:
             yield from self._replica(state)
@@ -275,56 +286,56 @@ class _Look:
         if mode != ON:
             yield _reason(
                 "gtid_mode_off",
-                f"{name} has gtid_mode={mode}: nobody could say which transactions its copy holds",
-                "Run the playbook lossless.mysql_ha.site, or switch GTIDs on.",
+                f"{name} has gtid_mode={mode}: the transactions in its backup could not be identified",
+                "Run the playbook lossless.mysql_ha.site, or enable GTIDs.",
                 member=name,
                 gtid_mode=mode,
             )
         if state.fenced:
             yield _reason("donor_offline", f"{name} is offline (fenced)", "Choose another source.", member=name)
-        if own.clone.wrecked or own.clone.running:
+        if facts.clone.wrecked or facts.clone.running:
             yield _reason(
-                "clone_incomplete", f"{name} is being cloned, or what a failed clone left", "Wait, or clone it again."
+                "clone_incomplete", f"{name} is being cloned, or its last clone failed", "Wait, or clone it again."
             )
-        if own.clone.not_innodb:
-            shown = ", ".join(own.clone.not_innodb[:LISTED])
+        if facts.clone.not_innodb:
+            shown = ", ".join(facts.clone.not_innodb[:LISTED])
             yield _reason(
                 "tables_not_innodb",
-                f"{name}: {len(own.clone.not_innodb)} tables are not InnoDB, and no snapshot holds them: {shown}",
+                f"{name}: {len(facts.clone.not_innodb)} tables are not InnoDB, so no snapshot covers them: {shown}",
                 "Convert them (ALTER TABLE ... ENGINE=InnoDB).",
                 member=name,
-                tables=list(own.clone.not_innodb),
+                tables=list(facts.clone.not_innodb),
             )
-        if self.wanted.method == CLONE:
-            yield from self._donor(name, own.clone)
+        if self.options.method == CLONE:
+            yield from self._donor(name, facts.clone)
 
     def _replica(self, state: ServerState) -> Iterator[Reason]:
         name = state.name
         receiver, applier = state.receiver, state.applier
         why = ""
         if receiver is None or applier is None:
-            why = "it follows nobody" if self.primary_uuid and not state.in_quorum else ""
+            why = "it has no replication source" if self.primary_uuid and not state.in_quorum else ""
         elif applier.state != ON or applier.error_number:
-            why = f"its applier stands still{f' (error {applier.error_number})' if applier.error_number else ''}"
+            why = f"its applier is stopped{f' (error {applier.error_number})' if applier.error_number else ''}"
         elif applier.delay:
-            why = f"it applies {applier.delay} s late on purpose"
+            why = f"it is a delayed replica ({applier.delay} s)"
         elif receiver.state != ON and self.primary is not None:
             why = "its receiver is not connected"
         if why:
             yield _reason(
                 "source_behind",
                 f"{name}: {why}",
-                "Mend its replication, or name another source.",
+                "Fix its replication, or choose another source.",
                 member=name,
             )
-        surplus = errant(state, self.observation, self.primary, self.primary_uuid)
-        if surplus:
+        errant_gtids = errant(state, self.observation, self.primary, self.primary_uuid)
+        if errant_gtids:
             yield _reason(
                 "errant_transactions",
-                f"{name} has {surplus}, which nobody else has",
-                "Archive them (mysql_binlog_archive), and bring the server back (playbook rejoin).",
+                f"{name} has errant transactions: {errant_gtids}",
+                "Archive them (mysql_binlog_archive), then run the playbook lossless.mysql_ha.rejoin.",
                 member=name,
-                gtids=str(surplus),
+                gtids=str(errant_gtids),
             )
         lacks = incomplete(state, self.primary) if self.primary is not None and not why else ""
         if lacks:
@@ -341,22 +352,22 @@ class _Look:
         if facts.lends or facts.local_running:
             yield _reason(
                 "clone_in_progress",
-                f"{name} is at work for another clone, and there is one at a time",
-                "Wait for its end, or name another source.",
+                f"{name} is busy with another clone, and only one can run at a time",
+                "Wait for it to finish, or choose another source.",
                 member=name,
             )
         if facts.account:
             yield _reason(
                 "clone_account_unfit",
                 f"{name}: the account {facts.account}",
-                "Run the server role; it makes the account (duty backup) on every server.",
+                "Run the server role, which creates the account (duty backup) on every server.",
                 member=name,
             )
         if not facts.tls:
             yield _reason(
                 "donor_without_tls",
-                f"{name} speaks no TLS on its main port, and data are copied encrypted only",
-                "Run the server role there: it makes certificates.",
+                f"{name} has no TLS on its main port, and data is only copied encrypted",
+                "Run the server role on that host, which creates the certificates.",
                 member=name,
             )
         packet = int(facts.variables.get("max_allowed_packet") or PACKET)
@@ -364,22 +375,22 @@ class _Look:
             yield _reason(
                 "max_allowed_packet_small",
                 f"{name}: max_allowed_packet is {packet}, and CLONE needs {PACKET}",
-                "Set it to at least 2M there, in the configuration file, too.",
+                "Set it to at least 2M on that server, also in its configuration file.",
                 member=name,
             )
         if facts.encrypted:
             yield _reason(
                 "keyring_missing",
-                f"{facts.encrypted} tablespaces of {name} are encrypted, and the server that takes the clone here has"
-                " no keyring",
+                f"{facts.encrypted} tablespaces of {name} are encrypted, and the temporary mysqld on the backup host"
+                " has no keyring",
                 "Use mydumper or mysqldump, and encrypt the repository.",
                 member=name,
                 encrypted=facts.encrypted,
             )
 
 
-_WHERE: Mapping[str, str] = {
-    CLONE: "The package is mysql-server; its service may stay off.",
+_INSTALL_HINT: Mapping[str, str] = {
+    CLONE: "The package is mysql-server; its service can stay disabled.",
     MYDUMPER: "The package is mydumper.",
     MYSQLDUMP: "The package is mysql-client.",
     XTRABACKUP: "It comes from Percona's repository.",

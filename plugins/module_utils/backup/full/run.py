@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""One full backup: decided, taken, checked, put away; the manifest comes last, and makes it one.
+"""Run one full backup: plan, copy, check, finalize. The manifest is written last and makes the backup valid.
 
-What a run left that was interrupted has no manifest. Nobody lists it, and the next run removes it.
+An interrupted backup has no manifest. It is not listed, and the next run removes it.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from . import keep, logical, look, physical
 from .copied import Copied, Job, Patience
 from .plan import MYSQLPUMP, PROGRAMS, Here, Program, Take, Wanted, decide
 
-_TAKE: Mapping[str, Callable[[Job], Copied]] = {
+_METHODS: Mapping[str, Callable[[Job], Copied]] = {
     CLONE: physical.take,
     MYDUMPER: logical.mydumper,
     MYSQLDUMP: logical.mysqldump,
@@ -38,151 +38,155 @@ _TAKE: Mapping[str, Callable[[Job], Copied]] = {
 
 @dataclasses.dataclass(frozen=True)
 class Request:
-    """What is asked for.
+    """A request for a full backup.
 
-    :param directory: the repository; ``cluster``: whose it is.
-    :param key: to encrypt with; see ``stored.read_key``.
-    :param checksums: compute one for each table.
-    :param threads: how many read tables and compress.
-    :param program: the method's program, where it is not found by its name.
-    :param catch_up: seconds for a replica to execute what the primary has; who needs more is late.
+    :param directory: the repository; ``cluster``: the cluster that it belongs to.
+    :param key: the encryption key; see ``read_key``.
+    :param checksums: compute a checksum for each table.
+    :param threads: the number of threads that read tables and compress.
+    :param program: the path of the method's program, if it is not found by name.
+    :param catch_up_timeout: seconds for a replica to apply the primary's transactions before it counts as lagging.
     """
 
     directory: str
     cluster: str
-    wanted: Wanted = Wanted()
+    options: Wanted = Wanted()
     key: Optional[bytes] = dataclasses.field(default=None, repr=False)
     checksums: bool = True
     threads: int = 2
     program: str = ""
     throttle: Throttle = Throttle()
-    patience: Patience = Patience()
-    catch_up: float = 10.0
+    timeouts: Patience = Patience()
+    catch_up_timeout: float = 10.0
 
 
 def plan(members: Members, request: Request) -> Take:
-    """What would be done.
+    """Plan the backup without taking it.
 
-    :raises HaError: refused, with all reasons in its evidence.
+    :raises HaError: the backup is refused; the evidence has all reasons.
     """
-    method = request.wanted.method
+    method = request.options.method
     if method == MYSQLPUMP:
-        # Whatever the servers say.
-        verdict = decide(request.wanted, members.observe([]), {}, Here(Program(), 0))
+        # Refused regardless of the servers' state.
+        verdict = decide(request.options, members.observe([]), {}, Here(Program(), 0))
     else:
-        within = request.patience.statement
+        within = request.timeouts.statement
         observation = members.observe(within=within)
-        sources = look.sources(members, observation, within=within, patience=request.catch_up)
+        sources = look.sources(members, observation, within=within, catch_up_timeout=request.catch_up_timeout)
         data = (source.clone.variables.get("datadir", "") for source in sources.values())
         here = look.here(request.directory, method, request.program, data)
-        verdict = decide(request.wanted, observation, sources, here)
+        verdict = decide(request.options, observation, sources, here)
     if isinstance(verdict, Refusal):
         raise verdict.as_error()
     return verdict
 
 
 def back_up(
-    members: Sequence[Member], login: Login, request: Request, say: Callable[[str], None]
+    members: Sequence[Member], login: Login, request: Request, report_progress: Callable[[str], None]
 ) -> tuple[Take, Manifest]:
-    """Take one.
+    """Take one full backup.
 
-    :param say: takes a line for a person, again and again.
-    :raises HaError: refused; or it failed, and nothing of it is left.
+    :param report_progress: called repeatedly with a line of progress.
+    :raises HaError: the backup was refused, or it failed and was removed.
     """
     repository = Repository.open(request.directory, request.cluster, create=True)
-    asked = Members(members, login, connect_within=request.patience.statement)
+    connections = Members(members, login, connect_within=request.timeouts.statement)
     try:
-        with repository.writing(FULL, request.patience.turn):
+        with repository.writing(FULL, request.timeouts.lock):
             keep.clear(repository.full)
-            decided = plan(asked, request)
-            return _take(repository, asked, decided, request, say)
+            backup_plan = plan(connections, request)
+            return _execute(repository, connections, backup_plan, request, report_progress)
     except OSError as error:
         raise HaError(
             "repository_unusable",
             f"{error.filename or repository.full}: {error.strerror}",
             evidence={"directory": repository.full, "errno": error.errno},
-            next_step="Make room, or mend that file system; then take the backup again.",
+            next_step="Free up disk space or repair the file system, then take the backup again.",
         ) from error
     finally:
-        asked.close()
+        connections.close()
 
 
-def _take(
-    repository: Repository, members: Members, decided: Take, request: Request, say: Callable[[str], None]
+def _execute(
+    repository: Repository,
+    members: Members,
+    backup_plan: Take,
+    request: Request,
+    report_progress: Callable[[str], None],
 ) -> tuple[Take, Manifest]:
     started = time.time()
-    source = members.member(decided.source)
-    name = f"{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime(started))}-{decided.method}"
+    source = members.member(backup_plan.source)
+    name = f"{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime(started))}-{backup_plan.method}"
     directory = os.path.join(repository.full, name)
-    sealing = Sealing(request.key, request.wanted.compress)
+    codec = Sealing(request.key, request.options.compress)
     settings = ", ".join(f"@@GLOBAL.{name} AS {name}" for name in manifest.SETTINGS)
-    about = members.session(source.name).one(
-        f"SELECT @@GLOBAL.server_uuid AS uuid, VERSION() AS version, {settings}", within=request.patience.statement
+    server_facts = members.session(source.name).one(
+        f"SELECT @@GLOBAL.server_uuid AS uuid, VERSION() AS version, {settings}", within=request.timeouts.statement
     )
 
     def connect() -> Session:
-        within = request.patience.statement
+        within = request.timeouts.statement
         return Session.connect(source.name, source.host, source.port, members.login, within=within)
 
     make_directory(directory)
     try:
         reach("backup:begun")
-        copied = _TAKE[decided.method](
+        copied = _METHODS[backup_plan.method](
             Job(
                 source=source,
                 login=members.login,
                 connect=connect,
-                program=decided.program.path,
+                program=backup_plan.program.path,
                 directory=directory,
-                sealing=sealing,
+                codec=codec,
                 throttle=request.throttle,
                 checksums=request.checksums,
                 readers=request.threads,
-                patience=request.patience,
-                data=decided.data,
-                say=say,
+                timeouts=request.timeouts,
+                data=backup_plan.data,
+                report_progress=report_progress,
             )
         )
         reach("backup:checked")
         files, data = keep.put_away(
             directory,
-            sealing,
+            codec,
             copied.files,
             threads=request.threads,
-            said=lambda done, every: say(f"putting it away: {size(done)} of {size(every)}"),
+            on_progress=lambda done, total: report_progress(f"finalizing: {size(done)} of {size(total)}"),
         )
         reach("backup:put_away")
-        made = Manifest(
+        completed = Manifest(
             name=name,
             cluster=repository.cluster,
-            method=decided.method,
-            tool=f"{PROGRAMS[decided.method]} {decided.program.version}".strip(),
+            method=backup_plan.method,
+            tool=f"{PROGRAMS[backup_plan.method]} {backup_plan.program.version}".strip(),
             source=source.name,
-            server_uuid=str(about["uuid"]),
-            server_version=str(about["version"]),
+            server_uuid=str(server_facts["uuid"]),
+            server_version=str(server_facts["version"]),
             gtids=copied.gtids,
             started_at=round(started, 3),
             finished_at=round(time.time(), 3),
             size=sum(file.size for file in files),
             data_size=data + copied.data,
-            source_size=decided.data,
+            source_size=backup_plan.data,
             files=files,
             tables=tuple(copied.tables),
-            compressed=sealing.compress,
-            encrypted=sealing.key is not None,
-            settings={name: str(about[name]) for name in manifest.SETTINGS},
+            compressed=codec.compress,
+            encrypted=codec.key is not None,
+            settings={name: str(server_facts[name]) for name in manifest.SETTINGS},
         )
-        durable_file.replace(os.path.join(directory, manifest.MANIFEST), manifest.text(made), mode=0o640).close()
+        durable_file.replace(os.path.join(directory, manifest.MANIFEST), manifest.text(completed), mode=0o640).close()
     except (HaError, OSError):
-        # It may be large, and the stream needs the room.
+        # The partial backup may be large, and the binlog archiver needs the disk space.
         keep.clear(repository.full)
         raise
-    return dataclasses.replace(decided, warnings=decided.warnings + copied.warnings), made
+    return dataclasses.replace(backup_plan, warnings=backup_plan.warnings + copied.warnings), completed
 
 
 @dataclasses.dataclass(frozen=True)
 class Report:
-    """For a module: what was, or in check mode would be, done."""
+    """The module's result: what was done, or would be done in check mode."""
 
     values: Mapping[str, Any]
     warnings: Sequence[str] = ()
@@ -197,63 +201,64 @@ def report(
     pause_after: float = 0.0,
     under_way: Optional[Mapping[str, Any]] = None,
 ) -> Report:
-    """One backup, or a part of the time that it takes.
+    """Run one backup for the module, or follow it for a while.
 
-    :param pause_after: return after so many seconds, while it goes on by itself; 0: not before its end.
-    :param under_way: what the call before this one returned under this name.
+    :param pause_after: return after this many seconds while the backup continues in the background; 0 waits for the
+        end.
+    :param under_way: the value that the previous call returned under this name.
     :raises HaError: as ``back_up``; ``backup_interrupted``.
     """
     if check_only:
-        asked = Members(members, login, connect_within=request.patience.statement)
+        connections = Members(members, login, connect_within=request.timeouts.statement)
         try:
-            decided = plan(asked, request)
+            backup_plan = plan(connections, request)
         finally:
-            asked.close()
-        return Report({**_planned(decided), "backup": {}, **_ended("")}, decided.warnings)
+            connections.close()
+        return Report({**_planned(backup_plan), "backup": {}, **_ended("")}, backup_plan.warnings)
 
-    def work(say: Callable[[str], None]) -> Mapping[str, Any]:
-        decided, made = back_up(members, login, request, say)
-        directory = os.path.join(request.directory, FULL, made.name)
-        return {**_planned(decided), "backup": facts(made, directory), "warnings": list(decided.warnings)}
+    def work(report_progress: Callable[[str], None]) -> Mapping[str, Any]:
+        backup_plan, completed = back_up(members, login, request, report_progress)
+        directory = os.path.join(request.directory, FULL, completed.name)
+        return {**_planned(backup_plan), "backup": facts(completed, directory), "warnings": list(backup_plan.warnings)}
 
     if not pause_after:
         values = dict(work(lambda _line: None))
         warnings = values.pop("warnings")
         return Report({**values, **_ended("")}, warnings)
     repository = Repository.open(request.directory, request.cluster, create=True)
-    seen = background.part(repository.full, work, run=str((under_way or {}).get("run", "")), seconds=pause_after)
-    if seen.result is None:
-        return Report({"finished": False, "progress": {"line": seen.line}, "under_way": {"run": seen.run}})
-    values = dict(seen.result)
-    warnings = [*values.pop("warnings"), *(["a backup was at work already, and was waited for"] if seen.joined else [])]
-    return Report({**values, **_ended(seen.line)}, warnings)
+    state = background.part(repository.full, work, run=str((under_way or {}).get("run", "")), seconds=pause_after)
+    if state.result is None:
+        return Report({"finished": False, "progress": {"line": state.line}, "under_way": {"run": state.run}})
+    values = dict(state.result)
+    warnings = [*values.pop("warnings"), *(["waited for a backup that was already running"] if state.joined else [])]
+    return Report({**values, **_ended(state.line)}, warnings)
 
 
-def _planned(decided: Take) -> dict[str, Any]:
-    return {"plan": [decided.sentence], "passed_over": dict(decided.passed_over)}
+def _planned(backup_plan: Take) -> dict[str, Any]:
+    return {"plan": [backup_plan.sentence], "passed_over": dict(backup_plan.passed_over)}
 
 
 def _ended(line: str) -> dict[str, Any]:
     return {"finished": True, "progress": {"line": line}}
 
 
-def facts(made: Manifest, directory: str) -> dict[str, Any]:
-    """A backup in short."""
+def facts(completed: Manifest, directory: str) -> dict[str, Any]:
+    """Return a summary of a backup for the module's result."""
     return {
-        "name": made.name,
+        "name": completed.name,
         "directory": directory,
-        "method": made.method,
-        "tool": made.tool,
-        "source": made.source,
-        "server_version": made.server_version,
-        "gtid_executed": str(made.gtids),
-        "started_at": made.started_at,
-        "finished_at": made.finished_at,
-        "bytes": made.size,
-        "data_bytes": made.data_size,
-        "files": len(made.files),
-        "tables": len(made.tables),
-        "rows": sum(table.rows for table in made.tables),
-        "compressed": made.compressed,
-        "encrypted": made.encrypted,
+        "method": completed.method,
+        "tool": completed.tool,
+        "source": completed.source,
+        "server_version": completed.server_version,
+        "gtid_executed": str(completed.gtids),
+        "started_at": completed.started_at,
+        "finished_at": completed.finished_at,
+        "bytes": completed.size,
+        "data_bytes": completed.data_size,
+        "files": len(completed.files),
+        "tables": len(completed.tables),
+        "rows": sum(table.rows for table in completed.tables),
+        "compressed": completed.compressed,
+        "encrypted": completed.encrypted,
     }

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""A copying program at work: its login in a private file, what it says, and how it ended."""
+"""A running backup tool: its private option file, its log and its exit status."""
 
 from __future__ import annotations
 
@@ -18,22 +18,23 @@ from ..programs import dies_with_us, environment, option_file
 from .copied import Job
 
 _SHOWN = 5
-"""Lines that are shown of what it says."""
+"""Number of log lines shown in an error."""
 
 
 class Running:
-    """A program at work, with a private option file for its login."""
+    """A backup tool's process, with a private option file for its login."""
 
     def __init__(
         self, job: Job, arguments: Sequence[str], snapshots: int, *, out: Optional[int] = None, begun: str = ""
     ) -> None:
+        """Prepare the command without starting it.
+
+        :param out: its stdout, as for ``subprocess``; None sends it to the log.
+        :param begun: a regular expression that matches its log once all its sessions are connected.
         """
-        :param out: where its output goes, as ``subprocess`` has it; None: to what it says.
-        :param begun: an expression that fits what it says once all of its sessions are there.
-        """
-        self._place = tempfile.mkdtemp(prefix="mysql-backup-")
+        self._temp_dir = tempfile.mkdtemp(prefix="mysql-backup-")
         options = self.file("login.cnf", option_file(job.login, job.source.host, job.source.port))
-        self._said = os.path.join(self._place, "said")
+        self._log_path = os.path.join(self._temp_dir, "said")
         self.snapshots = snapshots
         self._begun = re.compile(begun)
         self._path = job.program
@@ -42,25 +43,25 @@ class Running:
         self._process: subprocess.Popen[bytes] | None = None
 
     def file(self, name: str, text: str) -> str:
-        """A private one, which goes with the program. :returns: its path."""
-        path = os.path.join(self._place, name)
+        """Write a private file that is deleted on ``close``, and return its path."""
+        path = os.path.join(self._temp_dir, name)
         with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "w", encoding="utf-8") as file:
             file.write(text)
         return path
 
     def add(self, *arguments: str) -> None:
-        """Before it starts."""
+        """Add command-line arguments. Call this before ``start``."""
         self._command += arguments
 
     def start(self) -> None:
-        """Return at once."""
-        with open(self._said, "wb") as errors:
+        """Start the process without waiting for it."""
+        with open(self._log_path, "wb") as errors:
             self._process = subprocess.Popen(
                 self._command,
                 stdin=subprocess.DEVNULL,
                 stdout=errors if self._out is None else self._out,
                 stderr=errors,
-                cwd=self._place,
+                cwd=self._temp_dir,
                 env=environment(),
                 preexec_fn=dies_with_us,  # noqa: PLW1509 - one call, of a library that is loaded
             )
@@ -71,17 +72,17 @@ class Running:
 
     def has_begun(self) -> bool:
         """See ``snapshot.Program``."""
-        with open(self._said, encoding="utf-8", errors="replace") as file:
+        with open(self._log_path, encoding="utf-8", errors="replace") as file:
             return bool(self._begun.search(file.read()))
 
     @property
     def process(self) -> subprocess.Popen[bytes]:
         if self._process is None:
-            raise AssertionError("it was not started")
+            raise AssertionError("the process was not started")
         return self._process
 
     def rest(self, seconds: float) -> None:
-        """Have it stand still for so long, if that is more than nothing."""
+        """Suspend the process for ``seconds``, if positive."""
         if seconds <= 0:
             return
         self.process.send_signal(signal.SIGSTOP)
@@ -90,7 +91,7 @@ class Running:
         finally:
             self.process.send_signal(signal.SIGCONT)
 
-    def ended_well(self) -> None:
+    def wait_for_success(self) -> None:
         """:raises HaError: ``backup_program_failed``."""
         code = self.process.wait()
         if code:
@@ -104,16 +105,16 @@ class Running:
         return code is None
 
     def _failed(self, code: int) -> HaError:
-        said = self.says()
+        log_lines = self.last_log_lines()
         return HaError(
             "backup_program_failed",
-            f"{os.path.basename(self._path)} failed ({code}): {' '.join(said) or 'without a word'}",
-            evidence={"program": self._path, "exit": code, "said": said},
-            next_step="See what it says; then take the backup again.",
+            f"{os.path.basename(self._path)} failed ({code}): {' '.join(log_lines) or 'no error output'}",
+            evidence={"program": self._path, "exit": code, "said": log_lines},
+            next_step="Fix the reported error, then take the backup again.",
         )
 
-    def says(self) -> list[str]:
-        with contextlib.suppress(OSError), open(self._said, encoding="utf-8", errors="replace") as file:
+    def last_log_lines(self) -> list[str]:
+        with contextlib.suppress(OSError), open(self._log_path, encoding="utf-8", errors="replace") as file:
             lines = [line.strip() for line in file if line.strip() and "** Message" not in line]
             return lines[-_SHOWN:]
         return []
@@ -122,4 +123,4 @@ class Running:
         if self._process is not None and self._process.poll() is None:
             self._process.kill()
             self._process.wait()
-        shutil.rmtree(self._place, ignore_errors=True)
+        shutil.rmtree(self._temp_dir, ignore_errors=True)

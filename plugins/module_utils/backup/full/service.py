@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""One full backup, as a timer has it taken: ``python3 -m ...module_utils.backup.full.service --config PATH``.
+"""A scheduled full backup, run by a systemd timer: ``python3 -m ...module_utils.backup.full.service --config PATH``.
 
-``--check`` reads the configuration and says what is wrong with it; ``--dry-run`` says what would be taken, or what
-speaks against it. What came of a backup stands in the journal, in the exit status, and in the repository.
+``--check`` validates the configuration. ``--dry-run`` prints the plan or the reasons for a refusal. The result of a
+backup is reported in the systemd journal, in the exit status and in the repository.
 """
 
 from __future__ import annotations
@@ -26,47 +26,47 @@ from . import config, run
 from .plan import Take
 
 EXIT_CONFIG = 78
-"""EX_CONFIG of sysexits.h: it would fail again."""
-_AGAIN_S = 600.0
-"""Seconds between two tries: a replica that was late, or a server that was restarted, is there again by then."""
-_SAY_EVERY = 60.0
+"""EX_CONFIG of sysexits.h: a retry would fail too."""
+_RETRY_AFTER_S = 600.0
+"""Seconds between two attempts: enough for a lagging replica or a restarted server to be back."""
+_PROGRESS_INTERVAL = 60.0
 
 Say = Callable[[str], None]
 
 
-def take(settings: config.Config, say: Say, sleep: Callable[[float], object] = time.sleep) -> None:
-    """Take one, and note it.
+def take(settings: config.Config, log: Say, sleep: Callable[[float], object] = time.sleep) -> None:
+    """Take one backup and record the result.
 
-    :raises HaError: what the last try ended with, which is noted as well.
+    :raises HaError: the error of the last attempt, which is also recorded.
     """
     repository = Repository.open(settings.request.directory, settings.request.cluster, create=True)
-    method = settings.request.wanted.method
-    with _noted(repository, settings.schedule, method) as file:
-        decided, made = _tried(settings, say, sleep)
-        file.append(schedule.ended(time.time(), made.name))
-    for warning in decided.warnings:
-        say(warning)
-    say(f"{made.name} of {made.source} is complete: {size(made.size)}, {len(made.tables)} tables")
+    method = settings.request.options.method
+    with _recording(repository, settings.schedule, method) as file:
+        backup_plan, manifest = _back_up_with_retries(settings, log, sleep)
+        file.append(schedule.ended(time.time(), manifest.name))
+    for warning in backup_plan.warnings:
+        log(warning)
+    log(f"{manifest.name} of {manifest.source} is complete: {size(manifest.size)}, {len(manifest.tables)} tables")
 
 
-def _tried(settings: config.Config, say: Say, sleep: Callable[[float], object]) -> tuple[Take, Manifest]:
+def _back_up_with_retries(settings: config.Config, log: Say, sleep: Callable[[float], object]) -> tuple[Take, Manifest]:
     left = settings.tries
     while True:
         left -= 1
         try:
-            return run.back_up(settings.members, settings.login, settings.request, _seldom(say))
+            return run.back_up(settings.members, settings.login, settings.request, _rate_limited(log))
         except HaError as error:
             if not left or error.code == "backup_stopped":
                 raise
-            say(f"{error} It is tried again in {_AGAIN_S / 60:g} minutes.")
-        sleep(_AGAIN_S)
+            log(f"{error} Retrying in {_RETRY_AFTER_S / 60:g} minutes.")
+        sleep(_RETRY_AFTER_S)
 
 
 @contextlib.contextmanager
-def _noted(repository: Repository, name: str, method: str) -> Iterator[durable_file.DurableFile]:
-    """Whoever reads the file sees by its lock that a backup is being taken.
+def _recording(repository: Repository, name: str, method: str) -> Iterator[durable_file.DurableFile]:
+    """Record the start and a failure in the schedule's file. Its lock shows readers that a backup is running.
 
-    :raises HaError: ``repository_unusable``, and what was raised meanwhile.
+    :raises HaError: ``repository_unusable``, and any error of the block.
     """
     path = os.path.join(repository.full, schedule.file_of(name))
     try:
@@ -86,53 +86,53 @@ def _noted(repository: Repository, name: str, method: str) -> Iterator[durable_f
             "repository_unusable",
             f"{path}: {error.strerror}",
             evidence={"path": path},
-            next_step="Make room, or mend the owner of that file.",
+            next_step="Free up disk space, or correct the owner of that file.",
         ) from error
 
 
-def _seldom(say: Say) -> Say:
-    """How far it is, for a journal."""
+def _rate_limited(log: Say) -> Say:
+    """Rate-limit progress lines for the systemd journal."""
     last = [time.monotonic()]
 
-    def told(line: str) -> None:
+    def report(line: str) -> None:
         now = time.monotonic()
-        if now - last[0] >= _SAY_EVERY:
+        if now - last[0] >= _PROGRESS_INTERVAL:
             last[0] = now
-            say(line)
+            log(line)
 
-    return told
+    return report
 
 
-def _say(text: str) -> None:
-    """One line for the journal, whatever was typed into the names in it."""
+def _log(text: str) -> None:
+    """Write one line to the systemd journal, even if a name in it contains line breaks."""
     sys.stderr.write(" ".join(text.split()) + "\n")
     sys.stderr.flush()
 
 
 def _stop(_number: int, _frame: object) -> None:
     signal.signal(signal.SIGTERM, signal.SIG_IGN)
-    raise HaError("backup_stopped", "the backup was stopped before its end", next_step="Start it again.")
+    raise HaError("backup_stopped", "the backup was stopped before it finished", next_step="Start it again.")
 
 
 def main(arguments: Optional[Sequence[str]] = None) -> int:
-    parser = argparse.ArgumentParser(prog="mysql-ha-full", description="Takes one full backup of a cluster.")
+    parser = argparse.ArgumentParser(prog="mysql-ha-full", description="Take one full backup of a cluster.")
     parser.add_argument("--config", required=True, help="the configuration file")
     parser.add_argument("--check", action="store_true", help="only check the configuration")
-    parser.add_argument("--dry-run", action="store_true", help="say what would be taken, and take nothing")
+    parser.add_argument("--dry-run", action="store_true", help="print the plan without taking a backup")
     options = parser.parse_args(arguments)
     try:
         settings = config.load(options.config)
         if options.check:
             return 0
         if options.dry_run:
-            told = run.report(settings.members, settings.login, settings.request, check_only=True)
-            sys.stdout.write("\n".join((*told.values["plan"], *told.warnings, "")))
+            report = run.report(settings.members, settings.login, settings.request, check_only=True)
+            sys.stdout.write("\n".join((*report.values["plan"], *report.warnings, "")))
             return 0
-        # What was copied until then is cleared away at once, for it may be large.
+        # On SIGTERM, remove the partial backup immediately: it may be large.
         signal.signal(signal.SIGTERM, _stop)
-        take(settings, _say)
+        take(settings, _log)
     except HaError as error:
-        _say(str(error))
+        _log(str(error))
         return EXIT_CONFIG if error.code.startswith(("config_", "stored_key")) else 1
     return 0
 

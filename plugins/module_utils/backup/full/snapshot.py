@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""One moment of a server, seen by a program that writes it out and by sessions of our own.
+"""One consistent snapshot, shared by a dump tool and our own sessions.
 
-No program says for all versions which transactions its copy holds, and on some it lets definitions change meanwhile. So
-commits are held here for an instant (FLUSH TABLES WITH READ LOCK) until the program and our sessions have their
-snapshots, and definitions are kept as they are to the end (LOCK INSTANCE FOR BACKUP).
+No tool reports the GTID set of its dump on all MySQL versions, and on some versions the tools let DDL through. So
+commits are blocked briefly (FLUSH TABLES WITH READ LOCK) until the tool and our sessions have opened their snapshots,
+and DDL is blocked until the end (LOCK INSTANCE FOR BACKUP).
 
-The first lock is asked for with a short patience, and not while a statement runs for long: it would wait for that, and
-everybody who writes would wait for it.
+The global read lock is requested with a short timeout, and not while a long statement runs: the lock would wait for
+that statement, and all writers would wait for the lock.
 """
 
 from __future__ import annotations
@@ -21,19 +21,19 @@ from ...server import running
 from ...server.session import Session, StatementFailed
 
 LOCK_PATIENCE = 2
-"""Seconds that a lock may wait (``lock_wait_timeout``), each time."""
+"""Seconds that each attempt waits for a lock (``lock_wait_timeout``)."""
 PAUSES = (0.0, 0.5, 1.0, 2.0, 4.0, 8.0)
-_WAITED_TOO_LONG = 1205
+_ER_LOCK_WAIT_TIMEOUT = 1205
 _OPENED_WITHIN = 10.0
-_EVERY = 0.12
-"""InnoDB's list of transactions is made anew only for who has not looked at it for a tenth of a second."""
-# An applier bears the name of who started it, up to 8.0.33 at least.
+_POLL_INTERVAL = 0.12
+"""InnoDB refreshes INNODB_TRX only if it has not been read for 0.1 s."""
+# An applier thread shows the user who started it, at least up to 8.0.33.
 OF_CLIENTS = "PROCESSLIST_ID <> CONNECTION_ID() AND NAME NOT LIKE 'thread/sql/replica%' AND NAME NOT LIKE '%/slave%'"
-_LONG = (
+_LONG_STATEMENTS = (
     "SELECT COUNT(*) AS number FROM performance_schema.threads WHERE PROCESSLIST_COMMAND IN ('Query', 'Execute')"
     f" AND {OF_CLIENTS} AND PROCESSLIST_TIME >= 2"
 )
-# The number of a process says which connections are its own; one that is still at that statement has no snapshot yet.
+# The _pid attribute identifies the tool's connections. One that is still in START TRANSACTION has no snapshot yet.
 _OPENED = """SELECT COUNT(DISTINCT t.PROCESSLIST_ID) AS number
     FROM performance_schema.session_connect_attrs a
     JOIN performance_schema.threads t ON t.PROCESSLIST_ID = a.PROCESSLIST_ID
@@ -46,13 +46,13 @@ _BY_EVENTS = _OPENED.format(
     " AND s.EVENT_NAME = 'statement/sql/begin' AND s.COUNT_STAR > s.SUM_ERRORS"
 )
 
-_WORKS = """SELECT COUNT(*) AS number FROM performance_schema.session_connect_attrs a
+_ACTIVE_SESSIONS = """SELECT COUNT(*) AS number FROM performance_schema.session_connect_attrs a
     JOIN performance_schema.threads t ON t.PROCESSLIST_ID = a.PROCESSLIST_ID
     WHERE a.ATTR_NAME = '_pid' AND a.ATTR_VALUE = %s AND t.PROCESSLIST_USER = %s AND t.PROCESSLIST_COMMAND <> 'Sleep'"""
 
 
 class Program(Protocol):
-    """One that writes out what it sees. ``number``: of its process; ``snapshots``: how many it reads by."""
+    """A dump tool. ``number``: its PID; ``snapshots``: the number of snapshots that it opens."""
 
     snapshots: int
 
@@ -62,24 +62,24 @@ class Program(Protocol):
     def start(self) -> None: ...
 
     def has_begun(self) -> bool:
-        """Whether it says that all of its sessions are there. Who cannot say so has one, and says yes."""
+        """Return whether the tool has logged that all its sessions are connected; True for a single-session tool."""
 
     def still_runs(self) -> bool:
-        """No once it has ended well: what it read while nobody could write, it read at one moment.
+        """Return False once the tool has exited successfully: all it read under the read lock is consistent.
 
-        :raises HaError: it failed.
+        :raises HaError: the tool failed.
         """
 
 
 class Definitions:
-    """LOCK INSTANCE FOR BACKUP, held by a session of its own."""
+    """LOCK INSTANCE FOR BACKUP, held by a dedicated session."""
 
     def __init__(self, session: Session, within: float) -> None:
         self._session = session
         self._within = within
 
     def still_held(self) -> None:
-        """To be asked again and again, or the connection is idle for too long; and at the end, for it to count.
+        """Check that the lock is still held. Call this regularly to keep the connection alive, and once at the end.
 
         :raises HaError: ``ddl_not_kept_out``.
         """
@@ -88,20 +88,20 @@ class Definitions:
         except HaError as error:
             raise HaError(
                 "ddl_not_kept_out",
-                f"{self._session.name}: the connection that kept definitions from being changed broke: the copy may mix"
-                " old and new ones",
+                f"{self._session.name}: the connection that held the backup lock was lost, so the backup may mix old"
+                " and new table definitions",
                 evidence={"member": self._session.name, "error": error.message},
                 next_step="Take the backup again.",
             ) from error
 
-    def works(self, program: Program, user: str) -> bool:
-        """Whether the server does anything for that program."""
-        return bool(self._session.one(_WORKS, (str(program.number), user), within=self._within)["number"])
+    def is_tool_active(self, program: Program, user: str) -> bool:
+        """Return whether the server is executing a statement for this tool."""
+        return bool(self._session.one(_ACTIVE_SESSIONS, (str(program.number), user), within=self._within)["number"])
 
 
 @contextmanager
 def definitions_kept(session: Session, *, within: float) -> Iterator[Definitions]:
-    """Nobody creates, alters or drops a table while this lasts; rows may change.
+    """Block DDL (CREATE, ALTER, DROP) for the duration of the block. Rows may still change.
 
     :raises HaError: ``ddl_at_work``.
     """
@@ -109,13 +109,13 @@ def definitions_kept(session: Session, *, within: float) -> Iterator[Definitions
     try:
         session.execute("LOCK INSTANCE FOR BACKUP", within=LOCK_PATIENCE + within)
     except StatementFailed as error:
-        if error.errno != _WAITED_TOO_LONG:
+        if error.errno != _ER_LOCK_WAIT_TIMEOUT:
             raise
         raise HaError(
             "ddl_at_work",
-            f"{session.name}: a statement is at work that changes definitions",
+            f"{session.name}: cannot take the backup lock: a DDL statement is running",
             evidence={"member": session.name},
-            next_step="Wait for its end (SHOW PROCESSLIST), then run again.",
+            next_step="Wait for it to finish (SHOW PROCESSLIST), then run the backup again.",
         ) from error
     try:
         yield Definitions(session, within)
@@ -132,23 +132,23 @@ def open_together(
     within: float,
     sleep: Callable[[float], None] = time.sleep,
 ) -> GtidSet:
-    """Start a program and have it and the readers see the same moment.
+    """Start the tool so that it and the readers see the same snapshot.
 
-    :param user: whom it logs in as.
-    :returns: the transactions that they see, exactly.
+    :param user: the account that the tool logs in as.
+    :returns: the exact GTID set of the snapshot.
     :raises HaError: ``snapshot_not_locked``, ``snapshot_not_seen``.
     """
     locker.execute(f"SET SESSION lock_wait_timeout = {LOCK_PATIENCE}", within=within)
     for pause in PAUSES:
         sleep(pause)
-        if int(locker.one(_LONG, within=within)["number"]):
+        if int(locker.one(_LONG_STATEMENTS, within=within)["number"]):
             continue
         try:
             locker.execute("FLUSH TABLES WITH READ LOCK", within=LOCK_PATIENCE + within)
         except StatementFailed as error:
-            # Of the locks that it is made of, it keeps those that it has got.
+            # A failed FLUSH TABLES WITH READ LOCK keeps the locks that it had already acquired.
             let_go(locker, "UNLOCK TABLES", within)
-            if error.errno != _WAITED_TOO_LONG:
+            if error.errno != _ER_LOCK_WAIT_TIMEOUT:
                 raise
             continue
         try:
@@ -161,36 +161,36 @@ def open_together(
             let_go(locker, "UNLOCK TABLES", within)
     raise HaError(
         "snapshot_not_locked",
-        f"{locker.name}: statements that run for long did not let commits be held for an instant",
+        f"{locker.name}: cannot take the global read lock: long-running statements block it",
         evidence={"member": locker.name, "attempts": len(PAUSES), "patience": LOCK_PATIENCE},
-        next_step="Run again when no long statement runs there (SHOW PROCESSLIST), or use the method clone.",
+        next_step="Run the backup again when no long statement is running (SHOW PROCESSLIST), or use the method clone.",
     )
 
 
 def _wait_for(locker: Session, program: Program, user: str, within: float, sleep: Callable[[float], None]) -> None:
-    """Until that process has its snapshots. Everybody who commits waits as long."""
-    ends: Optional[float] = None
+    """Wait until the tool has opened its snapshots. All commits are blocked meanwhile."""
+    deadline: Optional[float] = None
     while True:
-        sleep(_EVERY)
+        sleep(_POLL_INTERVAL)
         begun = program.has_begun()
         (row,) = running.query(locker, _BY_INNODB, _BY_EVENTS, (str(program.number), user), within=within)
         opened = int(row["number"])
         if (begun and opened >= program.snapshots) or not program.still_runs():
             return
         now = time.monotonic()
-        ends = ends or now + _OPENED_WITHIN
-        if now > ends:
+        deadline = deadline or now + _OPENED_WITHIN
+        if now > deadline:
             raise HaError(
                 "snapshot_not_seen",
-                f"{locker.name}: the program opened {opened} of {program.snapshots} snapshots in {_OPENED_WITHIN:g} s",
+                f"{locker.name}: the tool opened {opened} of {program.snapshots} snapshots in {_OPENED_WITHIN:g} s",
                 evidence={"member": locker.name, "opened": opened, "expected": program.snapshots},
-                next_step="Run again when the server has less to do. It needs performance_schema, with"
-                " performance_schema_session_connect_attrs_size not 0.",
+                next_step="Run the backup again when the server is less busy. It needs performance_schema, with"
+                " performance_schema_session_connect_attrs_size other than 0.",
             )
 
 
 def let_go(session: Session, sql: str, within: float) -> None:
-    """Give back a lock, or have the server take it back with the connection."""
+    """Release a lock. If that fails, close the connection, which releases it too."""
     try:
         if session.usable:
             session.execute(sql, within=within)

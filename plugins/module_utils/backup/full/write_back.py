@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Getting a clone onto the disk while it is still being made: CLONE waits for the disk at its end.
+"""Flush a clone to disk while it is being written, because CLONE waits for the disk at its end.
 
-Nothing counts for that: ``keep`` syncs every file once more. But the kernel tells of a failed write only once, so what
-it tells here ends the backup.
+Durability does not depend on this: finalizing syncs every file again. But the kernel reports a failed write only once,
+so an error seen here fails the backup.
 """
 
 from __future__ import annotations
@@ -18,24 +18,24 @@ from ... import durable_file
 from ..stored import Sealing, endings
 
 _EVERY = 0.25
-_WORTH_IT = 8 << 20
-"""Bytes of a file."""
-_REST = 20
-"""Times as long as it took to list the files, which may be a million."""
+_MIN_SIZE = 8 << 20
+"""Minimum size in bytes of a file that is flushed early."""
+_PAUSE_FACTOR = 20
+"""The pause, as a multiple of the time it took to list the files; there may be a million."""
 
 
 @contextlib.contextmanager
-def meanwhile(directory: str, sealing: Sealing) -> Iterator[None]:
-    """Of a copy that stays as it is written; one that is compressed or encrypted afterwards need never reach the disk.
+def meanwhile(directory: str, codec: Sealing) -> Iterator[None]:
+    """Flush large files in the background. Skipped if they are compressed or encrypted (and so rewritten) later.
 
-    :raises OSError: at its end.
+    :raises OSError: when the block ends.
     """
-    if endings(sealing):
+    if endings(codec):
         yield
         return
     ended = threading.Event()
     with concurrent.futures.ThreadPoolExecutor(1) as thread:
-        work = thread.submit(_follow, directory, ended)
+        work = thread.submit(_flush_loop, directory, ended)
         try:
             yield
         finally:
@@ -43,33 +43,33 @@ def meanwhile(directory: str, sealing: Sealing) -> Iterator[None]:
     work.result()
 
 
-def _follow(directory: str, ended: threading.Event) -> None:
+def _flush_loop(directory: str, ended: threading.Event) -> None:
     synced: dict[str, int] = {}
     pause = _EVERY
     while not ended.wait(pause):
         began = time.monotonic()
-        found = _large(directory)
-        pause = max(_EVERY, _REST * (time.monotonic() - began))
+        found = _large_files(directory)
+        pause = max(_EVERY, _PAUSE_FACTOR * (time.monotonic() - began))
         for path, changed in found.items():
             if synced.get(path) != changed and not ended.is_set():
                 _sync(path)
         synced = found
 
 
-def _large(directory: str) -> dict[str, int]:
-    """With the time of their last change."""
+def _large_files(directory: str) -> dict[str, int]:
+    """Return the large files with their modification times."""
     found: dict[str, int] = {}
-    for place, _directories, names in os.walk(directory):
-        for path in (os.path.join(place, name) for name in names):
+    for parent, _directories, names in os.walk(directory):
+        for path in (os.path.join(parent, name) for name in names):
             with contextlib.suppress(FileNotFoundError):
-                about = os.lstat(path)
-                if about.st_size >= _WORTH_IT:
-                    found[path] = about.st_mtime_ns
+                info = os.lstat(path)
+                if info.st_size >= _MIN_SIZE:
+                    found[path] = info.st_mtime_ns
     return found
 
 
 def _sync(path: str) -> None:
-    """Who writes the copy renames and removes files, too."""
+    """Sync a file, which CLONE may have renamed or removed meanwhile."""
     with contextlib.suppress(FileNotFoundError):
         handle = durable_file.open_file(path, os.O_RDONLY)
         try:

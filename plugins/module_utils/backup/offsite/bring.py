@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Brings a repository back from its off-site copy: ``python3 -m ...module_utils.backup.offsite.bring --config PATH``;
-with ``--newest`` only the newest full backup, and the stream from there on.
+"""Download a repository from its off-site copy: ``python3 -m ...module_utils.backup.offsite.bring --config PATH``.
 
-Until all of it is there, there is no repository, and nobody can write to it: ``repository.json`` comes last. So an
-interrupted run is ended by the next one.
+With ``--newest``, only the newest full backup and the binlog after it are downloaded.
+
+``repository.json`` is written last. Until then the directory is not a repository and nothing can write to it, so the
+next run completes an interrupted download.
 """
 
 from __future__ import annotations
@@ -35,11 +36,11 @@ from .record import Record
 from .remote import Remote
 
 COMING, BEGUN, DONE = "coming", "bringing.json", "brought.json"
-"""In ``offsite/``: what is not whole yet; that a repository is brought back, and that it was."""
+"""In ``offsite/``: incomplete downloads, the marker of a started download, and the result of a finished one."""
 
 
 class Bringing:
-    """One run."""
+    """One download of a repository."""
 
     def __init__(
         self,
@@ -47,30 +48,31 @@ class Bringing:
         cluster: str,
         remote: Remote,
         *,
-        say: Callable[[str], None] = lambda _line: None,
+        report_progress: Callable[[str], None] = lambda _line: None,
         clock: Callable[[], float] = time.time,
     ) -> None:
         self._repository = Repository(directory, cluster)
         self._remote = remote
-        self._say = say
+        self._report_progress = report_progress
         self._clock = clock
 
     def run(self, *, newest: bool = False) -> dict[str, Any]:
-        """
-        :returns: what is here now; ``missing``: by file, why it could not be had.
+        """Download the repository.
+
+        :returns: what was downloaded; ``missing`` gives the reason for each file that could not be.
         :raises HaError: ``repository_foreign``, ``offsite_target_used``: nothing was changed. ``offsite_empty``,
             ``offsite_foreign``, ``offsite_damaged``, ``offsite_no_room``, ``offsite_failed``: run it again.
         """
         try:
             if os.path.lexists(self._path(IDENTITY)):
-                return {**self._brought_before(), "changed": False}
-            self._is_free()
-            listed = self._what_is_there()
+                return {**self._previous_result(), "changed": False}
+            self._require_empty_target()
+            listed = self._list_remote()
             self._begin()
             with self._repository.writing(OFFSITE):
-                found = self._bring(listed, newest)
+                found = self._download(listed, newest)
                 durable_file.replace(self._path(OFFSITE, DONE), json.dumps(found) + "\n", mode=0o640).close()
-                # From here on it is a repository.
+                # The rename below makes the directory a repository.
                 fault_points.reach("offsite:brought")
                 os.rename(self._path(OFFSITE, IDENTITY), self._path(IDENTITY))
                 durable_file.sync_directory(self._repository.directory)
@@ -81,64 +83,69 @@ class Bringing:
                 "repository_unusable",
                 f"{error.filename or self._repository.directory}: {error.strerror}",
                 evidence={"directory": self._repository.directory},
-                next_step="Make room, or mend that file system; then run it again: it goes on where it stopped.",
+                next_step="Free up disk space or repair the file system, then run it again to resume.",
             ) from error
 
     def _path(self, *parts: str) -> str:
         return os.path.join(self._repository.directory, *parts)
 
-    # --- where it goes -----------------------------------------------------------------------------------------------
-    def _brought_before(self) -> dict[str, Any]:
+    # --- the target directory ----------------------------------------------------------------------------------------
+    def _previous_result(self) -> dict[str, Any]:
         Repository.open(self._repository.directory, self._repository.cluster)
         with contextlib.suppress(FileNotFoundError), open(self._path(OFFSITE, DONE), encoding="utf-8") as file:
             found: dict[str, Any] = json.load(file)
             return found
-        raise self._used("a repository")
+        raise self._target_not_empty("a repository")
 
-    def _is_free(self) -> None:
+    def _require_empty_target(self) -> None:
         """:raises HaError: ``offsite_target_used``."""
         top = self._repository.directory
         if os.path.isdir(top) and not os.path.lexists(self._path(OFFSITE, BEGUN)):
             others = strangers(top)
             if others:
-                raise self._used(", ".join(sorted(others)[:3]))
+                raise self._target_not_empty(", ".join(sorted(others)[:3]))
 
     def _begin(self) -> None:
         if not os.path.lexists(self._path(OFFSITE, BEGUN)):
             durable_file.make_directory(self._path(OFFSITE), mode=0o750)
             durable_file.replace(self._path(OFFSITE, BEGUN), "{}\n", mode=0o640).close()
-        for half in (STREAM, FULL):
-            durable_file.make_directory(self._path(half), mode=0o750)
+        for area in (STREAM, FULL):
+            durable_file.make_directory(self._path(area), mode=0o750)
 
-    def _used(self, what: str) -> HaError:
+    def _target_not_empty(self, what: str) -> HaError:
         return HaError(
             "offsite_target_used",
-            f"{self._repository.directory} is not empty: there is {what}",
+            f"{self._repository.directory} is not empty: it contains {what}",
             evidence={"directory": self._repository.directory},
-            next_step="Nothing was changed. Name an empty directory, or move away what is there.",
+            next_step="Nothing was changed. Use an empty directory, or move its contents away.",
         )
 
-    # --- what comes --------------------------------------------------------------------------------------------------
-    def _what_is_there(self) -> Mapping[str, int]:
-        """:raises HaError: ``offsite_empty``, ``offsite_foreign``; and nothing was begun here."""
-        listed = {name: there for name, there in self._remote.listing().items() if names.inside(name)}
+    # --- the download ------------------------------------------------------------------------------------------------
+    def _list_remote(self) -> Mapping[str, int]:
+        """List the remote.
+
+        :raises HaError: ``offsite_empty``, ``offsite_foreign``; nothing has been written locally yet.
+        """
+        listed = {name: remote_size for name, remote_size in self._remote.listing().items() if names.inside(name)}
         if not belongs(self._remote, listed, self._repository.cluster):
             raise HaError(
-                "offsite_empty", "nothing is there", next_step="Compare the remote and its path with the old host's."
+                "offsite_empty",
+                "the remote path is empty",
+                next_step="Compare the remote and its path with the configuration of the old backup host.",
             )
         return listed
 
-    def _bring(self, listed: Mapping[str, int], newest: bool) -> dict[str, Any]:
+    def _download(self, listed: Mapping[str, int], newest: bool) -> dict[str, Any]:
         coming = self._path(OFFSITE, COMING)
-        fetching = Fetching(self._remote, listed, self._repository.directory, coming, self._say)
+        fetcher = Fetching(self._remote, listed, self._repository.directory, coming, self._report_progress)
         try:
-            return self._choose(fetching, listed, newest)
+            return self._download_chosen(fetcher, listed, newest)
         finally:
-            self._note(fetching.read)
+            self._record_checksums(fetcher.read)
 
-    def _choose(self, fetching: Fetching, listed: Mapping[str, int], newest: bool) -> dict[str, Any]:
-        texts = fetching.texts(filter(_is_small, listed))
-        fetching.write(f"{OFFSITE}/{IDENTITY}", _newest_json(IDENTITY, texts))
+    def _download_chosen(self, fetcher: Fetching, listed: Mapping[str, int], newest: bool) -> dict[str, Any]:
+        texts = fetcher.texts(filter(_is_metadata, listed))
+        fetcher.write(f"{OFFSITE}/{IDENTITY}", _newest_json(IDENTITY, texts))
         Repository.open(self._path(OFFSITE), self._repository.cluster)
         text = assembled(INDEX_PATH, texts, lambda before, piece: chained(piece, _last_digest(before)))
         entries = tuple(index.entries(text.decode().split("\n")[:-1]))
@@ -146,50 +153,56 @@ class Bringing:
             check_names(entry)
         removed = _lines(f"{FULL}/{GONE}", texts)
         if removed:
-            fetching.write(f"{FULL}/{GONE}", removed)
+            fetcher.write(f"{FULL}/{GONE}", removed)
         gone = {json.loads(line)["name"] for line in removed.splitlines()}
         missing: dict[str, str] = {}
-        manifests = {found.name: (found, said) for found, said in _manifests(texts, missing) if found.name not in gone}
+        manifests = {
+            found.name: (found, manifest_text)
+            for found, manifest_text in _manifests(texts, missing)
+            if found.name not in gone
+        }
         while True:
             known = [found for found, _said in manifests.values()]
             choice = choose(self._repository.cluster, entries, known, listed, newest=newest)
-            self._has_room(choice, listed)
+            self._require_disk_space(choice, listed)
             fulls = []
             for full in choice.fulls:
-                wrong = self._full(full, manifests[full.name][1], texts, fetching)
-                missing.update(wrong)
-                fulls += [] if wrong else [full.name]
+                errors = self._download_full(full, manifests[full.name][1], texts, fetcher)
+                missing.update(errors)
+                fulls += [] if errors else [full.name]
             if fulls or not newest:
                 break
             del manifests[choice.fulls[0].name]
-        missing.update(fetching.files({path_of(entry): entry.stored_sha256 for entry in choice.files}))
-        self._stream(text, entries, choice)
+        missing.update(fetcher.files({path_of(entry): entry.stored_sha256 for entry in choice.files}))
+        self._write_index(text, entries, choice)
         files = sum(path_of(entry) not in missing for entry in choice.files)
         return {"cluster": self._repository.cluster, "fulls": fulls, "files": files, "missing": missing}
 
-    def _full(self, full: Manifest, said: bytes, texts: Mapping[str, bytes], fetching: Fetching) -> dict[str, str]:
-        """What of it could not be had: then it is no backup, and nothing of it stays."""
+    def _download_full(
+        self, full: Manifest, manifest_text: bytes, texts: Mapping[str, bytes], fetcher: Fetching
+    ) -> dict[str, str]:
+        """Download one full backup. Return the files that failed; if there are any, the whole backup is discarded."""
         top = f"{FULL}/{full.name}"
         if os.path.lexists(self._path(top, manifest.MANIFEST)):
             return {}
-        self._say(f"{full.name}: {size(full.size)}")
-        wrong = fetching.files({f"{top}/{file.path}": file.sha256 for file in full.files})
-        if wrong:
+        self._report_progress(f"{full.name}: {size(full.size)}")
+        errors = fetcher.files({f"{top}/{file.path}": file.sha256 for file in full.files})
+        if errors:
             shutil.rmtree(self._path(top), ignore_errors=True)
-            return wrong
+            return errors
         for directory in json.loads(_newest_json(f"{top}/{names.DIRECTORIES}", texts) or b"[]"):
             if names.inside(directory):
                 os.makedirs(self._path(top, directory), mode=0o750, exist_ok=True)
         proofs = _lines(f"{FULL}/{manifest.proofs_of(full.name)}", texts)
         if proofs:
-            fetching.write(f"{FULL}/{manifest.proofs_of(full.name)}", proofs)
+            fetcher.write(f"{FULL}/{manifest.proofs_of(full.name)}", proofs)
         self._sync(top)
-        fetching.write(f"{top}/{manifest.MANIFEST}", said)
+        fetcher.write(f"{top}/{manifest.MANIFEST}", manifest_text)
         durable_file.sync_directory(self._path(top))
         return {}
 
-    def _stream(self, text: bytes, entries: Sequence[Entry], choice: Choice) -> None:
-        """The index as it was; and what stays there is gone here."""
+    def _write_index(self, text: bytes, entries: Sequence[Entry], choice: Choice) -> None:
+        """Write the original index, and mark the files that are not downloaded as removed."""
         for entry in entries:
             if isinstance(entry, Epoch):
                 os.makedirs(self._path(STREAM, entry.name), mode=0o750, exist_ok=True)
@@ -201,29 +214,29 @@ class Bringing:
         self._sync(STREAM)
 
     def _sync(self, part: str) -> None:
-        for place, _directories, _files in os.walk(self._path(part)):
-            durable_file.sync_directory(place)
+        for parent, _directories, _files in os.walk(self._path(part)):
+            durable_file.sync_directory(parent)
 
-    def _has_room(self, choice: Choice, listed: Mapping[str, int]) -> None:
+    def _require_disk_space(self, choice: Choice, listed: Mapping[str, int]) -> None:
         """:raises HaError: ``offsite_no_room``."""
         paths = [f"{FULL}/{full.name}/{file.path}" for full in choice.fulls for file in full.files]
         paths += [path_of(entry) for entry in choice.files]
-        wanted = 0
+        needed = 0
         for path in paths:
             copies = names.copies(path, listed)
             if copies and not os.path.lexists(self._path(path)):
-                wanted += listed[copies[0]]
+                needed += listed[copies[0]]
         free = shutil.disk_usage(self._repository.directory).free
-        if wanted > free:
+        if needed > free:
             raise HaError(
                 "offsite_no_room",
-                f"{size(wanted)} are to come, and {self._repository.directory} has room for {size(free)}",
-                evidence={"bytes": wanted, "free": free},
-                next_step="Make room, or bring only the newest full backup back.",
+                f"the download needs {size(needed)}, but {self._repository.directory} has only {size(free)} free",
+                evidence={"bytes": needed, "free": free},
+                next_step="Free up disk space, or download only the newest full backup (--newest).",
             )
 
-    def _note(self, read: Mapping[str, str]) -> None:
-        """What came from there whole need not be read back there once more."""
+    def _record_checksums(self, read: Mapping[str, str]) -> None:
+        """Record the checksums of the downloaded files, so that the next off-site copy need not read them back."""
         record = Record(self._repository)
         try:
             record.add(read, self._clock())
@@ -231,16 +244,16 @@ class Bringing:
             record.close()
 
 
-def _is_small(name: str) -> bool:
-    """Whether it says something of the others."""
+def _is_metadata(name: str) -> bool:
+    """Return whether a remote file is metadata that describes other files."""
     path = name.partition("~")[0]
     in_full = path.startswith(f"{FULL}/") and path.count("/") == 2
-    told = in_full and path.endswith((f"/{manifest.MANIFEST}", f"/{names.DIRECTORIES}"))
-    return path == IDENTITY or told or names.piece_of(name) is not None
+    describes_backup = in_full and path.endswith((f"/{manifest.MANIFEST}", f"/{names.DIRECTORIES}"))
+    return path == IDENTITY or describes_backup or names.piece_of(name) is not None
 
 
 def _newest_json(path: str, texts: Mapping[str, bytes]) -> bytes:
-    """What a file says; one that was cut off was copied once more. Nothing where it is not there."""
+    """Return the newest valid copy of a JSON file (a truncated upload is repeated), or b"" if there is none."""
     for name in names.copies(path, texts):
         with contextlib.suppress(ValueError):
             json.loads(texts[name])
@@ -248,20 +261,20 @@ def _newest_json(path: str, texts: Mapping[str, bytes]) -> bytes:
     return b""
 
 
-def _manifests(texts: Mapping[str, bytes], wrong: dict[str, str]) -> Iterator[tuple[Manifest, bytes]]:
-    """With what they say. ``wrong``: gets those that cannot be read."""
+def _manifests(texts: Mapping[str, bytes], errors: dict[str, str]) -> Iterator[tuple[Manifest, bytes]]:
+    """Yield each manifest with its text. Unreadable ones are added to ``errors``."""
     paths = {name.partition("~")[0] for name in texts if name.partition("~")[0].endswith(f"/{manifest.MANIFEST}")}
     for path in sorted(paths):
-        said = _newest_json(path, texts)
+        manifest_text = _newest_json(path, texts)
         try:
-            found = manifest.parse(said.decode())
+            found = manifest.parse(manifest_text.decode())
         except HaError as error:
-            wrong[path] = error.message
+            errors[path] = error.message
             continue
         if path == f"{FULL}/{found.name}/{manifest.MANIFEST}":
-            yield found, said
+            yield found, manifest_text
         else:
-            wrong[path] = f"it is that of {found.name}"
+            errors[path] = f"it is the manifest of {found.name}"
 
 
 def _lines(path: str, texts: Mapping[str, bytes]) -> bytes:
@@ -276,20 +289,22 @@ def _are_json(piece: bytes) -> bool:
 
 
 def _last_digest(text: bytes) -> str:
-    """What the next line of an index says of the one before it."""
+    """Return the checksum that the next index line must record."""
     return index.digest(text[:-1].rpartition(b"\n")[2].decode()) if text else ""
 
 
 def main(arguments: Optional[Sequence[str]] = None) -> int:
-    parser = argparse.ArgumentParser(prog="mysql-ha-offsite-bring", description="Brings a repository back.")
+    parser = argparse.ArgumentParser(
+        prog="mysql-ha-offsite-bring", description="Download a backup repository from its off-site copy."
+    )
     parser.add_argument("--config", default=config.PATH, help=f"the configuration file (default {config.PATH})")
-    parser.add_argument("--newest", action="store_true", help="only the newest full backup, and the stream from there")
+    parser.add_argument("--newest", action="store_true", help="only the newest full backup and the binlog after it")
     options = parser.parse_args(arguments)
     os.umask(0o027)
     try:
         settings = config.load(options.config)
-        bringing = Bringing(settings.directory, settings.cluster, settings.remote, say=say_to_journal)
-        found = bringing.run(newest=options.newest)
+        download = Bringing(settings.directory, settings.cluster, settings.remote, report_progress=say_to_journal)
+        found = download.run(newest=options.newest)
     except HaError as error:
         say_to_journal(str(error))
         return 1

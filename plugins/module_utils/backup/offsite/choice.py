@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What of an off-site copy comes back into a repository. Pure."""
+"""Choose what to download from an off-site copy. Pure."""
 
 from __future__ import annotations
 
@@ -16,9 +16,9 @@ from . import names
 
 
 def assembled(path: str, pieces: Mapping[str, bytes], fits: Callable[[bytes, bytes], bool]) -> bytes:
-    """A file that grows, from its pieces by name.
+    """Reassemble an append-only file from its uploaded segments, given by name.
 
-    :param fits: whether a piece is right, given what comes before it.
+    :param fits: checks a segment against the text before it.
     :raises HaError: ``offsite_damaged``.
     """
     by_begin: dict[int, list[tuple[int, str]]] = {}
@@ -32,10 +32,12 @@ def assembled(path: str, pieces: Mapping[str, bytes], fits: Callable[[bytes, byt
         right = (pieces[name] for end, name in found if len(pieces[name]) == end - len(text))
         piece_text = next((each for each in right if each and fits(text, each)), b"")
         if not piece_text:
-            raise _damaged(found[0][1], "it is not what was copied there")
+            raise _damaged(found[0][1], "its content differs from what was uploaded")
         text += piece_text
     if any(begin > len(text) for begin in by_begin):
-        raise _damaged(names.piece(path, len(text), len(text)), "there is nothing from that byte on, but later pieces")
+        raise _damaged(
+            names.piece(path, len(text), len(text)), "the segment at that offset is missing, later ones exist"
+        )
     return text
 
 
@@ -44,15 +46,15 @@ def _damaged(name: str, why: str) -> HaError:
         "offsite_damaged",
         f"{name}: {why}",
         evidence={"file": name},
-        next_step="Where the remote keeps versions, take that file as it was: docs/backup-offsite.md says how.",
+        next_step="If the remote keeps versions, restore the earlier version of that file; see docs/backup-offsite.md.",
     )
 
 
 @dataclasses.dataclass(frozen=True)
 class Choice:
-    """What comes back: full backups, the newest first, and files of the stream, the oldest first.
+    """What to download: full backups, newest first, and binlog files, oldest first.
 
-    ``dropped``: files of the stream that none of these backups needs, and that stay there.
+    ``dropped``: binlog files that none of these backups needs and that are not downloaded.
     """
 
     fulls: tuple[Manifest, ...]
@@ -68,9 +70,10 @@ def choose(
     *,
     newest: bool,
 ) -> Choice:
-    """
-    :param entries: of the index; ``manifests``: of the full backups that nobody removed; ``listed``: what is there.
-    :param newest: only the newest full backup, and the stream from there on.
+    """Choose the backups and binlog files to download.
+
+    :param entries: the index; ``manifests``: those of the full backups not removed; ``listed``: the remote's files.
+    :param newest: only the newest full backup and the binlog after it.
     :raises HaError: ``offsite_empty``.
     """
     found = sorted(manifests, key=lambda each: (each.finished_at, each.name), reverse=True)
@@ -78,9 +81,9 @@ def choose(
     if newest and not fulls:
         raise HaError(
             "offsite_empty",
-            "there is no whole full backup there",
+            "the off-site copy has no complete full backup",
             evidence={"incomplete": [each.name for each in found]},
-            next_step="Bring everything back, for the stream is worth having; then take a full backup.",
+            next_step="Download everything, because the archived binlog is worth keeping. Then take a full backup.",
         )
     fulls = fulls[:1] if newest else fulls
     contents = Contents(cluster, live(entries), tuple(Full(each) for each in fulls))
@@ -88,7 +91,7 @@ def choose(
     closed = [entry for entry in contents.entries if isinstance(entry, Closed)]
     kept = {path_of(entry): entry for entry in closed if (entry.epoch, entry.file) not in removed}
     unneeded = [path_of(entry) for entry in Stream(contents).unneeded(contents.fulls)] if fulls else []
-    # What has aged away there, and nobody misses, is not told as missing for ever.
+    # Drop unneeded files that have expired on the remote, or they would be reported as missing forever.
     dropped = [kept.pop(path) for path in unneeded if newest or not names.copies(path, listed)]
     return Choice(tuple(fulls), tuple(kept.values()), tuple(dropped))
 
@@ -99,5 +102,5 @@ def _listed(full: Manifest, file: File, listed: Mapping[str, int]) -> bool:
 
 
 def path_of(entry: Closed) -> str:
-    """Of a file of the stream, in the repository and there."""
+    """Return the path of a binlog file, which is the same in the repository and on the remote."""
     return f"{STREAM}/{entry.epoch}/{entry.stored}"

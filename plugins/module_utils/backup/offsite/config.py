@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The configuration file of off-site copies: one private JSON object. ``docs/backup-offsite.md`` lists every key."""
+"""The configuration file of the off-site copy: one private JSON object. ``docs/backup-offsite.md`` lists its keys."""
 
 from __future__ import annotations
 
@@ -12,15 +12,17 @@ from .remote import Rclone
 
 PATH = "/etc/lossless-mysql-ha/backup/offsite.json"
 
-_WRITES = "Run the role backup with backup_offsite_remote, or write that file for the service's user, with mode 0600."
-_NEXT_STEP = "Correct the file, or the variables of the role backup; docs/backup-offsite.md lists every key."
-_OWNERS = "rclone config makes that file. It has to belong to the service's user, with mode 0600."
-_PLACE = re.compile(r"[\w.+@-][\w.+@ -]*:[^\0\r\n]*")
+_MISSING_HINT = (
+    "Run the backup role with backup_offsite_remote, or create the file for the service's user with mode 0600."
+)
+_NEXT_STEP = "Correct the file or the variables of the backup role; docs/backup-offsite.md lists every key."
+_RCLONE_CONFIG_HINT = "Create that file with rclone config. It must belong to the service's user and have mode 0600."
+_REMOTE_PATH = re.compile(r"[\w.+@-][\w.+@ -]*:[^\0\r\n]*")
 
 
 @dataclasses.dataclass(frozen=True)
 class Config:
-    """``again``: seconds after which what was copied is read back once more; 0: never."""
+    """``again``: seconds after which an uploaded file is read back and verified again; 0: never."""
 
     cluster: str
     directory: str
@@ -39,19 +41,21 @@ _OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
 
 
 def load(path: str) -> Config:
-    """
+    """Read and validate the file.
+
     :raises HaError: ``config_unreadable``, ``config_not_private``, ``config_invalid`` with the line.
     """
-    document = Document(read_private(path, _WRITES), path, _NEXT_STEP)
+    document = Document(read_private(path, _MISSING_HINT), path, _NEXT_STEP)
     values = document.fields(document.data, (), _REQUIRED, _OPTIONAL)
     document.require_absolute(values, "directory", "rclone_config")
-    if not _PLACE.fullmatch(values["remote"]):
-        # Never what it says: a connection string holds secrets, and would be in the list of processes.
-        raise document.invalid(("remote",), "remote must be name:path, of a remote that is in rclone_config")
-    for key, least in (("transfers", 1), ("bandwidth", 0), ("read_again_days", 0)):
-        if values[key] < least:
-            raise document.invalid((key,), f"{key} must be at least {least}")
-    read_private(values["rclone_config"], _OWNERS)
+    if not _REMOTE_PATH.fullmatch(values["remote"]):
+        # Never echo the value. A connection string contains secrets, and is refused because it would appear in the
+        # process list.
+        raise document.invalid(("remote",), "remote must be name:path, with a remote defined in rclone_config")
+    for key, minimum in (("transfers", 1), ("bandwidth", 0), ("read_again_days", 0)):
+        if values[key] < minimum:
+            raise document.invalid((key,), f"{key} must be at least {minimum}")
+    read_private(values["rclone_config"], _RCLONE_CONFIG_HINT)
     return Config(
         cluster=values["cluster"],
         directory=values["directory"],

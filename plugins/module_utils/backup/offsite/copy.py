@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Copies a repository off-site: ``python3 -m ...module_utils.backup.offsite.copy --config PATH``. For a timer.
+"""Copy a repository off-site, run by a timer: ``python3 -m ...module_utils.backup.offsite.copy --config PATH``.
 
-What is there never changes. An interrupted run is ended by the next one: the other side says what it has.
+Remote files are never modified. The next run completes an interrupted one, based on the remote's listing.
 """
 
 from __future__ import annotations
@@ -27,11 +27,11 @@ from .remote import Remote
 
 Say = Callable[[str], None]
 OUTGOING = "outgoing"
-"""In ``offsite/``: what is copied at once, as links under the names that it gets there."""
+"""In ``offsite/``: the current upload batch, as symlinks with their remote names."""
 
 
 class Copying:
-    """One run."""
+    """One run of the off-site copy."""
 
     def __init__(
         self,
@@ -39,25 +39,26 @@ class Copying:
         remote: Remote,
         *,
         again: float = 0.0,
-        say: Say = lambda _line: None,
+        report_progress: Say = lambda _line: None,
         clock: Callable[[], float] = time.time,
     ) -> None:
-        """:param again: seconds after which what was copied is read back once more; 0: never."""
+        """:param again: seconds after which an uploaded file is read back and verified again; 0: never."""
         self._repository = repository
         self._remote = remote
         self._again = again
-        self._say = say
+        self._report_progress = report_progress
         self._clock = clock
-        self._here = Here(repository)
-        self._there = There({}, {})
+        self._local = Here(repository)
+        self._remote_state = There({}, {})
         self._copied = self._size = 0
         self._damaged: dict[str, str] = {}
 
     def run(self) -> dict[str, Any]:
-        """
-        :returns: what was copied, and what is there now; ``troubles``: what somebody has to look at.
+        """Upload and verify everything that is not off-site yet.
+
+        :returns: what was copied and the state of the remote; ``troubles``: problems that need an operator.
         :raises HaError: ``offsite_failed``, ``offsite_foreign``, ``offsite_ahead``, ``offsite_never_right``,
-            ``repository_busy``, ``rclone_missing``: the rest is copied by the next run.
+            ``repository_busy``, ``rclone_missing``: the next run copies the rest.
         """
         try:
             durable_file.make_directory(self._path(OFFSITE), mode=0o750)
@@ -66,7 +67,7 @@ class Copying:
                 try:
                     return self._run(record)
                 except HaError as error:
-                    self._tell(record, error.message)
+                    self._write_status(record, error.message)
                     raise
                 finally:
                     record.close()
@@ -75,34 +76,34 @@ class Copying:
                 "repository_unusable",
                 f"{error.filename or self._repository.directory}: {error.strerror}",
                 evidence={"directory": self._repository.directory},
-                next_step="Make room, or mend that file system; the next run goes on.",
+                next_step="Free up disk space or repair the file system; the next run resumes the copy.",
             ) from error
 
     def _run(self, record: Record) -> dict[str, Any]:
-        # What was there the last time, should nobody answer.
-        self._there = There(dict.fromkeys(record.read, 0), record.read)
-        self._here.look()
+        # Start from the last known state, in case the remote is unreachable.
+        self._remote_state = There(dict.fromkeys(record.read, 0), record.read)
+        self._local.refresh()
         listed = self._remote.listing()
-        self._there = There(listed, record.known(listed))
+        self._remote_state = There(listed, record.known(listed))
         belongs(self._remote, listed, self._repository.cluster)
-        while self._next(record):
-            self._tell(record)
-            self._here.look()
-        if not self._troubles() and not self._here.standing(self._there).behind:
+        while self._next_batch(record):
+            self._write_status(record)
+            self._local.refresh()
+        if not self._troubles() and not self._local.standing(self._remote_state).behind:
             record.whole_at = self._clock()
-        return {**self._tell(record), "copied": self._copied, "size": self._size, "troubles": self._troubles()}
+        return {**self._write_status(record), "copied": self._copied, "size": self._size, "troubles": self._troubles()}
 
-    def _next(self, record: Record) -> bool:
-        """Copy something, or read it back; whether there was anything."""
-        found = step(self._here.things(self._there), self._there)
+    def _next_batch(self, record: Record) -> bool:
+        """Upload or verify the next batch, and return whether there was one."""
+        found = step(self._local.upload_groups(self._remote_state), self._remote_state)
         if found is not None:
-            if self._right_here(found) and (not found.new or self._put(found)):
+            if self._verify_local(found) and (not found.new or self._upload(found)):
                 self._read_back(found, record)
             return True
         old = record.before(self._clock() - self._again)[:STEP_ITEMS] if self._again else []
         total = 0
         for number, name in enumerate(old):
-            total += self._there.listed[name]
+            total += self._remote_state.listed[name]
             if number and total > STEP_SIZE:
                 del old[number:]
                 break
@@ -110,29 +111,29 @@ class Copying:
             self._read_again(old, record)
         return bool(old)
 
-    def _right_here(self, found: Step) -> bool:
-        """What was copied, and was not right there: perhaps it is not right here, either."""
-        right = True
+    def _verify_local(self, found: Step) -> bool:
+        """Verify the local files whose remote copy had a wrong checksum: the local file may be the damaged one."""
+        valid = True
         for name in found.new:
             item = found.items[name]
-            if not any(copy in self._there.read for copy in names.copies(item.path, self._there.listed)):
-                continue  # it is new, or was cut off
+            if not any(copy in self._remote_state.read for copy in names.copies(item.path, self._remote_state.listed)):
+                continue  # new, or its upload was interrupted
             try:
                 known = item.text is not None or digest(self._path(item.path)) == item.sha256
             except FileNotFoundError:
-                return False  # retention was faster
+                return False  # removed by retention meanwhile
             if known:
-                self._damaged[item.path] = "what was copied is not what is there; it was copied once more"
+                self._damaged[item.path] = "the remote copy had a wrong checksum and was uploaded again"
             else:
-                self._here.lost[item.path] = "it is not what was written here"
-                right = False
-        return right
+                self._local.lost[item.path] = "its checksum does not match"
+                valid = False
+        return valid
 
     def _path(self, *parts: str) -> str:
         return os.path.join(self._repository.directory, *parts)
 
-    def _put(self, found: Step) -> bool:
-        """Whether it is there; not where retention has removed some of it meanwhile."""
+    def _upload(self, found: Step) -> bool:
+        """Upload a batch. Return False if retention removed one of its files meanwhile."""
         outgoing = self._path(OFFSITE, OUTGOING)
         shutil.rmtree(outgoing, ignore_errors=True)
         for name in found.new:
@@ -150,29 +151,29 @@ class Copying:
             if all(os.path.exists(os.path.join(outgoing, name)) for name in found.new):
                 raise
             listed = self._remote.listing()
-            self._there = There(listed, self._there.read)
+            self._remote_state = There(listed, self._remote_state.read)
             return False
         finally:
             shutil.rmtree(outgoing, ignore_errors=True)
         fault_points.reach("offsite:there")
         for name in found.new:
-            self._there.add(name, found.items[name].size)
+            self._remote_state.add(name, found.items[name].size)
         return True
 
     def _read_back(self, found: Step, record: Record) -> None:
-        """What is there counts when it was read back."""
+        """Read a batch back. An upload counts only after that."""
         digests = self._digests(found.items)
         for name, item in found.items.items():
             if digests[name] != item.sha256 and item.path.startswith(f"{names.LINES}/{INDEX_PATH}/"):
-                self._not_of_another(name)
+                self._refuse_foreign_index(name)
         record.add(digests, self._clock())
-        self._there.read.update(digests)
+        self._remote_state.read.update(digests)
         total = sum(found.items[name].size for name in found.new)
         self._copied, self._size = self._copied + len(found.new), self._size + total
         paths = [item.path for item in found.items.values()]
         top = os.path.commonpath(paths)
         what = top if len(paths) == 1 else f"{len(paths)} files" + (f" of {top}" if top else "")
-        self._say(f"{what}: {f'copied, {size(total)}, and ' if found.new else ''}read back")
+        self._report_progress(f"{what}: {f'copied, {size(total)}, and ' if found.new else ''}read back")
 
     def _digests(self, wanted: Sequence[str] | Mapping[str, Item]) -> dict[str, str]:
         digests = self._remote.digests(tuple(wanted))
@@ -180,43 +181,43 @@ class Copying:
         if missing:
             raise HaError(
                 "offsite_failed",
-                f"{missing[0]} was copied and cannot be read back",
+                f"{missing[0]} was uploaded but cannot be read back",
                 evidence={"files": missing[:10]},
-                next_step="The account that copies needs the right to read there, too.",
+                next_step="Give the remote's account read permission as well.",
             )
         return digests
 
-    def _not_of_another(self, name: str) -> None:
-        """A piece of an index that is not ours is damaged, or it says something else.
+    def _refuse_foreign_index(self, name: str) -> None:
+        """Check whether a mismatching index segment is merely damaged or belongs to another repository.
 
         :raises HaError: ``offsite_foreign``.
         """
         if chained(b"".join(self._remote.read(name))):
             raise HaError(
                 "offsite_foreign",
-                f"{name} is of another repository of {self._repository.cluster}",
+                f"{name} belongs to another repository of {self._repository.cluster}",
                 evidence={"file": name},
-                next_step="Bring that one back into an empty directory, or name another path for this one.",
+                next_step="Download that repository into an empty directory, or use another remote path for this one.",
             )
 
     def _read_again(self, old: Sequence[str], record: Record) -> None:
         digests = self._digests(old)
         for name, found in digests.items():
-            if found != self._there.read[name]:
-                self._damaged[name] = "it has changed there"
+            if found != self._remote_state.read[name]:
+                self._damaged[name] = "it has changed on the remote"
         record.add(digests, self._clock())
-        self._there.read.update(digests)
-        self._say(f"{len(digests)} files: read back once more")
+        self._remote_state.read.update(digests)
+        self._report_progress(f"{len(digests)} files: read back again")
 
     def _troubles(self) -> list[str]:
-        here = [f"{path} is damaged here: {why}" for path, why in sorted(self._here.lost.items())]
-        return here + [f"{name}: {why}" for name, why in sorted(self._damaged.items())]
+        local = [f"{path} is damaged locally: {why}" for path, why in sorted(self._local.lost.items())]
+        return local + [f"{name}: {why}" for name, why in sorted(self._damaged.items())]
 
-    def _tell(self, record: Record, trouble: str = "") -> dict[str, Any]:
-        """Tell the catalogue."""
-        found = self._here.standing(self._there)
-        copies = {name: self._there.where(item) for name, item in self._here.manifests().items()}
-        said = {
+    def _write_status(self, record: Record, trouble: str = "") -> dict[str, Any]:
+        """Write the off-site status for the catalogue, and return it."""
+        found = self._local.standing(self._remote_state)
+        copies = {name: self._remote_state.where(item) for name, item in self._local.manifests().items()}
+        status = {
             "at": self._clock(),
             "whole_at": record.whole_at,
             "through": found.through,
@@ -224,37 +225,39 @@ class Copying:
             "trouble": trouble or "; ".join(self._troubles()[:3]),
             "fulls": {name: record.at(copy) for name, copy in copies.items() if copy},
         }
-        record.say(said)
-        return said
+        record.write_status(status)
+        return status
 
 
 def belongs(remote: Remote, listed: Mapping[str, int], cluster: str) -> bool:
-    """Whether a copy of that cluster is there; False: nothing is.
+    """Return True if the remote holds a copy of this cluster, False if it is empty.
 
     :raises HaError: ``offsite_foreign``.
     """
     for name in names.copies(IDENTITY, listed):
         try:
-            whose = json.loads(b"".join(remote.read(name)))["cluster"]
+            owner = json.loads(b"".join(remote.read(name)))["cluster"]
         except (ValueError, TypeError, KeyError):
-            continue  # cut off while it was copied
-        if whose == cluster:
+            continue  # truncated by an interrupted upload
+        if owner == cluster:
             return True
-        raise _foreign(f"it holds the backups of cluster {whose}, not of {cluster}")
+        raise _foreign(f"it holds the backups of cluster {owner}, not of {cluster}")
     others = [name for name in listed if not name.startswith(IDENTITY)]
     if others:
-        raise _foreign(f"there is something else in it: {', '.join(sorted(others)[:3])}")
+        raise _foreign(f"it contains other files: {', '.join(sorted(others)[:3])}")
     return False
 
 
 def _foreign(why: str) -> HaError:
-    return HaError("offsite_foreign", f"the remote: {why}", next_step="Give each cluster a path of its own there.")
+    return HaError(
+        "offsite_foreign", f"cannot use the remote: {why}", next_step="Give each cluster its own remote path."
+    )
 
 
 def main(arguments: Optional[Sequence[str]] = None) -> int:
-    parser = argparse.ArgumentParser(prog="mysql-ha-offsite-copy", description="Copies a repository off-site.")
+    parser = argparse.ArgumentParser(prog="mysql-ha-offsite-copy", description="Copy a backup repository off-site.")
     parser.add_argument("--config", default=config.PATH, help=f"the configuration file (default {config.PATH})")
-    parser.add_argument("--check", action="store_true", help="only see whether the remote can be used")
+    parser.add_argument("--check", action="store_true", help="only check that the remote is usable")
     options = parser.parse_args(arguments)
     os.umask(0o027)
     try:
@@ -263,7 +266,7 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
             belongs(settings.remote, settings.remote.listing(), settings.cluster)
             return 0
         repository = Repository.open(settings.directory, settings.cluster)
-        found = Copying(repository, settings.remote, again=settings.again, say=say_to_journal).run()
+        found = Copying(repository, settings.remote, again=settings.again, report_progress=say_to_journal).run()
     except HaError as error:
         say_to_journal(str(error))
         return 1

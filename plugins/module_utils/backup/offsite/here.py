@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What of a repository has to be off-site: whatever is closed. It reads, and takes no lock."""
+"""The local files that must be copied off-site: everything that is closed. Read-only; takes no lock."""
 
 from __future__ import annotations
 
@@ -21,10 +21,10 @@ INDEX_PATH = f"{STREAM}/{INDEX}"
 
 
 class Here:
-    """A repository at one moment; ``look`` again for the next one.
+    """A snapshot of the local repository; ``refresh`` updates it.
 
-    :param lost: what is damaged here, by its path in the repository, and why. It is not copied, and what rests on it
-        does not wait for it.
+    :param lost: locally damaged files by their path in the repository, with the reason. They are not copied, and files
+        that depend on them do not wait for them.
     """
 
     def __init__(self, repository: Repository) -> None:
@@ -37,7 +37,7 @@ class Here:
         self._closed: dict[tuple[str, str], Closed] = {}
         self.lost: dict[str, str] = {}
 
-    def look(self) -> None:
+    def refresh(self) -> None:
         """:raises HaError: ``archive_unreadable``."""
         self._contents = self._reader.read()
         manifests = [(full, self._manifest(full)) for full in self._contents.fulls if not full.problem]
@@ -47,7 +47,7 @@ class Here:
         if text == self._text:
             return
         try:
-            # It may have grown since.
+            # The index may have grown since it was read.
             found = zip(range(text.count(b"\n")), entries(self._path(INDEX_PATH)))
             self._entries = tuple(entry for _line, entry in found)
         except HaError as error:
@@ -59,76 +59,76 @@ class Here:
             if isinstance(entry, Removed):
                 self._closed.pop((entry.epoch, entry.file), None)
 
-    def things(self, there: There) -> Iterator[Sequence[Iterable[Item]]]:
-        """See ``plan.step``. The stream comes first: it is small, and every full backup that is there needs it.
+    def upload_groups(self, remote: There) -> Iterator[Sequence[Iterable[Item]]]:
+        """Yield the upload groups for ``plan.step``. The binlog is first: it is small, and every full backup needs it.
 
         :raises HaError: ``offsite_ahead``, ``manifest_broken``, ``archive_unreadable``.
         """
         identity = Item.of(IDENTITY, self._whole_lines(IDENTITY))
-        if not there.has(identity):
-            # Whoever finds anything there has to see whose it is.
+        if not remote.has(identity):
+            # The identity comes first, so that a non-empty remote always shows its cluster.
             yield [[identity]]
             return
         if INDEX_PATH not in self.lost:
-            not_ahead(INDEX_PATH, len(self._text), there)
-            pieces = self._pieces(there)
-            unread = [piece for piece in pieces if not there.has(piece) and there.unread(piece)]
+            not_ahead(INDEX_PATH, len(self._text), remote)
+            pieces = self._pieces(remote)
+            unread = [piece for piece in pieces if not remote.has(piece) and remote.unread(piece)]
             if unread:
-                # Nothing is added to what may be another repository's.
+                # Verify these first: never append to an index that may belong to another repository.
                 yield [unread]
                 return
             yield [pieces]
-            yield [self._files(there)]
-        yield [self._growing(f"{FULL}/{GONE}", there)]
+            yield [self._files(remote)]
+        yield [self._growing(f"{FULL}/{GONE}", remote)]
         for full, item in self._fulls:
-            if there.has(item):
-                yield [self._growing(f"{FULL}/{manifest.proofs_of(full.name)}", there)]
+            if remote.has(item):
+                yield [self._growing(f"{FULL}/{manifest.proofs_of(full.name)}", remote)]
             elif not any(f"{FULL}/{full.name}/{file.path}" in self.lost for file in full.manifest.files):
                 yield [self._files_of(full), [item]]
 
-    def standing(self, there: There) -> Standing:
-        """What is there, for the catalogue."""
-        length, end = 0, shown(self._pieces(there), there)
+    def standing(self, remote: There) -> Standing:
+        """Return the state of the off-site copy for the catalogue."""
+        length, end = 0, shown(self._pieces(remote), remote)
         seen: list[Entry] = []
         for line, entry in zip(self._text.split(b"\n"), self._entries):
             length += len(line) + 1
             if length > end:
                 break
             seen.append(entry)
-        fulls = [full for full, item in self._fulls if there.has(item)]
-        missing = [entry for entry in self._closed.values() if not self._is_there(entry, there)]
-        behind = sum(self._waits(entry, there) for entry in missing) + len(self._fulls) - len(fulls)
+        fulls = [full for full, item in self._fulls if remote.has(item)]
+        missing = [entry for entry in self._closed.values() if not self._is_uploaded(entry, remote)]
+        behind = sum(self._must_upload_first(entry, remote) for entry in missing) + len(self._fulls) - len(fulls)
         absent = frozenset((entry.epoch, entry.stored) for entry in missing)
         return standing(self._repository.cluster, seen, fulls, absent, behind)
 
     def manifests(self) -> Mapping[str, Item]:
-        """Of each full backup that is whole here."""
+        """Return the manifest of each full backup that is complete locally."""
         return {full.name: item for full, item in self._fulls}
 
-    # --- the stream --------------------------------------------------------------------------------------------------
+    # --- the archived binlog -----------------------------------------------------------------------------------------
     @staticmethod
-    def _is_there(entry: Closed, there: There) -> bool:
-        # Its size is not asked for: to be there it was read back.
-        return there.has(Item(path_of(entry), 0, entry.stored_sha256))
+    def _is_uploaded(entry: Closed, remote: There) -> bool:
+        # The size is not needed: a file counts only after its checksum was read back.
+        return remote.has(Item(path_of(entry), 0, entry.stored_sha256))
 
-    def _waits(self, entry: Entry, there: There) -> bool:
-        """Whether it has to be copied before its line may be seen there."""
+    def _must_upload_first(self, entry: Entry, remote: There) -> bool:
+        """Return whether this entry's file must be uploaded before its index line may be."""
         if not isinstance(entry, Closed) or (entry.epoch, entry.file) not in self._closed:
             return False
         gone = (entry.epoch, entry.stored) in self._contents.absent or path_of(entry) in self.lost
-        return not gone and not self._is_there(entry, there)
+        return not gone and not self._is_uploaded(entry, remote)
 
-    def _pieces(self, there: There) -> Sequence[Item]:
+    def _pieces(self, remote: There) -> Sequence[Item]:
         end = 0
         for line, entry in zip(self._text.split(b"\n"), self._entries):
-            if self._waits(entry, there):
+            if self._must_upload_first(entry, remote):
                 break
             end += len(line) + 1
-        return growing(INDEX_PATH, self._text, there, end)
+        return growing(INDEX_PATH, self._text, remote, end)
 
-    def _files(self, there: There) -> Iterator[Item]:
+    def _files(self, remote: There) -> Iterator[Item]:
         for entry in self._closed.values():
-            if self._waits(entry, there):
+            if self._must_upload_first(entry, remote):
                 size = self._size(path_of(entry))
                 if size is not None:
                     yield Item(path_of(entry), size, entry.stored_sha256)
@@ -142,37 +142,37 @@ class Here:
         top = f"{FULL}/{full.name}"
         for file in full.manifest.files:
             if not names.inside(file.path):
-                raise HaError("manifest_broken", f"{top}: its manifest names a file {file.path[:100]!r}")
+                raise HaError("manifest_broken", f"{top}: its manifest lists an invalid path {file.path[:100]!r}")
             yield Item(f"{top}/{file.path}", file.size, file.sha256)
-        empty = sorted(self._empty(self._path(top)))
+        empty = sorted(self._empty_directories(self._path(top)))
         if empty:
             yield Item.of(f"{top}/{names.DIRECTORIES}", json.dumps(empty).encode())
 
     @staticmethod
-    def _empty(top: str) -> Iterator[str]:
-        """Directories that hold nothing. A remote keeps files alone, and no server drops a schema that has none."""
-        for place, directories, files in os.walk(top):
+    def _empty_directories(top: str) -> Iterator[str]:
+        """Yield the empty directories. A remote stores only files, and mysqld cannot drop a schema without one."""
+        for parent, directories, files in os.walk(top):
             if not directories and not files:
-                yield os.path.relpath(place, top)
+                yield os.path.relpath(parent, top)
 
     # --- files -------------------------------------------------------------------------------------------------------
     def _path(self, path: str) -> str:
         return os.path.join(self._repository.directory, path)
 
     def _size(self, path: str) -> Optional[int]:
-        """None: retention was faster, or custody not yet: then it is its writer's alone."""
+        """Return a file's size; None if retention removed it, or it is unreadable until the ownership transfer."""
         try:
             return os.stat(self._path(path)).st_size if os.access(self._path(path), os.R_OK) else None
         except FileNotFoundError:
             return None
 
-    def _growing(self, path: str, there: There) -> Iterator[Item]:
+    def _growing(self, path: str, remote: There) -> Iterator[Item]:
         text = self._whole_lines(path)
-        not_ahead(path, len(text), there)
-        yield from growing(path, text, there)
+        not_ahead(path, len(text), remote)
+        yield from growing(path, text, remote)
 
     def _whole_lines(self, path: str) -> bytes:
-        """What a file holds but for a last line that is being written; nothing where it is not there."""
+        """Return a file's content without an incomplete last line; b"" if it does not exist."""
         try:
             with open(self._path(path), "rb") as file:
                 text = file.read()

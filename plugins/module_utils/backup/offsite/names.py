@@ -1,13 +1,12 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What lies off-site, by name. Pure.
+"""File names in the off-site copy. Pure.
 
-repository.json                         whose it is
-stream/, full/                          files, under the names that they have in the repository
-full/NAME/directories.json              those of a full backup that hold no file
-lines/FILE/000000000000-000000004711    a file that grows, in pieces: which of its bytes each one is
+repository.json                         identifies the cluster
+stream/, full/                          files, under the same names as in the repository
+full/NAME/directories.json              the empty directories of a full backup
+lines/FILE/000000000000-000000004711    a segment of an append-only file, named by its byte range
 
-Nothing is written twice under one name. Where what lies there is not right, it is copied once more, with ``~2`` at the
-end of its name, and so on.
+No name is written twice. If a remote file is wrong, it is uploaded again with the suffix ``~2``, and so on.
 """
 
 from __future__ import annotations
@@ -18,8 +17,8 @@ from typing import Collection, Iterator, Optional
 LINES = "lines"
 DIRECTORIES = "directories.json"
 MOST = 9
-"""So often something is copied."""
-_PIECE = re.compile(r"(\d{12})-(\d{12})(?:~[2-9])?")
+"""Maximum number of uploads of one file."""
+_SEGMENT = re.compile(r"(\d{12})-(\d{12})(?:~[2-9])?")
 
 
 def _possible(path: str) -> Iterator[str]:
@@ -27,28 +26,28 @@ def _possible(path: str) -> Iterator[str]:
     yield from (f"{path}~{number}" for number in range(2, MOST + 1))
 
 
-def copies(path: str, there: Collection[str]) -> tuple[str, ...]:
-    """The names under which it may lie there, the newest first."""
-    return tuple(name for name in _possible(path) if name in there)[::-1]
+def copies(path: str, listed: Collection[str]) -> tuple[str, ...]:
+    """Return the remote names of the copies of a file, newest first."""
+    return tuple(name for name in _possible(path) if name in listed)[::-1]
 
 
-def free(path: str, there: Collection[str]) -> str:
-    """The next name that nothing has; empty: it was copied too often."""
-    return next((name for name in _possible(path) if name not in there), "")
+def free(path: str, listed: Collection[str]) -> str:
+    """Return the next unused name, or "" if the file was uploaded too often."""
+    return next((name for name in _possible(path) if name not in listed), "")
 
 
 def piece(path: str, begin: int, end: int) -> str:
-    """Of a file that grows."""
+    """Return the name of a segment of an append-only file."""
     return f"{LINES}/{path}/{begin:012}-{end:012}"
 
 
 def piece_of(name: str) -> Optional[tuple[str, int, int]]:
-    """Of which file a name is a piece, and which one; None: of none."""
+    """Return the file and byte range of a segment, or None if the name is not a segment's."""
     path, _slash, span = name.partition(f"{LINES}/")[2].rpartition("/")
-    match = _PIECE.fullmatch(span) if name.startswith(f"{LINES}/") else None
+    match = _SEGMENT.fullmatch(span) if name.startswith(f"{LINES}/") else None
     return (path, int(match[1]), int(match[2])) if match else None
 
 
 def inside(path: str) -> bool:
-    """Whether a path that somebody wrote stays below the directory that it is said of."""
+    """Return whether an untrusted relative path stays inside its directory."""
     return all(part not in ("", ".", "..") for part in path.split("/")) and not re.search(r"[\0\n\r]", path)

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What is copied off-site next, and what is there whole. Pure.
+"""Plan the next off-site upload, and work out what is complete on the remote. Pure.
 
-What has to be there comes in stages, each of which may be seen only when those before it are there: a manifest after
-its files, a line of the index after the file that it names. Something is there once it was read back, and its digest
-was the right one.
+Files are uploaded in stages, and a stage may appear on the remote only after the earlier ones: a manifest after its
+files, an index line after the file that it lists. A file counts as uploaded once it has been read back with the right
+checksum.
 """
 
 from __future__ import annotations
@@ -23,12 +23,12 @@ from . import names
 
 STEP_SIZE = 4 << 30
 STEP_ITEMS = 1000
-"""So much is copied before it is looked what is new: a file of the stream never waits for a whole full backup."""
+"""Limits of one batch. New files are checked for between batches, so a binlog file never waits for a full backup."""
 
 
 @dataclasses.dataclass(frozen=True)
 class Item:
-    """Something that has to be there. ``text``: what it says; None: a file of the repository at ``path``."""
+    """A file that must be on the remote. ``text``: its content; None for the repository's file at ``path``."""
 
     path: str
     size: int
@@ -41,7 +41,7 @@ class Item:
 
 
 class There:
-    """What is known of the other side, by name: ``listed`` the sizes, ``read`` the digests of what was read back."""
+    """The known state of the remote, by name: ``listed`` has sizes, ``read`` the checksums that were read back."""
 
     def __init__(self, listed: Mapping[str, int], read: Mapping[str, str]) -> None:
         self.listed: dict[str, int] = {}
@@ -59,12 +59,12 @@ class There:
             ends[begin] = max(end, ends.get(begin, 0))
 
     def end_of(self, path: str, begin: int) -> int:
-        """Where the piece of a file that grows ends that begins there; 0: there is none."""
+        """Return the end of the segment of an append-only file that starts at ``begin``; 0 if there is none."""
         end = self._pieces.get(path, {}).get(begin, 0)
         return end if end > begin else 0
 
     def where(self, item: Item) -> str:
-        """The name under which it lies there whole; or empty."""
+        """Return the remote name of a verified copy of the item, or ""."""
         found = names.copies(item.path, self.listed)
         return next((name for name in found if self.read.get(name) == item.sha256), "")
 
@@ -72,37 +72,37 @@ class There:
         return bool(self.where(item))
 
     def unread(self, item: Item) -> str:
-        """A name under which it may be, and nobody has looked; or empty."""
+        """Return the remote name of a possible copy that has not been read back yet, or ""."""
         found = names.copies(item.path, self.listed)
         return next((name for name in found if name not in self.read and self.listed[name] == item.size), "")
 
 
 @dataclasses.dataclass(frozen=True)
 class Step:
-    """By name: what is to be read back, and of that, what has to be copied before."""
+    """One batch, by remote name: ``items`` are read back, and ``new`` are those that are uploaded first."""
 
     items: Mapping[str, Item]
     new: frozenset[str]
 
 
-def step(things: Iterable[Iterable[Iterable[Item]]], there: There) -> Optional[Step]:
-    """As much as is copied at once; None: everything is there.
+def step(groups: Iterable[Iterable[Iterable[Item]]], remote: There) -> Optional[Step]:
+    """Return the next batch, or None if everything is on the remote.
 
-    :param things: what matters most comes first. Each comes in stages; one is begun when those before it are there.
+    :param groups: in order of priority. Each has stages, and a stage starts when the earlier ones are on the remote.
     :raises HaError: ``offsite_never_right``.
     """
     found: dict[str, Item] = {}
     new: set[str] = set()
     size = 0
-    for thing in things:
-        for stage in thing:
-            lacking = [item for item in stage if not there.has(item)]
+    for group in groups:
+        for stage in group:
+            lacking = [item for item in stage if not remote.has(item)]
             for item in lacking:
                 if found and (size + item.size > STEP_SIZE or len(found) == STEP_ITEMS):
                     return Step(found, frozenset(new))
-                name = there.unread(item)
+                name = remote.unread(item)
                 if not name:
-                    name = _new_name(item, there)
+                    name = _new_name(item, remote)
                     new.add(name)
                 found[name] = item
                 size += item.size
@@ -111,25 +111,25 @@ def step(things: Iterable[Iterable[Iterable[Item]]], there: There) -> Optional[S
     return Step(found, frozenset(new)) if found else None
 
 
-def _new_name(item: Item, there: There) -> str:
-    name = names.free(item.path, there.listed)
+def _new_name(item: Item, remote: There) -> str:
+    name = names.free(item.path, remote.listed)
     if not name:
         raise HaError(
             "offsite_never_right",
-            f"{item.path} was copied {names.MOST} times, and is never there as it is here",
+            f"{item.path} was uploaded {names.MOST} times, and no remote copy has the right checksum",
             evidence={"file": item.path},
-            next_step="Look at the remote, and at the way to it: it does not keep what it is given.",
+            next_step="Check the remote and the network path to it: uploads are being corrupted.",
         )
     return name
 
 
-def growing(path: str, text: bytes, there: There, end_of_new: Optional[int] = None) -> tuple[Item, ...]:
-    """A file that grows: the pieces that are there, and what it has grown by since.
+def growing(path: str, text: bytes, remote: There, end_of_new: Optional[int] = None) -> tuple[Item, ...]:
+    """Return the segments of an append-only file: those on the remote, and a new one for the rest.
 
-    :param text: whole lines, from its beginning. ``end_of_new``: of these, so much may be seen there.
+    :param text: its complete lines from the start. ``end_of_new``: the offset up to which it may be uploaded.
     """
     found, at = [], 0
-    while at < (end := there.end_of(path, at)) <= len(text):
+    while at < (end := remote.end_of(path, at)) <= len(text):
         found.append(Item.of(names.piece(path, at, end), text[at:end]))
         at = end
     upto = len(text) if end_of_new is None else end_of_new
@@ -138,45 +138,47 @@ def growing(path: str, text: bytes, there: There, end_of_new: Optional[int] = No
     return tuple(found)
 
 
-def not_ahead(path: str, size: int, there: There) -> None:
-    """
-    :param size: of a file that grows, as it is here.
+def not_ahead(path: str, size: int, remote: There) -> None:
+    """Check that the remote copy of an append-only file is not longer than the local file.
+
+    :param size: the local size.
     :raises HaError: ``offsite_ahead``.
     """
     end = 0
-    while further := there.end_of(path, end):
+    while further := remote.end_of(path, end):
         end = further
     if end > size:
         raise HaError(
             "offsite_ahead",
-            f"the copy of {path} is longer than the file here: {end} bytes, and {size}",
+            f"the off-site copy of {path} is longer than the local file: {end} bytes against {size}",
             evidence={"file": path, "there": end, "here": size},
-            next_step="Another host copies to the same place, or this repository is older than the copy. Bring the "
-            "copy back into an empty directory, or name another path for this one.",
+            next_step="Another host copies to the same remote path, or this repository is older than the copy. "
+            "Download the copy into an empty directory, or use another remote path for this repository.",
         )
 
 
 def chained(text: bytes, before: Optional[str] = None) -> bool:
-    """Whether these are lines of an index that follow each other, and the one before them."""
+    """Return whether the text is a valid chain of index lines that follows the line with checksum ``before``."""
     lines = text.decode("utf-8", "replace").split("\n")
     try:
-        said = [json.loads(line)["before"] for line in lines[:-1]]
+        recorded = [json.loads(line)["before"] for line in lines[:-1]]
     except (ValueError, TypeError, KeyError):
         return False
-    digests = [said[0] if before is None and said else before, *map(index.digest, lines)]
-    return bool(said) and not lines[-1] and said == digests[: len(said)]
+    digests = [recorded[0] if before is None and recorded else before, *map(index.digest, lines)]
+    return bool(recorded) and not lines[-1] and recorded == digests[: len(recorded)]
 
 
-def shown(pieces: Iterable[Item], there: There) -> int:
-    """How many bytes of a file that grows are there whole, from its beginning on."""
-    return sum(piece.size for piece in itertools.takewhile(there.has, pieces))
+def shown(pieces: Iterable[Item], remote: There) -> int:
+    """Return how many leading bytes of an append-only file are verified on the remote."""
+    return sum(piece.size for piece in itertools.takewhile(remote.has, pieces))
 
 
 @dataclasses.dataclass(frozen=True)
 class Standing:
-    """``through``: up to when everything can be restored from there alone, seconds since the epoch; 0: nothing can.
+    """The state of the off-site copy.
 
-    ``behind``: so many files of the stream and full backups are here, and not there.
+    ``through``: the latest Unix time that can be restored from it alone; 0 if none. ``behind``: the number of binlog
+    files and full backups that are not off-site yet.
     """
 
     through: float
@@ -186,9 +188,10 @@ class Standing:
 def standing(
     cluster: str, entries: Sequence[Entry], fulls: Sequence[Full], missing: frozenset[tuple[str, str]], behind: int
 ) -> Standing:
-    """
-    :param entries: what the index says there; ``fulls``: the full backups that are there.
-    :param missing: files that it names and that are not there, as (epoch, stored name).
+    """Compute the state of the off-site copy.
+
+    :param entries: the remote's index; ``fulls``: the remote's full backups.
+    :param missing: files that the index lists but the remote lacks, as (epoch, stored name).
     """
     contents = Contents(cluster, live(entries), tuple(fulls), absent=missing)
     ends = [reach.span.end for reach in reaches(contents, Stream(contents)).values()]

@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What a host knows of its off-site copies, in ``offsite/`` of the repository.
+"""The local record of the off-site copy, in the repository's ``offsite/`` directory.
 
-lock              one process copies, or brings back
-read.jsonl        what was read back there: a line for each file, with its digest and when that was
-status.json       what is there, for the catalogue
+lock              held by the one process that uploads or downloads
+read.jsonl        one line per file that was read back, with its checksum and the time
+status.json       the state of the remote, for the catalogue
 
-All of it can be lost: then everything that is there is read back once more.
+Losing these files is harmless: every remote file is then read back again.
 """
 
 from __future__ import annotations
@@ -23,9 +23,9 @@ READ = "read.jsonl"
 
 
 class Record:
-    """Digests by name. For who has the lock.
+    """The checksums that were read back, by remote name. The caller must hold the lock.
 
-    ``whole_at``: when everything was there, as the last run knew it.
+    ``whole_at``: when the off-site copy was last complete, according to the previous run.
     """
 
     def __init__(self, repository: Repository) -> None:
@@ -36,27 +36,27 @@ class Record:
         if os.path.exists(path):
             for line in durable_file.whole_lines(os.open(path, os.O_RDONLY | os.O_CLOEXEC)):
                 self._lines += 1
-                self._take(line)
+                self._load_line(line)
         self._file = durable_file.DurableFile.open(path, mode=0o640)
         self.whole_at: Optional[float] = None
-        told = os.path.join(self._directory, STATUS)
-        with contextlib.suppress(FileNotFoundError, ValueError, TypeError, KeyError), open(told, "rb") as file:
+        status_path = os.path.join(self._directory, STATUS)
+        with contextlib.suppress(FileNotFoundError, ValueError, TypeError, KeyError), open(status_path, "rb") as file:
             self.whole_at = json.load(file)["whole_at"]
 
-    def _take(self, line: str) -> None:
+    def _load_line(self, line: str) -> None:
         try:
             found = json.loads(line)
             self._read[str(found["name"])] = str(found["sha256"]), float(found["at"])
         except (ValueError, TypeError, KeyError):
-            return  # whoever is not in it is read back again
+            return  # a file without a valid line is read back again
 
     @property
     def read(self) -> dict[str, str]:
         return {name: digest for name, (digest, _at) in self._read.items()}
 
-    def known(self, there: Mapping[str, int]) -> dict[str, str]:
-        """The digests of what is there. The rest is forgotten."""
-        self._read = {name: each for name, each in self._read.items() if name in there}
+    def known(self, listed: Mapping[str, int]) -> dict[str, str]:
+        """Return the checksums of the files on the remote, and forget the others."""
+        self._read = {name: each for name, each in self._read.items() if name in listed}
         if self._lines > 2 * len(self._read):
             self._file.close()
             text = "".join(_line(name, *each) for name, each in self._read.items())
@@ -65,21 +65,21 @@ class Record:
         return self.read
 
     def before(self, moment: float) -> list[str]:
-        """What was last read back before then, the oldest first."""
+        """Return the files that were last read back before ``moment``, oldest first."""
         return sorted((name for name, (_digest, at) in self._read.items() if at < moment), key=self.at)
 
     def add(self, digests: Mapping[str, str], at: float) -> None:
-        """:raises OSError: none of them is in it."""
+        """:raises OSError: none of the checksums was recorded."""
         self._file.append("".join(_line(name, digest, at) for name, digest in digests.items()))
         self._read.update({name: (digest, at) for name, digest in digests.items()})
         self._lines += len(digests)
 
     def at(self, name: str) -> float:
-        """When it was last read back."""
+        """Return when a file was last read back."""
         return self._read[name][1]
 
-    def say(self, status: Mapping[str, Any]) -> None:
-        """For the catalogue."""
+    def write_status(self, status: Mapping[str, Any]) -> None:
+        """Write the status for the catalogue."""
         path = os.path.join(self._directory, STATUS)
         durable_file.replace(path, json.dumps(status) + "\n", mode=0o640).close()
 

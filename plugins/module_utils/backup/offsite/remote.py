@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The other side, by the program ``rclone``: whatever it has a backend for.
+"""Access to the off-site storage through ``rclone``, with any of its backends.
 
-How to reach it and as whom stands in rclone's own configuration file, which is named by its path: no secret is in an
-argument or in the environment. Nothing here deletes, and nothing writes over what is there.
+The address and credentials are in rclone's configuration file, which is passed by path, so no secret appears in an
+argument or in the environment. Nothing here deletes or overwrites a remote file.
 """
 
 from __future__ import annotations
@@ -18,43 +18,43 @@ from ...errors import HaError
 from ..programs import dies_with_us, environment
 
 _NOT_FOUND = 3
-"""How rclone ends where there is no such directory."""
-_PIECE = 1 << 20
-_NEVER_OVER = ("--immutable", "--size-only", "--no-update-modtime")
-"""What is there with this size stays as it is, and of another size it is an error."""
-_SOON = ("--low-level-retries=2", "--contimeout=10s")
-"""For the first question of a run. Of an S3 store that is not there rclone would say nothing for many minutes."""
+"""rclone's exit status for a missing directory."""
+_CHUNK = 1 << 20
+_NEVER_OVERWRITE = ("--immutable", "--size-only", "--no-update-modtime")
+"""An existing file of the same size is left alone; one of another size is an error."""
+_FAIL_FAST = ("--low-level-retries=2", "--contimeout=10s")
+"""For the first request of a run. Otherwise rclone retries an unreachable S3 store silently for many minutes."""
 _SHA256 = re.compile(r"([0-9a-f]{64})  (.+)")
-_LOOK = "See what rclone says. Run it again: it goes on where it stopped."
+_RETRY_HINT = "Fix the error that rclone reports and run it again: it resumes where it stopped."
 
 
 class Remote(Protocol):
-    """Names are paths below one place there."""
+    """Off-site storage. Names are paths below one remote directory."""
 
     def listing(self) -> dict[str, int]:
-        """The size of each file; nothing where the place is empty, or not there yet."""
+        """Return the size of each file; empty if the directory is empty or does not exist yet."""
 
     def put(self, directory: str) -> None:
-        """Copy what is in a directory here, through its links; nothing that is there changes."""
+        """Upload a local directory, following its symlinks. Existing remote files are not changed."""
 
     def digests(self, names: Sequence[str]) -> dict[str, str]:
-        """The SHA-256 of what lies there, as far as it can be read."""
+        """Return the SHA-256 of those remote files that can be read."""
 
     def get(self, names: Sequence[str], directory: str) -> None:
-        """Copy files into a directory here."""
+        """Download files into a local directory."""
 
     def read(self, name: str, begin: int = 0) -> Iterator[bytes]:
-        """A file's bytes from one on."""
+        """Yield a file's bytes from offset ``begin``."""
 
 
 class Rclone:
-    """A place of a remote that is in rclone's configuration file.
+    """A path on a remote that is defined in rclone's configuration file.
 
-    :param place: ``remote:path``. ``transfers``: so many at a time. ``bandwidth``: MiB a second at most, 0: no limit.
+    :param place: ``remote:path``. ``transfers``: parallel transfers. ``bandwidth``: limit in MiB/s; 0: no limit.
     """
 
     def __init__(self, program: str, config: str, place: str, *, transfers: int = 8, bandwidth: int = 0) -> None:
-        # To newer releases the reason why they give up is a notice.
+        # Newer releases log the reason for a fatal error at level NOTICE.
         self.command = [program, f"--config={config}", "--log-level=NOTICE", f"--transfers={transfers}"]
         self.command += [f"--bwlimit={bandwidth}M"] if bandwidth else []
         self._place = place
@@ -64,22 +64,24 @@ class Rclone:
         return f"{self._place}{'' if self._place.endswith((':', '/')) else '/'}{name}"
 
     def listing(self) -> dict[str, int]:
-        """:raises HaError: ``offsite_failed``, ``rclone_missing``; so do the others."""
-        said = self._run("lsf", self._place, "--recursive", "--files-only", "--format=sp", *_SOON, fine=(0, _NOT_FOUND))
-        found = (line.partition(";") for line in said.split("\n") if line)
+        """:raises HaError: ``offsite_failed``, ``rclone_missing``, like the other methods."""
+        output = self._run(
+            "lsf", self._place, "--recursive", "--files-only", "--format=sp", *_FAIL_FAST, ok_codes=(0, _NOT_FOUND)
+        )
+        found = (line.partition(";") for line in output.split("\n") if line)
         return {name: int(size) for size, _separator, name in found}
 
     def put(self, directory: str) -> None:
-        self._run("copy", directory, self._place, "--copy-links", "--no-traverse", *_NEVER_OVER)
+        self._run("copy", directory, self._place, "--copy-links", "--no-traverse", *_NEVER_OVERWRITE)
 
     def digests(self, names: Sequence[str]) -> dict[str, str]:
-        """Where the remote does not know them itself, everything is read back."""
+        """Return the SHA-256 of remote files, downloading them if the backend cannot supply it."""
         if self._hashes is None:
             features = json.loads(self._run("backend", "features", self._place))
             self._hashes = frozenset(features.get("Hashes") or ())
         how = [] if "sha256" in self._hashes else ["--download"]
-        said = self._run("hashsum", "sha256", self._place, *how, given=names)
-        matches = (_SHA256.fullmatch(line) for line in said.split("\n"))
+        output = self._run("hashsum", "sha256", self._place, *how, given=names)
+        matches = (_SHA256.fullmatch(line) for line in output.split("\n"))
         return {match[2]: match[1] for match in matches if match}
 
     def get(self, names: Sequence[str], directory: str) -> None:
@@ -92,7 +94,7 @@ class Rclone:
             try:
                 if process.stdout is None:
                     raise AssertionError("its output is a pipe")
-                yield from iter(lambda: process.stdout.read(_PIECE), b"")  # type: ignore[union-attr]
+                yield from iter(lambda: process.stdout.read(_CHUNK), b"")  # type: ignore[union-attr]
                 if process.wait():
                     errors.seek(0)
                     raise _failed(arguments, errors.read())
@@ -114,26 +116,26 @@ class Rclone:
             raise HaError(
                 "rclone_missing",
                 f"{self.command[0]}: {error.strerror}",
-                next_step="Install the package rclone, or say in the configuration where the program is.",
+                next_step="Install the package rclone, or set rclone to its path in the configuration file.",
             ) from error
 
-    def _run(self, *arguments: str, given: Sequence[str] = (), fine: Sequence[int] = (0,)) -> str:
-        """:param given: names of files: only these are meant."""
+    def _run(self, *arguments: str, given: Sequence[str] = (), ok_codes: Sequence[int] = (0,)) -> str:
+        """:param given: restrict the command to these file names."""
         listed = ["--files-from-raw=-"] if given else []
         process = self._start([*arguments, *listed], subprocess.PIPE, subprocess.PIPE if given else subprocess.DEVNULL)
         try:
             out, errors = process.communicate("".join(f"{name}\n" for name in given).encode() if given else None)
         finally:
             process.kill()
-        if process.returncode not in fine:
+        if process.returncode not in ok_codes:
             raise _failed(arguments, errors)
         return os.fsdecode(out)
 
 
-def _failed(arguments: Sequence[str], said: bytes) -> HaError:
-    # Each message begins with its time, and how bad it is. The last one sums up.
-    messages = re.split(r"^[\d/]{10} [\d:]{8} (?:[A-Z]+ *: )?", said.decode("utf-8", "replace"), flags=re.MULTILINE)
-    last = " ".join(messages[-1].split()) or "it said nothing"
-    # Whoever wrote a login into an address did not mean it to be read.
+def _failed(arguments: Sequence[str], output: bytes) -> HaError:
+    # Each message starts with a timestamp and a level. The last one is the summary.
+    messages = re.split(r"^[\d/]{10} [\d:]{8} (?:[A-Z]+ *: )?", output.decode("utf-8", "replace"), flags=re.MULTILINE)
+    last = " ".join(messages[-1].split()) or "no error output"
+    # Remove credentials that are embedded in a URL.
     last = re.sub(r"://[^/@\s]+@", "://", last)[:500]
-    return HaError("offsite_failed", f"rclone: {last}", evidence={"command": arguments[0]}, next_step=_LOOK)
+    return HaError("offsite_failed", f"rclone: {last}", evidence={"command": arguments[0]}, next_step=_RETRY_HINT)

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What the stream keeps in a repository. For one thread, and for one process: see ``Repository.writing``.
+"""The archived binlog in a repository. For one thread of one process: see ``Repository.writing``.
 
-A file of the source becomes ours in this order, and whatever stops us in between, the next start goes on: its bytes are
-on disk, it has its final name, the index names it with its digest.
+A file is archived in three steps: its bytes are synced, it gets its final name, and the index lists it with its
+checksum. After an interruption at any point, the next start resumes.
 """
 
 from __future__ import annotations
@@ -30,18 +30,19 @@ INDEX, STATUS = "index.jsonl", "status.json"
 
 
 class Archive:
-    """The incremental half of a repository.
+    """The archived binlog: the incremental part of a repository.
 
-    :param durable: the transactions that are on disk here, and those that were before the first file.
+    :param durable: the transactions that are on disk, plus those that precede the first file.
     """
 
-    def __init__(self, repository: Repository, sealing: Sealing = AS_IT_IS) -> None:
-        """
-        :param sealing: what is done to the files. The one that is being received is encrypted, too, and not compressed.
-        :raises HaError: ``index_broken``, ``archive_unwritable``; and those of ``stored``.
+    def __init__(self, repository: Repository, codec: Sealing = AS_IT_IS) -> None:
+        """Open the archive and recover its unfinished files.
+
+        :param codec: compression and encryption. The file that is being received is encrypted but not compressed.
+        :raises HaError: ``index_broken``, ``archive_unwritable``, and those of reading a stored file.
         """
         self._repository = repository
-        self._sealing = sealing
+        self._codec = codec
         self._part: Optional[Part] = None
         self._epoch: Optional[Epoch] = None
         self._last: Optional[Closed] = None
@@ -49,24 +50,24 @@ class Archive:
         self._finishing: list[futures.Future[None]] = []
         self.durable = EMPTY
         self.durable_at = 0
-        """When the last of them was committed, in microseconds since the epoch."""
+        """Commit time of the last durable transaction, in microseconds since the epoch."""
         with _writing(repository.stream):
             path = os.path.join(repository.stream, INDEX)
             lines = []
             with contextlib.suppress(FileNotFoundError):
                 lines = list(durable_file.whole_lines(os.open(path, os.O_RDONLY | os.O_CLOEXEC)))
         for entry in index.entries(lines):
-            self._take(entry)
+            self._apply_entry(entry)
         self._recover()
 
-    def _take(self, entry: Entry) -> None:
+    def _apply_entry(self, entry: Entry) -> None:
         if isinstance(entry, Epoch):
             self._epoch, self._last = entry, None
             if entry.reason == RESET:
-                # Its transactions have the names of others, which we have.
+                # After a reset, the source reuses GTIDs of transactions that are already archived.
                 self.durable = EMPTY
-            # Nobody can give us what is missing: nothing is to be looked for behind it again. Of what only the dead
-            # primary had, the names may be given again.
+            # No server can supply the missing transactions, so never ask for them again. The GTIDs of an old primary's
+            # unacknowledged transactions may be reused.
             self.durable = (self.durable - entry.alone) | entry.missing
         elif isinstance(entry, Closed):
             self._last = entry
@@ -74,7 +75,7 @@ class Archive:
             self.durable_at = entry.last or self.durable_at
 
     def _recover(self) -> None:
-        """Take up the files that were not closed. All but the newest have nothing more to come."""
+        """Reopen the files that were not closed. All but the newest are complete."""
         if self._epoch is None:
             return
         directory, last = self._directory(), self._last
@@ -83,7 +84,7 @@ class Archive:
         for number, file in enumerate(sorted(names, key=natural), 1):
             part = self._open(file)
             if last is not None and last.file == file:
-                # Its line is in the index: only its old form had not gone yet.
+                # The file is already in the index; only its partial file had not been deleted yet.
                 self._part = None
                 part.close()
                 with _writing(part.path):
@@ -94,11 +95,11 @@ class Archive:
     def _open(self, file: str) -> Part:
         directory = self._directory()
         with _writing(directory):
-            self._part = part = Part(directory, file, self._sealing.key)
+            self._part = part = Part(directory, file, self._codec.key)
             durable_file.sync_directory(directory)
         if part.contents.previous is not None:
             part.contents.previous |= self._unlogged
-        # What it holds was read from the disk's cache: it counts once it is on the disk.
+        # Its content was read from the page cache, and counts as durable only after a sync.
         self._sync(part)
         self.durable |= (part.contents.previous or EMPTY) | part.contents.gtids
         self.durable_at = part.contents.last or self.durable_at
@@ -113,12 +114,12 @@ class Archive:
 
     @property
     def held_before(self) -> Optional[GtidSet]:
-        """What the source's log held before the file that is being received; None: not known yet."""
+        """Return the Previous_gtids of the file that is being received; None if not known yet."""
         return self._part.contents.previous if self._part is not None else None
 
     @property
     def has(self) -> GtidSet:
-        """Every transaction that the source need not send again."""
+        """Return the transactions that the source need not send again."""
         return self.durable | (self.held_before or EMPTY)
 
     @property
@@ -127,7 +128,7 @@ class Archive:
 
     @property
     def known(self) -> Known:
-        """Where we are."""
+        """Return the archiver's current position."""
         if self._epoch is None:
             return Known()
         if self._part is not None:
@@ -135,20 +136,20 @@ class Archive:
             return Known(self._epoch.server_uuid, part.file, part.size, part.contents.begins, False, self.durable)
         if self._last is not None:
             return Known(self._epoch.server_uuid, self._last.file, self._last.size, 0, True, self.durable)
-        # What nobody can give us is not missed a second time.
+        # Do not report unrecoverable transactions as missing a second time.
         return Known(self._epoch.server_uuid, had=self.durable | self._epoch.missing)
 
-    def go(self, decision: Union[GoOn, Begin], server_uuid: str, version: str) -> int:
-        """Be ready for what the source sends. :returns: the position to ask for.
+    def prepare(self, decision: Union[GoOn, Begin], server_uuid: str, version: str) -> int:
+        """Prepare for what the source will send, and return the position to request.
 
         :raises HaError: ``archive_unwritable``.
         """
         part = self._part
         if part is not None and isinstance(decision, GoOn) and part.file == decision.file:
-            part.ask_again(decision.position)
+            part.expect_resend(decision.position)
             return decision.position
         if part is not None:
-            # Nothing more comes for it, so half a transaction stays half a one.
+            # Nothing more will arrive for this file, so discard an incomplete last transaction.
             self._reopen(part)
         if isinstance(decision, GoOn):
             return decision.position
@@ -164,21 +165,21 @@ class Archive:
             decision.alone,
             decision.unlogged,
         )
-        self._settle(all_of_it=True)
+        self._collect_finalized(wait=True)
         with _writing(self._repository.stream):
             make_directory(os.path.join(self._repository.stream, epoch.name))
         self._write(epoch)
-        self._take(epoch)
+        self._apply_entry(epoch)
         return 4
 
     def _write(self, entry: Entry) -> None:
         index_file.append(self._repository, [entry])
 
-    # --- the copier's keeper -----------------------------------------------------------------------------------------
+    # --- the copier's sink -------------------------------------------------------------------------------------------
     def begin(self, file: str) -> int:
-        """The source goes on with this file.
+        """Continue with this file of the source, and return the position in it.
 
-        :raises HaError: ``stream_diverged``: it has begun its log anew. A file that is closed is never written over.
+        :raises HaError: ``stream_diverged``: the source has reset its binlog. A closed file is never overwritten.
         """
         part = self._part
         if part is not None and part.file == file:
@@ -188,21 +189,22 @@ class Archive:
         if self._last is not None and natural(file) <= natural(self._last.file):
             raise HaError(
                 "stream_diverged",
-                f"the source goes on with {file} after {self._last.file}",
+                f"the source continues with {file} after {self._last.file}",
                 evidence={"file": file, "after": self._last.file},
-                next_step="Nothing is lost: what we have is kept, and the source's log goes into a new epoch.",
+                next_step="Nothing is lost: the archive is kept, and the source's binlog starts a new epoch.",
             )
         return self._open(file).position
 
     def write(self, data: Union[bytearray, memoryview]) -> None:
         if self._part is None:
-            raise AssertionError("bytes of no file")
+            raise AssertionError("no file is open")
         with _writing(self._part.path):
             self._part.write(data)
 
     def previous(self, gtids: GtidSet) -> None:
-        """
-        :raises HaError: ``stream_diverged``: the source has begun its log anew meanwhile.
+        """Record the Previous_gtids of the open file.
+
+        :raises HaError: ``stream_diverged``: the source has reset its binlog meanwhile.
         """
         part, last = self._part, self._last
         if part is None:
@@ -217,7 +219,7 @@ class Archive:
                 "stream_diverged",
                 f"{part.file} of the source does not begin where {last.file} ended",
                 evidence={"file": part.file, "after": last.file},
-                next_step="Nothing is lost: what we have is kept, and the source's log goes into a new epoch.",
+                next_step="Nothing is lost: the archive is kept, and the source's binlog starts a new epoch.",
             )
         part.contents.previous = gtids
 
@@ -226,7 +228,7 @@ class Archive:
             self._part.transaction(gtid, begins)
 
     def end(self) -> None:
-        """The source has nothing more in this file: it gets its name, and its line in the index."""
+        """Finish the open file: give it its final name and its index entry."""
         part, self._part = self._part, None
         if part is None:
             return
@@ -234,31 +236,31 @@ class Archive:
         with _writing(part.path):
             digest = part.digest()
             part.close()
-        found, stored_as = part.contents, part.file + stored.endings(self._sealing)
-        about = (found.previous or EMPTY, found.gtids, found.transactions, found.first, found.last)
-        closed = Closed(self.epoch, part.file, stored_as, part.size, digest, digest, *about)
+        found, stored_as = part.contents, part.file + stored.endings(self._codec)
+        summary = (found.previous or EMPTY, found.gtids, found.transactions, found.first, found.last)
+        closed = Closed(self.epoch, part.file, stored_as, part.size, digest, digest, *summary)
         self._last = closed
         if stored_as == part.file and part.path.endswith(ENDING):
             with _writing(part.path):
-                _name(part.path, os.path.join(self._directory(), stored_as))
+                _publish(part.path, os.path.join(self._directory(), stored_as))
             self._write(closed)
             return
-        # It takes its time, and the stream does not wait.
+        # Compression and encryption are slow, so they run without blocking the archiver.
         if self._finisher is None:
             self._finisher = futures.ThreadPoolExecutor(1, "finisher")
-        self._finishing.append(self._finisher.submit(self._seal, part.path, closed, self._directory()))
+        self._finishing.append(self._finisher.submit(self._finalize, part.path, closed, self._directory()))
 
-    def _seal(self, path: str, closed: Closed, directory: str) -> None:
-        """Runs in a thread of its own, one file after the other."""
+    def _finalize(self, path: str, closed: Closed, directory: str) -> None:
+        """Compress and encrypt a finished file. Runs in a separate thread, one file at a time."""
         final = os.path.join(directory, closed.stored)
         with _writing(final):
             with contextlib.suppress(FileNotFoundError):
                 os.unlink(f"{final}.new")
             handle = os.open(f"{final}.new", os.O_RDWR | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o640)
             try:
-                writer = stored.Writer(handle, self._sealing)
-                for piece in stored.pieces(path, self._sealing.key):
-                    writer.write(piece)
+                writer = stored.Writer(handle, self._codec)
+                for chunk in stored.pieces(path, self._codec.key):
+                    writer.write(chunk)
                 writer.close()
                 os.fsync(handle)
             finally:
@@ -266,27 +268,27 @@ class Archive:
             if writer.sha256 != closed.sha256:
                 raise HaError(
                     "archive_damaged",
-                    f"{path} is not what was written there",
+                    f"{path} does not match the checksum of what was written to it",
                     evidence={"file": path},
-                    next_step="Look at the backup host's disk and memory.",
+                    next_step="Check the backup host's disk and memory.",
                 )
-            _name(f"{final}.new", final)
+            _publish(f"{final}.new", final)
             self._write(dataclasses.replace(closed, stored_sha256=writer.stored_sha256))
             os.unlink(path)
 
-    def _settle(self, *, all_of_it: bool) -> None:
-        """Hear of files that could not be finished. :raises HaError: as ``_seal``."""
-        while self._finishing and (all_of_it or self._finishing[0].done()):
+    def _collect_finalized(self, *, wait: bool) -> None:
+        """Collect the results of finalized files. :raises HaError: as ``_finalize``."""
+        while self._finishing and (wait or self._finishing[0].done()):
             self._finishing.pop(0).result()
 
     def sync(self) -> None:
-        """What was written is on disk when this returns, and only then counts.
+        """Sync what was written. Only then does it count as durable.
 
-        :raises HaError: ``archive_unwritable``: what was written since the last time may be lost; open it again.
+        :raises HaError: ``archive_unwritable``: data since the last sync may be lost; reopen the archive.
         """
         if self._part is not None:
             self._sync(self._part)
-        self._settle(all_of_it=False)
+        self._collect_finalized(wait=False)
 
     def _sync(self, part: Part) -> None:
         with _writing(part.path):
@@ -296,9 +298,9 @@ class Archive:
             self.durable_at = part.contents.last or self.durable_at
 
     def pause(self, *, whole: bool) -> None:
-        """The connection has gone.
+        """Handle a lost connection.
 
-        :param whole: whether all that was written is whole events; otherwise it is not believed.
+        :param whole: whether only complete events were written; otherwise the tail is not trusted.
         :raises HaError: as ``sync``.
         """
         self.sync()
@@ -306,7 +308,7 @@ class Archive:
             self._reopen(self._part)
 
     def _reopen(self, part: Part) -> None:
-        """As at a start: what is there of a transaction that did not end goes."""
+        """Reopen the file as at startup, which truncates an incomplete transaction."""
         part.close()
         self._open(part.file)
 
@@ -321,7 +323,7 @@ class Archive:
                 self._finisher.shutdown()
 
 
-def _name(path: str, final: str) -> None:
+def _publish(path: str, final: str) -> None:
     """:raises OSError:"""
     os.chmod(path, 0o440)
     os.rename(path, final)
@@ -333,7 +335,7 @@ def unwritable(path: str, error: OSError) -> HaError:
         "archive_unwritable",
         f"{path}: {error.strerror or error}",
         evidence={"path": path, "errno": error.errno},
-        next_step="Make room on the backup host's disk (never by deleting files of the repository), or mend it.",
+        next_step="Free up disk space on the backup host (never by deleting repository files), or repair the disk.",
     )
 
 

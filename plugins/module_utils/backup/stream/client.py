@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The official client's way to a server's log: ``mysqlbinlog`` receives it.
+"""The ``mysqlbinlog`` engine: receive a server's binlog through MySQL's own client.
 
-It writes into named pipes. So its files take no room, a log that is encrypted where it comes from lies nowhere in clear
-text, and it receives no faster than we keep. Each start has a directory of its own: the client would begin a file anew
-that is there already.
+The client writes into named pipes. So its files take no disk space, a binlog that is encrypted on the source is never
+stored in clear text, and it receives no faster than we archive. Each start gets its own directory, because the client
+would overwrite an existing file.
 """
 
 from __future__ import annotations
@@ -30,17 +30,17 @@ from .plan import BEGINNING
 from .source import HEARTBEAT, WITHIN, Connection
 
 NAME = "mysqlbinlog"
-_SAID = "said"
-_PIECE = 1 << 20
-_BROKE = ("Lost connection", "gone away", "Can't connect", "shutdown in progress")
-"""What it says when the source or the network is at fault."""
+_LOG_FILE = "said"
+_CHUNK = 1 << 20
+_CONNECTION_ERRORS = ("Lost connection", "gone away", "Can't connect", "shutdown in progress")
+"""Messages of the client that point to the source or the network."""
 
 
 class Clients:
-    """Connections to members through MySQL's own programs. What ``source.Connect`` is."""
+    """Connects to members through the MySQL client programs. Implements ``source.Connect``."""
 
     def __init__(self, login: Login, server_id: int, program: str = "") -> None:
-        """:param program: the path of ``mysqlbinlog``, where it is not found by its name."""
+        """:param program: the path of ``mysqlbinlog``, if it is not found by name."""
         self.login = login
         self.server_id = server_id
         self._given = program
@@ -55,17 +55,17 @@ class Clients:
         return official.Statements(self.programs()[1], self.login, member, within=WITHIN)
 
     def programs(self) -> tuple[str, str]:
-        """As ``official.programs``, which is asked until it has found them."""
+        """Return the paths of ``mysqlbinlog`` and ``mysql``. The search is repeated until it succeeds."""
         if self._found is None:
             self._found = official.programs(self._given)
         return self._found
 
 
 class Client(Connection):
-    """One server, through MySQL's own programs."""
+    """A connection to one server through the MySQL client programs."""
 
     silence = 15.0
-    # Before it sends a large event, the source reads it, and nobody is told.
+    # The source sends nothing while it reads a large event.
 
     def __init__(self, member: Member, session: official.Statements, clients: Clients) -> None:
         super().__init__(member, session)
@@ -81,16 +81,16 @@ class Client(Connection):
             f"--start-position={position}",
         ]
 
-        def begin(place: str) -> subprocess.Popen[bytes]:
-            with open(os.path.join(place, _SAID), "wb") as said:
+        def begin(directory: str) -> subprocess.Popen[bytes]:
+            with open(os.path.join(directory, _LOG_FILE), "wb") as output:
                 return official.start(
                     self._clients.programs()[0],
-                    [*arguments, f"--result-file={place}/", file],
+                    [*arguments, f"--result-file={directory}/", file],
                     self._clients.login,
                     self.member,
                     stdin=subprocess.DEVNULL,
-                    stdout=said,
-                    stderr=said,
+                    stdout=output,
+                    stderr=output,
                     preexec_fn=dies_with_us,
                 )
 
@@ -98,34 +98,34 @@ class Client(Connection):
 
 
 class Pulse:
-    """What the source has executed, asked again and again: the client passes no heartbeat on."""
+    """Polls the source's gtid_executed, because mysqlbinlog does not pass heartbeats on."""
 
     def __init__(self, ask: Callable[[], official.Statements]) -> None:
         self._ask = ask
         self._ended = threading.Event()
-        self._heard: Optional[GtidSet] = None
+        self._executed: Optional[GtidSet] = None
         threading.Thread(target=self._run, name="pulse", daemon=True).start()
 
     def _run(self) -> None:
         while not self._ended.is_set():
-            # A busy server does not answer now and then.
-            with contextlib.suppress(HaError), contextlib.closing(self._ask()) as asked:
+            # A busy server occasionally does not respond.
+            with contextlib.suppress(HaError), contextlib.closing(self._ask()) as session:
                 while not self._ended.wait(HEARTBEAT):
-                    row = asked.one("SELECT @@GLOBAL.gtid_executed AS executed", within=WITHIN)
-                    self._heard = GtidSet.parse(str(row["executed"]))
+                    row = session.one("SELECT @@GLOBAL.gtid_executed AS executed", within=WITHIN)
+                    self._executed = GtidSet.parse(str(row["executed"]))
             self._ended.wait(HEARTBEAT)
 
     def taken(self) -> Optional[GtidSet]:
-        """What was heard since the last time."""
-        heard, self._heard = self._heard, None
-        return heard
+        """Return the GTID set read since the last call, if any."""
+        executed, self._executed = self._executed, None
+        return executed
 
     def end(self) -> None:
         self._ended.set()
 
 
 class Log:
-    """A log that a client receives. What ``source.Arriving`` is."""
+    """The binlog as mysqlbinlog receives it, with a socket's interface for reading."""
 
     def __init__(
         self,
@@ -135,47 +135,49 @@ class Log:
         pulse: Pulse,
         has: Callable[[], GtidSet],
     ) -> None:
-        """
-        :param begin: starts the client, which writes into that directory.
-        :param has: the transactions that are here: a source that has no others has nothing new.
+        """Start the client.
+
+        :param begin: starts the client, which writes into the given directory.
+        :param has: returns the archived transactions. A source that has no others is idle.
         """
         self._within = 0.0
         self._pulse, self._has = pulse, has
-        self._place = tempfile.mkdtemp(prefix="mysql-stream-")
+        self._directory = tempfile.mkdtemp(prefix="mysql-stream-")
         self._file, self._position = file, position
-        self._said_so = False
-        """Whether it was said that what comes is of that file."""
+        self._announced = False
+        """Whether the Rotate event that names this file has been emitted."""
         self._packets = raw.Packets()
         self._ready = memoryview(b"")
-        self._woken = ""
+        self._context_switches = ""
         self._make(file)
         self._pipe = self._open()
         try:
-            self._process = begin(self._place)
+            self._process = begin(self._directory)
         except HaError:
             self._clear()
             raise
 
     def _make(self, file: str) -> None:
-        os.mkfifo(os.path.join(self._place, file), 0o600)
+        os.mkfifo(os.path.join(self._directory, file), 0o600)
 
     def _open(self) -> int:
-        """Let the client write this file. It waits for that, and finds the pipe of the next one there afterwards."""
-        self._make(_after(self._file))
-        return os.open(os.path.join(self._place, self._file), os.O_RDONLY | os.O_NONBLOCK | os.O_CLOEXEC)
+        """Open this file's pipe, for which the client waits, after creating the pipe of the next file."""
+        self._make(_next_file(self._file))
+        return os.open(os.path.join(self._directory, self._file), os.O_RDONLY | os.O_NONBLOCK | os.O_CLOEXEC)
 
     def settimeout(self, value: Optional[float], /) -> None:
         self._within = value or 0.0
 
     def recv_into(self, buffer: memoryview, /) -> int:
-        """
+        """Read packets into the buffer.
+
         :raises socket.timeout:
-        :raises HaError: ``connection_lost``, ``stream_refused``: the client has ended. ``stream_damaged``.
+        :raises HaError: ``connection_lost``, ``stream_refused``: the client has exited. ``stream_damaged``.
         """
-        ends = time.monotonic() + self._within
+        deadline = time.monotonic() + self._within
         while not self._ready:
-            left = ends - time.monotonic()
-            self._ready = memoryview(self._take(max(left, 0.0)))
+            left = deadline - time.monotonic()
+            self._ready = memoryview(self._read_packets(max(left, 0.0)))
             if not self._ready and left <= 0:
                 raise socket.timeout
         size = min(len(buffer), len(self._ready))
@@ -183,60 +185,64 @@ class Log:
         self._ready = self._ready[size:]
         return size
 
-    def _take(self, within: float) -> bytes:
-        """What comes within that time, as packets; empty: nothing."""
+    def _read_packets(self, within: float) -> bytes:
+        """Return the packets that arrive within the timeout, possibly none."""
         poll = select.poll()
         poll.register(self._pipe, select.POLLIN)
         if poll.poll(1000 * within):
-            data = os.read(self._pipe, _PIECE)
+            data = os.read(self._pipe, _CHUNK)
             if data:
-                return self._named() + self._packets.feed(data)
+                return self._announce_file() + self._packets.feed(data)
             if not self._packets.whole:
                 raise self._ended()
-            # It has closed the file: for the next one, or because it ends.
+            # The client closed the file, to open the next one or because it is exiting.
             os.close(self._pipe)
-            self._file, self._position, self._said_so = _after(self._file), BEGINNING, False
+            self._file, self._position, self._announced = _next_file(self._file), BEGINNING, False
             self._packets = raw.Packets()
             self._pipe = self._open()
             return b""
         if self._process.poll() is not None:
             raise self._ended()
-        if not self._said_so or not self._packets.whole:
+        if not self._announced or not self._packets.whole:
             return b""
         executed = self._pulse.taken()
         if executed is not None and executed <= self._has():
             return raw.nothing_new(self._file)
-        # Said again, it means nothing but that somebody is there.
-        return raw.turn(self._file, self._position) if self._is_woken() else b""
+        # A repeated Rotate event only shows that the connection is alive.
+        return raw.turn(self._file, self._position) if self._has_received() else b""
 
-    def _is_woken(self) -> bool:
-        """Whether the client has received anything since the last time: it hands on an event once all of it is there,
-        and that may take minutes."""
+    def _has_received(self) -> bool:
+        """Return whether the client has received anything since the last call.
+
+        It writes an event only when all of it has arrived, which may take minutes.
+        """
         with open(f"/proc/{self._process.pid}/status", encoding="ascii") as file:
-            woken = next(line for line in file if line.startswith("voluntary_ctxt_switches"))
-        before, self._woken = self._woken, woken
-        return woken != before
+            switches = next(line for line in file if line.startswith("voluntary_ctxt_switches"))
+        before, self._context_switches = self._context_switches, switches
+        return switches != before
 
-    def _named(self) -> bytes:
-        """What has to be said before the first bytes of a file."""
-        if self._said_so:
+    def _announce_file(self) -> bytes:
+        """Return the Rotate event that must precede the first bytes of a file."""
+        if self._announced:
             return b""
-        self._said_so = True
+        self._announced = True
         return raw.turn(self._file, self._position)
 
     def _ended(self) -> HaError:
-        """Why there is no more of it."""
+        """Return the error that explains why the client stopped."""
         self._process.kill()
         code = self._process.wait()
-        with open(os.path.join(self._place, _SAID), encoding="utf-8", errors="replace") as file:
+        with open(os.path.join(self._directory, _LOG_FILE), encoding="utf-8", errors="replace") as file:
             lines = [line.strip() for line in file if line.strip() and "[Warning]" not in line]
-        said = " ".join(lines[-3:]) or f"it ended ({code})"
-        lost = not lines or any(each in said for each in _BROKE)
+        output = " ".join(lines[-3:]) or f"exited with status {code}"
+        lost = not lines or any(each in output for each in _CONNECTION_ERRORS)
         return HaError(
             "connection_lost" if lost else "stream_refused",
-            f"mysqlbinlog: {said}",
+            f"mysqlbinlog: {output}",
             evidence={"exit": code, "file": self._file},
-            next_step="It is started again." if lost else "See what it says; it is started again.",
+            next_step="It is restarted automatically."
+            if lost
+            else "Fix the reported error; it is restarted automatically.",
         )
 
     def close(self) -> None:
@@ -247,10 +253,10 @@ class Log:
     def _clear(self) -> None:
         self._pulse.end()
         os.close(self._pipe)
-        shutil.rmtree(self._place, ignore_errors=True)
+        shutil.rmtree(self._directory, ignore_errors=True)
 
 
-def _after(file: str) -> str:
-    """How a server calls its next file. Should it call it otherwise, nothing comes any more, and we ask again."""
+def _next_file(file: str) -> str:
+    """Return the name of the next binlog file. If it is wrong, the read times out and we reconnect."""
     name, _dot, number = file.rpartition(".")
     return f"{name}.{int(number) + 1:06}"

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The configuration file of the stream: one private JSON object."""
+"""The configuration file of the binlog archiver: one private JSON object."""
 
 from __future__ import annotations
 
@@ -13,21 +13,21 @@ from ..stored import Sealing, read_key
 from . import client, native
 
 DIRECTORY = "/etc/lossless-mysql-ha/backup"
-"""Of these files: one for each cluster."""
+"""The directory of these files, one per cluster."""
 
 ENGINES = (native.NAME, client.NAME)
 
-_NEXT_STEP = "Correct the variables of the role backup and run it again."
-_WRITES = "Run the role backup: it writes this file."
+_NEXT_STEP = "Correct the variables of the backup role and run it again."
+_MISSING_HINT = "Run the backup role, which writes this file."
 
 
 @dataclasses.dataclass(frozen=True)
 class Config:
-    """What is received, as whom, and where it is kept.
+    """The cluster to archive, the login and the repository.
 
-    :param server_id: unlike every server's of the cluster.
-    :param engine: the way in which the log is received, ``native`` or ``mysqlbinlog``; ``program``: the path of the
-        latter, where it is not found by its name.
+    :param server_id: must differ from that of every server in the cluster.
+    :param engine: how the binlog is received, ``native`` or ``mysqlbinlog``; ``program``: the path of mysqlbinlog, if
+        it is not found by name.
     """
 
     cluster: str
@@ -35,7 +35,7 @@ class Config:
     members: tuple[Member, ...]
     login: Login
     server_id: int
-    sealing: Sealing
+    codec: Sealing
     engine: str = native.NAME
     program: str = ""
 
@@ -54,12 +54,12 @@ _MEMBER_OPTIONAL: Mapping[str, tuple[Kind, Any]] = {"port": (int, 3306)}
 
 
 def load(path: str) -> Config:
-    """Read and check the file, and the key that it names.
+    """Read and validate the file and the key that it refers to.
 
     :raises HaError: ``config_unreadable``, ``config_not_private``, ``config_invalid`` with the line,
         ``stored_key_invalid``.
     """
-    document = Document(read_private(path, _WRITES), path, _NEXT_STEP)
+    document = Document(read_private(path, _MISSING_HINT), path, _NEXT_STEP)
     values = document.fields(document.data, (), _REQUIRED, _OPTIONAL)
     document.require_absolute(values, "directory", "key_file", "program")
     if values["engine"] not in ENGINES:

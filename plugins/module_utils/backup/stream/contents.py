@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What a file of a binary log holds, read from its bytes in one pass, wherever these come from. Pure.
+"""Scan a binlog file in one pass over its bytes, from any source. Pure.
 
-Every event's checksum is looked at; of the transactions their names, places and times are kept.
+Verifies every event's checksum, and collects the GTIDs, offsets and commit times of the transactions.
 """
 
 from __future__ import annotations
@@ -17,13 +17,13 @@ from ...errors import HaError
 from ...gtid import EMPTY, GtidSet
 
 ENDS_WELL = 0x2144DF1C
-"""The CRC-32 of anything that is followed by its own CRC-32."""
+"""The CRC-32 of any data that is followed by its own CRC-32."""
 CRC32 = 1
-"""In a file's description: how checksums are made there."""
+"""The checksum algorithm code in a Format_description event."""
 _HEADER = struct.Struct("<IBIIIH")
 _NOTABLE = GTID_KINDS | CONTROL_KINDS
 _LARGEST = 1 << 28
-"""Bytes of an event that is kept whole."""
+"""Maximum size in bytes of an event that is held in memory."""
 
 
 def gtid_event(kind: int, body: bytes) -> GtidEvent:
@@ -32,7 +32,7 @@ def gtid_event(kind: int, body: bytes) -> GtidEvent:
 
 
 class Gathered:
-    """GTIDs of one transaction after the other, cheaply: most follow on the one before."""
+    """Collects GTIDs one at a time, cheaply: most are consecutive."""
 
     def __init__(self) -> None:
         self._runs: dict[tuple[str, str], list[tuple[int, int]]] = {}
@@ -45,13 +45,13 @@ class Gathered:
             runs.append((gtid.number, gtid.number))
 
     def taken(self) -> GtidSet:
-        """All since the last time."""
+        """Return and clear the GTIDs added since the last call."""
         found, self._runs = self._runs, {}
         return GtidSet(found)
 
 
 class Event(NamedTuple):
-    """``body`` is empty for an event that says nothing of transactions."""
+    """A binlog event. ``body`` is empty unless it is a GTID or control event."""
 
     kind: int
     body: bytes
@@ -60,18 +60,19 @@ class Event(NamedTuple):
 
 
 class Broken(Exception):
-    """What stands at ``offset`` is no whole event."""
+    """There is no complete, valid event at ``offset``."""
 
     def __init__(self, offset: int, why: str) -> None:
         super().__init__(why)
         self.offset = offset
 
 
-def walk(pieces: Iterable[bytes]) -> Iterator[Event]:
+def walk(chunks: Iterable[bytes]) -> Iterator[Event]:
+    """Yield the events of a binlog file.
+
+    :raises Broken: the bytes are not a valid binlog, or end inside an event.
     """
-    :raises Broken: where the bytes are not what a server writes, or end within an event.
-    """
-    source = iter(pieces)
+    source = iter(chunks)
     buffer, at, offset = b"", 0, 0
     checksums = True
 
@@ -80,20 +81,20 @@ def walk(pieces: Iterable[bytes]) -> Iterator[Event]:
         found = [buffer[at:]]
         have = len(found[0])
         while have < wanted:
-            piece = next(source, b"")
-            if not piece:
+            chunk = next(source, b"")
+            if not chunk:
                 break
-            found.append(piece)
-            have += len(piece)
+            found.append(chunk)
+            have += len(chunk)
         buffer, at = b"".join(found), 0
         return have >= wanted
 
     if not more(len(MAGIC)) or buffer[: len(MAGIC)] != MAGIC:
-        raise Broken(0, "it does not begin as a binary log does")
+        raise Broken(0, "the binlog magic number is missing")
     at = offset = len(MAGIC)
     while len(buffer) > at or more(1):
         if len(buffer) - at < HEADER_LENGTH and not more(HEADER_LENGTH):
-            raise Broken(offset, "it ends within the header of an event")
+            raise Broken(offset, "the file ends inside an event header")
         _when, kind, _server, length, position, _flags = _HEADER.unpack_from(buffer, at)
         if length < HEADER_LENGTH or position != (offset + length) & 0xFFFFFFFF:
             raise Broken(offset, f"an event of {length} bytes that ends at {position}")
@@ -103,22 +104,22 @@ def walk(pieces: Iterable[bytes]) -> Iterator[Event]:
         body, crc, left = b"", 0, length
         while left:
             if len(buffer) == at and not more(1):
-                raise Broken(offset, f"it ends within a {events.kind_name(kind)} event")
+                raise Broken(offset, f"the file ends inside a {events.kind_name(kind)} event")
             if notable and len(buffer) - at < left and not more(left):
-                raise Broken(offset, f"it ends within a {events.kind_name(kind)} event")
-            piece = buffer[at : at + left]
-            crc = zlib.crc32(piece, crc)
-            at += len(piece)
-            left -= len(piece)
+                raise Broken(offset, f"the file ends inside a {events.kind_name(kind)} event")
+            chunk = buffer[at : at + left]
+            crc = zlib.crc32(chunk, crc)
+            at += len(chunk)
+            left -= len(chunk)
             if notable:
-                body = piece
+                body = chunk
         if kind == Kind.FORMAT_DESCRIPTION:
             checksums = body[-CHECKSUM_LENGTH - 1] == CRC32
-            # It was computed before the file was in use.
-            right = events.format_checksum_right(body)
+            # This checksum was computed before the in-use flag was set.
+            valid = events.format_checksum_right(body)
         else:
-            right = not checksums or crc == ENDS_WELL
-        if not right:
+            valid = not checksums or crc == ENDS_WELL
+        if not valid:
             raise Broken(offset, f"the checksum of a {events.kind_name(kind)} event is wrong")
         yield Event(kind, body[HEADER_LENGTH : -CHECKSUM_LENGTH if checksums else None], offset, offset + length)
         offset += length
@@ -126,12 +127,12 @@ def walk(pieces: Iterable[bytes]) -> Iterator[Event]:
 
 @dataclasses.dataclass
 class Contents:
-    """What is in a file, as far as it was read.
+    """A summary of a binlog file, as far as it has been read.
 
-    :param size: where the last transaction that is whole ends, or what the server said after it.
-    :param begins: where that transaction begins; 0: there is none.
-    :param previous: what the log held before the file; None: it does not say so yet.
-    :param broken: what stopped the reading; None: it came to the end.
+    :param size: the end of the last complete transaction, or of the control events after it.
+    :param begins: the start of that transaction; 0 if there is none.
+    :param previous: the file's Previous_gtids; None if not read yet.
+    :param broken: what stopped the scan; None if it reached the end.
     """
 
     size: int = len(MAGIC)
@@ -144,14 +145,14 @@ class Contents:
     broken: Optional[Broken] = None
 
     def note(self, event: GtidEvent, begins: int) -> None:
-        """A transaction more."""
+        """Count one more transaction."""
         moment = event.immediate_commit_timestamp
         self.begins, self.transactions = begins, self.transactions + 1
         self.first, self.last = self.first or moment, moment or self.last
 
 
-def read(pieces: Iterable[bytes]) -> Contents:
-    """What a file holds, up to where it is whole. Raises what ``pieces`` raises."""
+def read(chunks: Iterable[bytes]) -> Contents:
+    """Summarize a file up to its first invalid event. Errors of ``chunks`` propagate."""
     found, gathered = Contents(), Gathered()
     opened: Optional[tuple[int, GtidEvent]] = None
     at = 0
@@ -165,7 +166,7 @@ def read(pieces: Iterable[bytes]) -> Contents:
         opened, found.size = None, at
 
     try:
-        for event in walk(pieces):
+        for event in walk(chunks):
             at = event.offset
             if event.kind in GTID_KINDS:
                 close(event.offset)

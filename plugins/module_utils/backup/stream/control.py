@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The stream's service on its own host: started, stopped, and what it says of itself. What the module calls."""
+"""Start, stop and query the binlog archiver service on its host, for the module mysql_binlog_stream."""
 
 from __future__ import annotations
 
@@ -14,13 +14,13 @@ from ..repository import Repository
 from .archive import STATUS
 from .run import STOPPED, STREAMING
 
-_FRESH = 5.0
-"""Seconds: what was said before that may not hold any more."""
+_MAX_STATUS_AGE = 5.0
+"""Seconds after which a status counts as stale."""
 _STATES = frozenset({"active", "activating", "reloading"})
 
 
 def status(directory: str) -> dict[str, Any]:
-    """What the stream said last; empty when it never said anything.
+    """Return the archiver's last status; empty if it never wrote one.
 
     :raises HaError: as ``Repository.open``.
     """
@@ -35,57 +35,57 @@ def status(directory: str) -> dict[str, Any]:
 
 def runs(unit: str) -> bool:
     """:raises HaError: ``unit_failed``."""
-    return _systemctl("is-active", unit, wrong=False) in _STATES
+    return _systemctl("is-active", unit, check=False) in _STATES
 
 
 def start(unit: str, directory: str, within: float, clock: Callable[[], float] = time.time) -> Mapping[str, Any]:
-    """Start it, and wait until it receives.
+    """Start the archiver and wait until it is streaming.
 
-    :raises HaError: ``unit_failed``; ``stream_not_streaming``, with what it says.
+    :raises HaError: ``unit_failed``; ``stream_not_streaming``, with the archiver's status.
     """
     began = clock()
     _systemctl("enable", unit)
     _systemctl("start", unit)
-    said: Mapping[str, Any] = {}
+    last_status: Mapping[str, Any] = {}
     while clock() - began < within:
         try:
-            said = status(directory)
+            last_status = status(directory)
         except HaError as error:
-            # It makes the repository when it starts for the first time.
+            # The archiver creates the repository at its first start.
             if error.code != "repository_missing":
                 raise
-        if said.get("state") == STREAMING and float(said.get("at", 0)) >= began - _FRESH:
-            return said
+        if last_status.get("state") == STREAMING and float(last_status.get("at", 0)) >= began - _MAX_STATUS_AGE:
+            return last_status
         if not runs(unit):
             break
         time.sleep(0.2)
     raise HaError(
         "stream_not_streaming",
-        f"{unit} receives nothing: {said.get('message') or 'it says nothing; its journal does'}",
-        evidence={"unit": unit, "status": dict(said)},
-        next_step=f"journalctl -u {unit} says what it waits for. It goes on trying.",
+        f"{unit} is not receiving the binlog: {last_status.get('message') or 'its status has no error message'}",
+        evidence={"unit": unit, "status": dict(last_status)},
+        next_step=f"Run journalctl -u {unit} to see what it is waiting for. It keeps retrying.",
     )
 
 
 def stop(unit: str, directory: str) -> Mapping[str, Any]:
     """:raises HaError: ``unit_failed``."""
     _systemctl("disable", "--now", unit)
-    said = status(directory)
-    if said and said.get("state") != STOPPED:
-        return dict(said, state=STOPPED)
-    return said
+    last_status = status(directory)
+    if last_status and last_status.get("state") != STOPPED:
+        return dict(last_status, state=STOPPED)
+    return last_status
 
 
-def _systemctl(*arguments: str, wrong: bool = True) -> str:
+def _systemctl(*arguments: str, check: bool = True) -> str:
     try:
         done = subprocess.run(["systemctl", *arguments], capture_output=True, text=True, check=False, timeout=120)
     except (OSError, subprocess.TimeoutExpired) as error:
         raise HaError("unit_failed", f"systemctl {' '.join(arguments)}: {error}") from error
-    if done.returncode and wrong:
+    if done.returncode and check:
         raise HaError(
             "unit_failed",
             f"systemctl {' '.join(arguments)}: {done.stderr.strip() or done.stdout.strip()}",
             evidence={"returncode": done.returncode},
-            next_step="Run the role backup on this host: it installs the unit.",
+            next_step="Run the backup role on this host, which installs the unit.",
         )
     return done.stdout.strip()

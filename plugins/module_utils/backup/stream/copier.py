@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What the source sends, taken apart into events, each with its checksum; and which transactions are whole.
+"""Split the replication stream into events, verify their checksums, and detect complete transactions.
 
-Pure: bytes in, calls of the ``Keeper`` out.
+Pure: bytes in, calls to the sink out.
 
-This is the loop that every byte of the log goes through, so it does as little as it can for an event: one ``unpack``
-and one ``crc32``. A checksum that stands behind its own data always comes to the same number, so it is not taken apart.
+Every binlog byte passes through this loop, so it does the minimum per event: one ``unpack`` and one ``crc32``. Data
+followed by its own checksum always has the same CRC, so the checksum is not extracted.
 """
 
 from __future__ import annotations
@@ -21,12 +21,12 @@ from . import protocol
 from .contents import CRC32, ENDS_WELL, gtid_event
 
 _HEAD = struct.Struct("<IBIBIIIH")
-"""Length and number of a packet, its first byte, and the header of the event in it."""
+"""A packet's length and sequence number, its status byte, and the header of its event."""
 _BEFORE = 5
 """Bytes of a packet before the event."""
 _ARTIFICIAL = 0x20
 _LARGE = 1 << 20
-"""An event that is handed on in pieces, for it may have a gigabyte."""
+"""Events of this size or more are passed on in chunks, because one can be a gigabyte."""
 _HEARTBEATS = (27, 41)
 _NOTABLE = frozenset(
     {
@@ -41,31 +41,31 @@ _NOTABLE = frozenset(
 
 
 class Keeper(Protocol):
-    """Who keeps what was received."""
+    """The sink that stores the received binlog."""
 
     def begin(self, file: str) -> int:
-        """The source goes on with this file. :returns: where in it what comes next belongs."""
+        """Continue with this file of the source, and return the position of the next bytes."""
 
     def write(self, data: Union[bytearray, memoryview]) -> None:
-        """The next bytes of the file; not to be held on to."""
+        """Write the next bytes of the file. The buffer must not be retained."""
 
     def previous(self, gtids: GtidSet) -> None:
-        """What the log held before this file."""
+        """Record the file's Previous_gtids."""
 
     def transaction(self, gtid: events.GtidEvent, begins: int) -> None:
-        """A transaction is whole with what is written until the next ``flush``."""
+        """Record a transaction, which is complete with the bytes written up to the next ``flush``."""
 
     def end(self) -> None:
-        """The source has closed the file."""
+        """Finish the file, which the source has closed."""
 
 
 class Copier:
-    """One connection's stream. ``feed`` it; ``flush`` hands on what was not written yet."""
+    """The replication stream of one connection. Call ``feed``; ``flush`` writes the buffered events."""
 
-    def __init__(self, keeper: Keeper) -> None:
-        self._keeper = keeper
+    def __init__(self, sink: Keeper) -> None:
+        self._sink = sink
         self._checksums = False
-        """Whether the events of this file have them: its description says so."""
+        """Whether this file's events have checksums, according to its Format_description event."""
         self._out = bytearray()
         self._position = 0
         self._open: Optional[events.GtidEvent] = None
@@ -77,14 +77,15 @@ class Copier:
         self._crc = 0
         self.file = ""
         self._ended = ""
-        """The file that was closed last. Named again, it means only that somebody is there."""
+        """The last closed file. A repeated Rotate event for it only shows that the connection is alive."""
         self.idle = False
-        """Whether the last thing that the source said is that it has nothing new."""
+        """Whether the source's last event was a heartbeat."""
 
     def feed(self, buffer: bytearray, end: int) -> int:
-        """Take what is whole of ``buffer[:end]``. :returns: how many bytes were taken.
+        """Consume the complete packets in ``buffer[:end]`` and return the number of bytes consumed.
 
-        :raises HaError: ``stream_refused`` with the server's number, ``stream_damaged``, ``stream_discontinuous``.
+        :raises HaError: ``stream_refused`` with the server's error number, ``stream_damaged``,
+            ``stream_discontinuous``.
         """
         at = 0
         out, position = self._out, self._position
@@ -93,18 +94,18 @@ class Copier:
             while True:
                 if self._event or self._more:
                     self._position = position
-                    at = self._go_on(view, at, end)
+                    at = self._continue_large_event(view, at, end)
                     position = self._position
                     if self._event or self._more:
                         break
                 if end - at < _HEAD.size:
                     if end - at > 4 and view[at + 4] != protocol.OK:
-                        at = self._last_words(view, at, end)
+                        at = self._handle_end_packet(view, at, end)
                     break
                 packet, status, _when, kind, _server, length, log_position, flags = unpack(buffer, at)
                 packet &= 0xFFFFFF
                 if status != protocol.OK:
-                    at = self._last_words(view, at, end)
+                    at = self._handle_end_packet(view, at, end)
                     break
                 begin = at + _BEFORE
                 stop = begin + length
@@ -129,7 +130,7 @@ class Copier:
                     )
                 elif kind in _NOTABLE:
                     self._position = position
-                    self._note(kind, bytes(view[begin:stop]), log_position, flags)
+                    self._handle_control_event(kind, bytes(view[begin:stop]), log_position, flags)
                     position, checksums = self._position, self._checksums
                     continue
                 if log_position != (position + length) & 0xFFFFFFFF:
@@ -138,46 +139,46 @@ class Copier:
                 position += length
                 if position == self._ends:
                     self._position = position
-                    self._whole()
+                    self._complete_transaction()
         self._position = position
         return at
 
     @property
     def between_events(self) -> bool:
-        """Whether all that was handed on was checked: of a large event that is not over it was not."""
+        """Return whether everything written has been verified, which is not so in the middle of a large event."""
         return not self._event and not self._more
 
     @property
     def waiting(self) -> int:
-        """Bytes that were not handed on yet."""
+        """Return the number of buffered bytes."""
         return len(self._out)
 
     def flush(self) -> None:
-        """Hand on what is whole events."""
+        """Write the buffered complete events to the sink."""
         if self._out:
-            self._keeper.write(self._out)
+            self._sink.write(self._out)
             self._out.clear()
 
     # --- large events ------------------------------------------------------------------------------------------------
-    def _go_on(self, view: memoryview, at: int, end: int) -> int:
-        """Hand on what is there of a large event."""
+    def _continue_large_event(self, view: memoryview, at: int, end: int) -> int:
+        """Write the part of a large event that has arrived."""
         while at < end and (self._event or self._more):
             if not self._packet:
                 if end - at < 4:
                     return at
-                # One that fills its last packet is followed by an empty one.
+                # An event that fills its last packet exactly is followed by an empty packet.
                 self._packet = int.from_bytes(view[at : at + 3], "little")
                 self._more = self._packet == protocol.LARGEST
                 at += 4
                 if not self._packet and self._event:
-                    raise self._damaged("an event that ends too early")
+                    raise self._damaged("a truncated event")
                 continue
             taken = min(self._packet, self._event, end - at)
-            piece = view[at : at + taken]
+            chunk = view[at : at + taken]
             if self._checksums:
-                self._crc = zlib.crc32(piece, self._crc)
+                self._crc = zlib.crc32(chunk, self._crc)
             self.flush()
-            self._keeper.write(piece)
+            self._sink.write(chunk)
             at += taken
             self._packet -= taken
             self._event -= taken
@@ -186,16 +187,16 @@ class Copier:
             if self._checksums and self._crc != ENDS_WELL:
                 raise self._damaged("the checksum of a large event is wrong")
             if self._position == self._ends:
-                self._whole()
+                self._complete_transaction()
         return at
 
-    # --- what has a meaning for us -----------------------------------------------------------------------------------
-    def _note(self, kind: int, event: bytes, log_position: int, flags: int) -> None:
+    # --- control events ----------------------------------------------------------------------------------------------
+    def _handle_control_event(self, kind: int, event: bytes, log_position: int, flags: int) -> None:
         if kind == Kind.FORMAT_DESCRIPTION:
             if zlib.crc32(event) != ENDS_WELL:
-                raise self._damaged("the checksum of the file's description is wrong")
+                raise self._damaged("the checksum of the Format_description event is wrong")
             self._checksums = event[-CHECKSUM_LENGTH - 1] == CRC32
-        # What is in no file has a checksum or not as the source likes.
+        # An artificial event, which is in no file, may or may not have a checksum.
         checked = self._checksums if log_position and not flags & _ARTIFICIAL else zlib.crc32(event) == ENDS_WELL
         body = event[HEADER_LENGTH : -CHECKSUM_LENGTH if checked else None]
         self.idle = kind in _HEARTBEATS
@@ -205,58 +206,58 @@ class Copier:
             return
         if flags & _ARTIFICIAL or not log_position:
             if kind == Kind.ROTATE:
-                self._turn_to(body[8:].decode("utf-8", "replace"))
+                self._switch_file(body[8:].decode("utf-8", "replace"))
             return
         self._expect(self._position, len(event), log_position, kind)
         if kind == Kind.PREVIOUS_GTIDS:
             try:
-                self._keeper.previous(events.decode_gtid_set(body))
+                self._sink.previous(events.decode_gtid_set(body))
             except HaError:
-                # It is no file of ours, and neither is its beginning.
+                # The file does not continue the archive, so discard its beginning too.
                 self._out.clear()
                 raise
         self._out += event
         self._position += len(event)
         if kind in (Kind.ROTATE, Kind.STOP):
-            self._whole()
+            self._complete_transaction()
             self.flush()
             if kind == Kind.ROTATE:
-                self._keeper.end()
+                self._sink.end()
                 self._ended, self.file = self.file, ""
 
-    def _turn_to(self, file: str) -> None:
-        """The source names the file that comes; again at each start, and after each file."""
+    def _switch_file(self, file: str) -> None:
+        """Switch to the file that the source announces, at the start of a connection and after each file."""
         if file in (self.file, self._ended):
             return
         self.flush()
         if self.file:
-            # Its server ended without a word: nothing comes after it.
-            self._keeper.end()
+            # The source stopped without a Rotate event, so this file is complete.
+            self._sink.end()
         self._open, self._ends = None, -1
         self.file = file
-        self._position = self._keeper.begin(file)
+        self._position = self._sink.begin(file)
 
     def _begin(self, event: events.GtidEvent, position: int) -> None:
         if self._open is not None:
-            self._whole()
+            self._complete_transaction()
         self.idle = False
         self._open, self._begins = event, position
         self._ends = position + event.transaction_length if event.transaction_length else -1
 
-    def _whole(self) -> None:
-        """The open transaction ends here."""
+    def _complete_transaction(self) -> None:
+        """Complete the open transaction."""
         found, self._open, self._ends = self._open, None, -1
         if found is not None:
-            self._keeper.transaction(found, self._begins)
+            self._sink.transaction(found, self._begins)
 
-    # --- what must not be --------------------------------------------------------------------------------------------
+    # --- errors ------------------------------------------------------------------------------------------------------
     def _expect(self, position: int, length: int, log_position: int, kind: int) -> None:
         if log_position != (position + length) & 0xFFFFFFFF:
             raise self._discontinuous(position + length, log_position)
         if not self.file:
-            raise self._damaged(f"a {events.kind_name(kind)} event of no file")
+            raise self._damaged(f"a {events.kind_name(kind)} event outside any file")
 
-    def _last_words(self, view: memoryview, at: int, end: int) -> int:
+    def _handle_end_packet(self, view: memoryview, at: int, end: int) -> int:
         size = int.from_bytes(view[at : at + 3], "little")
         if at + 4 + size > end:
             return at
@@ -274,7 +275,7 @@ class Copier:
             "stream_damaged",
             f"{self.file or 'the stream'} at {self._position}: {why}",
             evidence={"file": self.file, "position": self._position},
-            next_step="It is asked for again. If that does not help, look at the source's disk and at the network.",
+            next_step="It is requested again. If the error persists, check the source's disk and the network.",
         )
 
     def _discontinuous(self, expected: int, found: int) -> HaError:
@@ -282,5 +283,5 @@ class Copier:
             "stream_discontinuous",
             f"{self.file}: the source is at {found} where {expected & 0xFFFFFFFF} was expected",
             evidence={"file": self.file, "expected": expected, "found": found},
-            next_step="It is asked for again from the last transaction on.",
+            next_step="It is requested again from the last transaction.",
         )

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The stream's own way to a server's log: the replication protocol."""
+"""The ``native`` engine: receive a server's binlog over the replication protocol."""
 
 from __future__ import annotations
 
@@ -18,31 +18,31 @@ NAME = "native"
 
 
 class Native(Connection):
-    """``stream`` ends the questions."""
+    """A native connection. No statements can be run after ``stream``."""
 
     def __init__(self, login: Login, server_id: int, member: Member) -> None:
         """:raises ConnectFailed:"""
-        self._own = Session.connect(member.name, member.host, member.port, login, within=WITHIN)
+        self._sql_session = Session.connect(member.name, member.host, member.port, login, within=WITHIN)
         self._server_id = server_id
-        super().__init__(member, self._own)
+        super().__init__(member, self._sql_session)
 
     def stream(self, file: str, position: int, has: Callable[[], GtidSet]) -> socket.socket:
-        """As ``Connection.stream``. Its source itself says when it has nothing new."""
-        own = str(uuid.uuid5(uuid.NAMESPACE_OID, f"lossless.mysql_ha stream {self._server_id}"))
-        self._own.execute(protocol.prepare(HEARTBEAT), (own, own), within=WITHIN)
-        taken = self._own.take_socket()
-        taken.settimeout(self.silence)
+        """As ``Connection.stream``. The source itself sends heartbeats when it is idle."""
+        replica_uuid = str(uuid.uuid5(uuid.NAMESPACE_OID, f"lossless.mysql_ha stream {self._server_id}"))
+        self._sql_session.execute(protocol.prepare(HEARTBEAT), (replica_uuid, replica_uuid), within=WITHIN)
+        connection = self._sql_session.take_socket()
+        connection.settimeout(self.silence)
         try:
-            taken.sendall(protocol.register(self._server_id, socket.gethostname()))
-            answer = taken.recv(4096)
+            connection.sendall(protocol.register(self._server_id, socket.gethostname()))
+            answer = connection.recv(4096)
             if len(answer) > 4 and answer[4] == protocol.ERROR:
                 number, text = protocol.failure(answer[4:])
                 raise HaError("stream_refused", f"{self.member.name}: {text} ({number})", evidence={"errno": number})
-            taken.sendall(protocol.dump(file, position, self._server_id))
+            connection.sendall(protocol.dump(file, position, self._server_id))
         except HaError:
-            taken.close()
+            connection.close()
             raise
         except OSError as error:
-            taken.close()
+            connection.close()
             raise HaError("connection_lost", f"{self.member.name}: {error}") from error
-        return taken
+        return connection

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""MySQL's own client programs on this host: where they are, how they get their login, and ``mysql`` as a session."""
+"""The MySQL client programs on this host: find them, pass them a login, and use ``mysql`` as a session."""
 
 from __future__ import annotations
 
@@ -18,17 +18,17 @@ from ...server.session import ConnectFailed, Login, Row, StatementFailed
 from ...server.state import FAILED, LOGIN_FAILED, NEXT_STEP, NOT_SUPPORTED, TLS_FAILED, Member
 from ..programs import environment, find, option_file, version_in
 
-_WHERE = "Debian and Ubuntu have it in mysql-server-core, RHEL in mysql; its service is not needed."
+_INSTALL_HINT = "The package is mysql-server-core on Debian and Ubuntu, mysql on RHEL; its service is not needed."
 _VERSION_WITHIN = 20.0
 _TLS_FAILED = 2026
-_OF_THE_CLIENT = range(2000, 3000)
-"""Numbers of errors that no server has sent."""
+_CLIENT_ERRORS = range(2000, 3000)
+"""Error numbers of the client, which no server sends."""
 
 
 def programs(given: str = "") -> tuple[str, str]:
-    """The paths of ``mysqlbinlog`` and of ``mysql``, which lies beside it.
+    """Return the paths of ``mysqlbinlog`` and of the ``mysql`` next to it.
 
-    :param given: the first one's path, where it is not found by its name.
+    :param given: the path of mysqlbinlog, if it is not found by name.
     :raises HaError: ``backup_program_missing``, ``backup_program_unfit``.
     """
     binlog = find(given or "mysqlbinlog")
@@ -37,46 +37,48 @@ def programs(given: str = "") -> tuple[str, str]:
     done = subprocess.run(
         [binlog, "--no-defaults", "--version"], capture_output=True, text=True, timeout=_VERSION_WITHIN, check=False
     )
-    said = (done.stdout + done.stderr).strip()
-    theirs = "mariadb" in (said + os.path.realpath(binlog)).lower()
-    whose = "MariaDB's" if theirs else "too old"
-    if theirs or dialect.version_tuple(version_in(said)) < dialect.OLDEST:
+    output = (done.stdout + done.stderr).strip()
+    is_mariadb = "mariadb" in (output + os.path.realpath(binlog)).lower()
+    problem = "from MariaDB" if is_mariadb else "too old"
+    if is_mariadb or dialect.version_tuple(version_in(output)) < dialect.OLDEST:
         raise HaError(
             "backup_program_unfit",
-            f"{binlog} is {whose} ({said}): MySQL's of 8.0.26 or later is needed",
-            evidence={"program": binlog, "said": said},
-            next_step=f"Install that of the server's release. {_WHERE}",
+            f"{binlog} is {problem} ({output}): mysqlbinlog of MySQL 8.0.26 or later is required",
+            evidence={"program": binlog, "said": output},
+            next_step=f"Install the mysqlbinlog of the server's release. {_INSTALL_HINT}",
         )
-    beside = os.path.join(os.path.dirname(os.path.realpath(binlog)), "mysql")
-    asking = find(beside) or find("mysql")
-    if not asking:
+    sibling = os.path.join(os.path.dirname(os.path.realpath(binlog)), "mysql")
+    mysql = find(sibling) or find("mysql")
+    if not mysql:
         raise _missing("mysql")
-    return binlog, asking
+    return binlog, mysql
 
 
 def _missing(name: str) -> HaError:
     return HaError(
         "backup_program_missing",
-        f"this host has no {name}, which the engine mysqlbinlog needs",
+        f"the engine mysqlbinlog needs {name}, which is not installed on this host",
         evidence={"program": name},
-        next_step=f"Install it, or choose the engine native. {_WHERE}",
+        next_step=f"Install it, or set backup_stream_engine to native. {_INSTALL_HINT}",
     )
 
 
-def start(program: str, arguments: Sequence[str], login: Login, member: Member, **how: Any) -> subprocess.Popen[bytes]:
-    """Start one with its login, which is in no argument, in no environment and on no disk.
+def start(
+    program: str, arguments: Sequence[str], login: Login, member: Member, **popen_options: Any
+) -> subprocess.Popen[bytes]:
+    """Start a client with a login that appears in no argument, no environment variable and no file on disk.
 
-    :param how: as for ``Popen``.
+    :param popen_options: as for ``Popen``.
     :raises HaError: ``backup_program_missing``.
     """
     options = os.memfd_create("options")
     try:
-        # The clients do not read what others could write.
+        # The clients ignore a world-writable option file.
         os.fchmod(options, 0o600)
         os.write(options, option_file(login, member.host, member.port).encode())
         tls = ["--ssl-mode=VERIFY_IDENTITY"] if login.ca else ["--get-server-public-key"]
         command = [program, f"--defaults-file=/proc/self/fd/{options}", "--protocol=TCP", *tls, *arguments]
-        return subprocess.Popen(command, pass_fds=(options,), env=environment(), **how)
+        return subprocess.Popen(command, pass_fds=(options,), env=environment(), **popen_options)
     except OSError as error:
         raise _missing(program) from error
     finally:
@@ -84,7 +86,7 @@ def start(program: str, arguments: Sequence[str], login: Login, member: Member, 
 
 
 class Statements:
-    """``mysql`` at work: a session with one server, as far as ``source.Asked`` goes. For one thread."""
+    """A session with one server through ``mysql``, with the methods that the archiver needs. Not thread-safe."""
 
     def __init__(self, program: str, login: Login, member: Member, *, within: float) -> None:
         """:raises ConnectFailed:"""
@@ -106,7 +108,7 @@ class Statements:
             kind = FAILED
             if error.errno:
                 kind = TLS_FAILED if error.errno == _TLS_FAILED else LOGIN_FAILED
-            if error.errno != _TLS_FAILED and error.errno in _OF_THE_CLIENT:
+            if error.errno != _TLS_FAILED and error.errno in _CLIENT_ERRORS:
                 kind = FAILED
             raise _not_connected(member, kind, error.message, error.errno) from error
         why = dialect.unsupported(self.version, "")
@@ -115,14 +117,14 @@ class Statements:
             raise _not_connected(member, NOT_SUPPORTED, why, 0)
 
     def one(self, sql: str, values: Sequence[Any] = (), *, within: float) -> Row:
-        """The first row, or an empty dict."""
+        """Return the first row, or an empty dict."""
         rows = self.query(sql, values, within=within)
         return rows[0] if rows else {}
 
     def query(self, sql: str, values: Sequence[Any] = (), *, within: float) -> list[Row]:
-        """Every value as text.
+        """Return the rows, with every value as text.
 
-        :raises StatementFailed: ``sql_error`` with ``errno``, ``deadline_exceeded``; there is no session afterwards.
+        :raises StatementFailed: ``sql_error`` with ``errno``, ``deadline_exceeded``; the session is closed afterwards.
         """
         if values:
             sql %= tuple(map(_quoted, values))
@@ -133,34 +135,34 @@ class Statements:
         return [dict(zip(names, map(_value, line.decode("utf-8", "replace").split("\t")))) for line in lines[1:]]
 
     def _answer(self, statements: bytes, within: float) -> Sequence[bytes]:
-        """Its lines, up to those of the statement that marks the end."""
-        asks, answers = self._process.stdin, self._process.stdout
-        if asks is None or answers is None:
-            raise AssertionError("both were asked for")
+        """Send statements and return the output lines before those of the end marker."""
+        stdin_pipe, stdout_pipe = self._process.stdin, self._process.stdout
+        if stdin_pipe is None or stdout_pipe is None:
+            raise AssertionError("stdin and stdout are pipes")
         with contextlib.suppress(OSError):
-            asks.write(statements)
-            asks.flush()
-        poll, ends, said = select.poll(), time.monotonic() + within, b""
-        poll.register(answers, select.POLLIN)
+            stdin_pipe.write(statements)
+            stdin_pipe.flush()
+        poll, deadline, output = select.poll(), time.monotonic() + within, b""
+        poll.register(stdout_pipe, select.POLLIN)
         marked = self._end + b"\n1\n"
-        while not said.endswith(marked):
-            left = ends - time.monotonic()
+        while not output.endswith(marked):
+            left = deadline - time.monotonic()
             if left <= 0 or not poll.poll(left * 1000):
                 self.close()
-                raise StatementFailed("deadline_exceeded", f"{self._name}: no answer within {within:g} s")
-            piece = os.read(answers.fileno(), 1 << 16)
-            if not piece:
+                raise StatementFailed("deadline_exceeded", f"{self._name}: no response within {within:g} s")
+            chunk = os.read(stdout_pipe.fileno(), 1 << 16)
+            if not chunk:
                 raise self._failed()
-            said += piece
-        return said[: -len(marked)].splitlines()
+            output += chunk
+        return output[: -len(marked)].splitlines()
 
     def _failed(self) -> StatementFailed:
-        """It has ended, for it ends at the first error."""
-        _out, said = self._process.communicate()
-        text = " ".join(line for line in said.decode("utf-8", "replace").splitlines() if "[Warning]" not in line)
+        """Return the error with which ``mysql`` exited; it exits at the first one."""
+        _out, output = self._process.communicate()
+        text = " ".join(line for line in output.decode("utf-8", "replace").splitlines() if "[Warning]" not in line)
         number = re.search(r"ERROR (\d+)", text)
         return StatementFailed(
-            "sql_error", f"{self._name}: {text or 'mysql ended'}", errno=int(number[1]) if number else 0
+            "sql_error", f"{self._name}: {text or 'mysql exited'}", errno=int(number[1]) if number else 0
         )
 
     def close(self) -> None:
@@ -177,9 +179,9 @@ def _quoted(value: Any) -> str:
     return "'" + str(value).replace("\\", "\\\\").replace("'", "''") + "'"
 
 
-_WRITTEN = {"\\n": "\n", "\\t": "\t", "\\0": "\0", "\\\\": "\\"}
+_ESCAPES = {"\\n": "\n", "\\t": "\t", "\\0": "\0", "\\\\": "\\"}
 
 
 def _value(text: str) -> Optional[str]:
-    """As it was before ``mysql`` wrote it into a table of lines and tabulators."""
-    return None if text == "NULL" else re.sub(r"\\.", lambda found: _WRITTEN.get(found[0], found[0]), text)
+    """Undo the escaping of ``mysql --batch``."""
+    return None if text == "NULL" else re.sub(r"\\.", lambda found: _ESCAPES.get(found[0], found[0]), text)

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The file of the source's log that is being received: appended to, and read again after whatever ended us.
+"""The binlog file that is being received: appended to, and scanned again after any interruption.
 
-What was left behind the last whole transaction is cut off: it is asked for again.
+Anything after the last complete transaction is truncated and requested again.
 """
 
 from __future__ import annotations
@@ -19,28 +19,28 @@ from ..stored import ENC, Sealing
 from .contents import Contents, Gathered, read
 
 ENDING = ".part"
-_PIECE = 1 << 20
+_CHUNK = 1 << 20
 Bytes = Union[bytes, bytearray, memoryview]
 
 
 def received(directory: str, file: str) -> str:
-    """Where the file lies that was being received a while ago; it may have been closed since."""
-    sealed = ("", stored.ZST, stored.ENC, stored.ZST + stored.ENC)
-    paths = [os.path.join(directory, file + ending) for ending in (ENDING, ENDING + ENC, *sealed)]
+    """Return the path of the file that was recently being received; it may have been closed since."""
+    suffixes = ("", stored.ZST, stored.ENC, stored.ZST + stored.ENC)
+    paths = [os.path.join(directory, file + ending) for ending in (ENDING, ENDING + ENC, *suffixes)]
     return next((path for path in paths if os.path.exists(path)), paths[0])
 
 
 class _Plain:
-    """The file as it is."""
+    """An unencrypted partial file."""
 
     def __init__(self, path: str, size: int) -> None:
         self._handle = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC | os.O_NOFOLLOW, 0o640)
         os.ftruncate(self._handle, size)
         self._sha = hashlib.sha256()
         self._size = 0
-        while piece := os.pread(self._handle, _PIECE, self._size):
-            self._sha.update(piece)
-            self._size += len(piece)
+        while chunk := os.pread(self._handle, _CHUNK, self._size):
+            self._sha.update(chunk)
+            self._size += len(chunk)
 
     def write(self, data: Bytes) -> None:
         while data:
@@ -56,29 +56,29 @@ class _Plain:
         return self._sha.hexdigest()
 
     def since(self, position: int) -> Iterator[bytes]:
-        while piece := os.pread(self._handle, _PIECE, position):
-            yield piece
-            position += len(piece)
+        while chunk := os.pread(self._handle, _CHUNK, position):
+            yield chunk
+            position += len(chunk)
 
     def close(self) -> None:
         os.close(self._handle)
 
 
-class _Sealed:
-    """The file encrypted. Nothing can be appended to one whose writer has gone: what is whole of it is written anew."""
+class _Encrypted:
+    """An encrypted partial file. It cannot be appended to after a restart, so its complete part is rewritten."""
 
     def __init__(self, path: str, size: int, key: bytes) -> None:
-        fresh = f"{path}.new"
+        temporary = f"{path}.new"
         with contextlib.suppress(FileNotFoundError):
-            os.unlink(fresh)
-        self._handle = os.open(fresh, os.O_RDWR | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o640)
+            os.unlink(temporary)
+        self._handle = os.open(temporary, os.O_RDWR | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o640)
         self._writer = stored.Writer(self._handle, Sealing(key))
         if size:
-            for piece in stored.pieces(path, key, unfinished=True):
-                self._writer.write(piece[:size])
-                size -= len(piece[:size])
+            for chunk in stored.pieces(path, key, unfinished=True):
+                self._writer.write(chunk[:size])
+                size -= len(chunk[:size])
         self.sync()
-        os.rename(fresh, path)
+        os.rename(temporary, path)
         self._path, self._key = path, key
 
     def write(self, data: Bytes) -> None:
@@ -95,35 +95,35 @@ class _Sealed:
 
     def since(self, position: int) -> Iterator[bytes]:
         at = 0
-        for piece in stored.pieces(self._path, self._key, unfinished=True):
-            yield piece[max(position - at, 0) :]
-            at += len(piece)
+        for chunk in stored.pieces(self._path, self._key, unfinished=True):
+            yield chunk[max(position - at, 0) :]
+            at += len(chunk)
 
     def close(self) -> None:
         os.close(self._handle)
 
 
 class Part:
-    """One file that is being received. For one thread."""
+    """One binlog file that is being received. Not thread-safe."""
 
     def __init__(self, directory: str, file: str, key: Optional[bytes] = None) -> None:
-        """:raises OSError: ; HaError as ``stored.pieces``."""
+        """:raises OSError: also HaError, as when reading a stored file."""
         self.file = file
         self.path = os.path.join(directory, file + ENDING)
-        # One that was begun without a key goes on without it; it is encrypted once it is whole.
+        # A file that was started without a key continues without one, and is encrypted once it is complete.
         self._key = key = None if os.path.exists(self.path) else key
         self.path += ENC if key else ""
         there = os.path.exists(self.path) and os.path.getsize(self.path) > 0
         self.contents = read(self._pieces()) if there else Contents()
-        whole = self.contents.size if there and self.contents.previous is not None else 0
-        self._body = _Sealed(self.path, whole, key) if key else _Plain(self.path, whole)
-        if not whole:
+        valid_size = self.contents.size if there and self.contents.previous is not None else 0
+        self._body = _Encrypted(self.path, valid_size, key) if key else _Plain(self.path, valid_size)
+        if not valid_size:
             self.contents = Contents()
             self._body.write(MAGIC)
         self.size = self.contents.size
-        """Bytes that are here."""
+        """The number of bytes received."""
         self._at = self.size
-        self._again: Optional[tuple[str, hashlib._Hash]] = None
+        self._overlap: Optional[tuple[str, hashlib._Hash]] = None
         self._gathered = Gathered()
 
     def _pieces(self) -> Iterator[bytes]:
@@ -131,39 +131,40 @@ class Part:
 
     @property
     def position(self) -> int:
-        """Where what comes next belongs."""
+        """Return the position of the next bytes."""
         return self._at
 
-    def ask_again(self, position: int) -> None:
-        """The source sends it from there on: what is here already has to be the same."""
-        self._at, self._again = position, None
+    def expect_resend(self, position: int) -> None:
+        """Expect the source to resend from ``position``. The overlap must match what was already received."""
+        self._at, self._overlap = position, None
         if position >= self.size:
             return
-        here = hashlib.sha256()
-        for piece in self._body.since(position):
-            here.update(piece)
-        self._again = here.hexdigest(), hashlib.sha256()
+        local = hashlib.sha256()
+        for chunk in self._body.since(position):
+            local.update(chunk)
+        self._overlap = local.hexdigest(), hashlib.sha256()
 
     def write(self, data: Bytes) -> None:
-        """
+        """Append data, after comparing any overlap.
+
         :raises HaError: ``stream_diverged``.
-        :raises OSError: the disk is full, say.
+        :raises OSError: for example, the disk is full.
         """
-        if self._again is not None:
-            here, there = self._again
+        if self._overlap is not None:
+            local, there = self._overlap
             known = self.size - self._at
             there.update(data[:known])
             self._at += len(data[:known])
             if self._at < self.size:
                 return
-            if there.hexdigest() != here:
+            if there.hexdigest() != local:
                 raise HaError(
                     "stream_diverged",
-                    f"{self.file} of the source is not the file that was received",
+                    f"{self.file} of the source differs from the file that was received",
                     evidence={"file": self.file, "size": self.size},
-                    next_step="Nothing is lost: what we have is kept, and the source's log goes into a new epoch.",
+                    next_step="Nothing is lost: the archive is kept, and the source's binlog starts a new epoch.",
                 )
-            self._again = None
+            self._overlap = None
             data = data[known:]
         if data:
             self._body.write(data)
@@ -171,16 +172,16 @@ class Part:
             self.size = self._at
 
     def transaction(self, event: GtidEvent, begins: int) -> None:
-        """One is whole; those that came again are known."""
+        """Record a complete transaction, unless it was resent and is already known."""
         if begins > self.contents.begins:
             self.contents.note(event, begins)
             if event.gtid is not None:
                 self._gathered.add(event.gtid)
 
     def sync(self) -> GtidSet:
-        """Put on disk what was written. :returns: the transactions that are there since the last time.
+        """Sync the file and return the transactions that became durable since the last call.
 
-        :raises OSError: nothing may be believed of this file any more; it has to be opened again.
+        :raises OSError: the file's state can no longer be trusted; it must be reopened.
         """
         self._body.sync()
         found = self._gathered.taken()
@@ -189,7 +190,7 @@ class Part:
         return found
 
     def digest(self) -> str:
-        """SHA-256 of the source's file; nothing can be written afterwards."""
+        """Return the SHA-256 of the source's file. Nothing can be written afterwards."""
         return self._body.digest()
 
     def close(self) -> None:

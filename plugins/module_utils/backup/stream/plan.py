@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What a source's log means to what we have: go on in it, or begin an epoch, and with which file. Pure."""
+"""Compare a source's binlog with the archive: resume the epoch or start a new one, and at which file. Pure."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from ..index import FAILOVER, GAP, RESET, START
 from ..names import natural
 
 FARTHEST = 1 << 32
-"""The protocol cannot name a position behind this one: such a file is asked for again from its beginning."""
+"""The protocol cannot address a position beyond this, so such a file is requested again from its start."""
 BEGINNING = 4
 
 
 @dataclasses.dataclass(frozen=True)
 class LogFile:
-    """A file of the source's binary log."""
+    """A binlog file on the source."""
 
     name: str
     size: int
@@ -27,7 +27,7 @@ class LogFile:
 
 @dataclasses.dataclass(frozen=True)
 class Source:
-    """What a server says of its log, oldest file first. ``received``: from its replication group, if it has one."""
+    """A server's binlog state, oldest file first. ``received``: the GTIDs from its replication group, if any."""
 
     name: str
     server_uuid: str
@@ -41,12 +41,12 @@ class Source:
 
 @dataclasses.dataclass(frozen=True)
 class Known:
-    """Where we are.
+    """The archiver's position.
 
-    :param server_uuid: whose log the newest epoch holds; empty: there is none yet.
-    :param file: the one that is being received, or was last; ``size`` bytes of it are here, ``begins`` is where its
-        last transaction begins; ``closed``: the source has nothing more in it.
-    :param had: every transaction that was received, or was before the first file.
+    :param server_uuid: the source of the newest epoch; empty if there is none yet.
+    :param file: the current or last file. ``size`` bytes of it are archived, and its last transaction starts at
+        ``begins``. ``closed``: the source has closed it.
+    :param had: every transaction that was received or precedes the first file.
     """
 
     server_uuid: str = ""
@@ -59,7 +59,7 @@ class Known:
 
 @dataclasses.dataclass(frozen=True)
 class GoOn:
-    """In the same epoch. What we have of that file already comes again, and has to be the same."""
+    """Resume the current epoch. The part of the file that is sent again must match the archive."""
 
     file: str
     position: int
@@ -67,7 +67,7 @@ class GoOn:
 
 @dataclasses.dataclass(frozen=True)
 class Begin:
-    """A new epoch. ``missing``, ``alone`` and ``unlogged`` as in ``index.Epoch``."""
+    """Start a new epoch. ``missing``, ``alone`` and ``unlogged`` are as in ``index.Epoch``."""
 
     reason: str
     file: str
@@ -78,7 +78,7 @@ class Begin:
 
 @dataclasses.dataclass(frozen=True)
 class Wait:
-    """The source is about to begin its next file; or it was elected, and has yet to apply some of what we have."""
+    """Wait: the source is about to open its next file, or was elected and has yet to apply archived transactions."""
 
 
 Decision = Union[GoOn, Begin, Wait, Refusal]
@@ -87,10 +87,11 @@ Decision = Union[GoOn, Begin, Wait, Refusal]
 def decide(
     known: Known, source: Source, previous: Callable[[str], GtidSet], *, diverged: bool = False, has_key: bool = False
 ) -> Decision:
-    """
-    :param previous: what the source's log held before one of its files. Asked of few files.
-    :param diverged: the source has sent something else than what we have.
-    :param has_key: what is kept here is encrypted.
+    """Decide how to continue archiving from this source.
+
+    :param previous: returns the Previous_gtids of a file of the source. It is called for few files.
+    :param diverged: the source has sent data that differs from the archive.
+    :param has_key: the archive is encrypted.
     """
     reasons = _reasons(source, has_key)
     if reasons:
@@ -104,24 +105,24 @@ def decide(
 
 def _decide(known: Known, source: Source, previous: Callable[[str], GtidSet], diverged: bool) -> Decision:
     if not known.server_uuid:
-        # Whoever wants to restore what was before needs a full backup of that time, and there is none.
+        # Restoring an earlier time would need a full backup from that time, and there is none.
         return Begin(START, source.files[-1].name)
     same = source.server_uuid == known.server_uuid
     alone = known.had - source.executed
     if same and not diverged and not known.closed:
-        here = next((file for file in source.files if file.name == known.file), None)
-        if here is not None and here.size >= known.size:
+        current = next((file for file in source.files if file.name == known.file), None)
+        if current is not None and current.size >= known.size:
             position = known.begins or BEGINNING
-            return GoOn(here.name, position if position < FARTHEST else BEGINNING)
+            return GoOn(current.name, position if position < FARTHEST else BEGINNING)
     if same and not diverged and known.closed and source.files[-1].name == known.file:
         return Wait()
     if same and (diverged or alone):
-        # Its transactions may have the names of others that we have: all of it is received again.
+        # It may have reused GTIDs of archived transactions, so receive its whole binlog again.
         oldest = source.files[0].name
         return Begin(RESET, oldest, previous(oldest) - known.had, alone)
-    number = _newest_that_lacks_nothing(source.files, known.had, previous)
+    number = _newest_file_without_gap(source.files, known.had, previous)
     if number is None and not known.had and not known.file:
-        # Nothing came of what was begun: it begins once more.
+        # The first attempt received nothing, so start again.
         newest = source.files[-1].name
         return GoOn(newest, BEGINNING) if same else Begin(START, newest)
     if number is None:
@@ -129,12 +130,12 @@ def _decide(known: Known, source: Source, previous: Callable[[str], GtidSet], di
         return Begin(GAP, oldest, previous(oldest) - known.had, alone)
     newest = source.files[number].name
     if same and natural(newest) > natural(known.file):
-        return GoOn(_after(source.files, known.file) or newest, BEGINNING)
+        return GoOn(_next_file(source.files, known.file) or newest, BEGINNING)
     return Begin(RESET if same else FAILOVER, newest, alone=alone)
 
 
-def _after(files: Sequence[LogFile], name: str) -> str:
-    """The file after that one; empty where that one is not there any more."""
+def _next_file(files: Sequence[LogFile], name: str) -> str:
+    """Return the file after ``name``, or "" if ``name`` no longer exists."""
     names = [file.name for file in files]
     number = names.index(name) + 1 if name in names else len(names)
     return names[number] if number < len(names) else ""
@@ -146,25 +147,25 @@ def _reasons(source: Source, has_key: bool) -> list[Reason]:
         found.append(
             Reason(
                 "gtid_mode_off",
-                f"{source.name} has gtid_mode={source.gtid_mode}: its transactions have no names to find them by",
+                f"{source.name} has gtid_mode={source.gtid_mode}: its transactions have no GTIDs to identify them",
                 {"member": source.name, "gtid_mode": source.gtid_mode},
-                "Run the playbook lossless.mysql_ha.site, or switch GTIDs on.",
+                "Run the playbook lossless.mysql_ha.site, or enable GTIDs.",
             )
         )
     if not source.files:
         found.append(
             Reason(
                 "binlog_off",
-                f"{source.name} writes no binary log",
+                f"{source.name} has binary logging disabled",
                 {"member": source.name},
-                "Run the playbook lossless.mysql_ha.site, or take skip_log_bin out of its configuration.",
+                "Run the playbook lossless.mysql_ha.site, or remove skip_log_bin from its configuration.",
             )
         )
     elif source.files[-1].encrypted and not has_key:
         found.append(
             Reason(
                 "stream_key_missing",
-                f"the binary log of {source.name} is encrypted; it arrives decrypted, and would lie here in clear text",
+                f"the binlog of {source.name} is encrypted, but it arrives decrypted and would be stored in clear text",
                 {"member": source.name, "file": source.files[-1].name},
                 "Set backup_key_file, and run the playbook lossless.mysql_ha.backup.",
             )
@@ -172,10 +173,10 @@ def _reasons(source: Source, has_key: bool) -> list[Reason]:
     return found
 
 
-def _newest_that_lacks_nothing(
+def _newest_file_without_gap(
     files: Sequence[LogFile], had: GtidSet, previous: Callable[[str], GtidSet]
 ) -> Optional[int]:
-    """The newest file before which there is nothing that we do not have; what a log held only grows."""
+    """Return the newest file whose Previous_gtids are all archived. They only grow, so a binary search works."""
     low, high = 0, len(files)
     while low < high:
         middle = (low + high) // 2

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The replication protocol from the replica's side: what is said to a server so that it sends its binary log. Pure."""
+"""The replica's side of the replication protocol: the commands that make a server send its binlog. Pure."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import struct
 OK, EOF, ERROR = 0x00, 0xFE, 0xFF
 """The first byte of a packet."""
 LARGEST = 0xFFFFFF
-"""Bytes of a packet; what is longer goes on in the next one."""
+"""Maximum size of a packet in bytes; longer data continues in the next packet."""
 
 _REGISTER, _DUMP = 0x15, 0x12
 
@@ -17,28 +17,29 @@ PREPARE = (
     " @source_binlog_checksum = @@GLOBAL.binlog_checksum, @master_binlog_checksum = @@GLOBAL.binlog_checksum,"
     " @replica_uuid = %s, @slave_uuid = %s"
 )
-"""By new names and by those of 8.0. Without a period nothing at all comes from a source that has nothing new, and a
-link that is dead looks like one that is quiet. The UUID lets the server end what an earlier connection of ours left."""
+"""Sets both the current names and those of 8.0. Without a heartbeat period an idle source sends nothing, and a dead
+connection looks like an idle one. The UUID lets the server end the dump thread of our earlier connection.
+"""
 
 
 def prepare(heartbeat: float) -> str:
-    """What the session says before it asks for the log; takes our UUID twice.
+    """Return the statement to run before requesting the binlog. It takes our UUID twice as parameters.
 
-    :param heartbeat: seconds.
+    :param heartbeat: the heartbeat period in seconds.
     """
     return PREPARE.format(period=int(heartbeat * 1e9))
 
 
 def register(server_id: int, host: str) -> bytes:
-    """So that SHOW REPLICAS tells who reads there."""
+    """Return COM_REGISTER_SLAVE, which makes the archiver appear in SHOW REPLICAS."""
     name = host.encode("utf-8", "replace")[:60]
     return _packet(_REGISTER, struct.pack("<IB", server_id, len(name)) + name + b"\0\0" + struct.pack("<HII", 0, 0, 0))
 
 
 def dump(file: str, position: int, server_id: int) -> bytes:
-    """Everything of that file from that position on, and of all that come after it.
+    """Return COM_BINLOG_DUMP, which requests this file from this position, and all later files.
 
-    :param position: less than 4 GiB: the protocol has no room for more.
+    :param position: less than 4 GiB, the limit of the protocol.
     """
     return _packet(_DUMP, struct.pack("<IHI", position, 0, server_id) + file.encode())
 
@@ -48,7 +49,7 @@ def _packet(command: int, body: bytes) -> bytes:
 
 
 def failure(packet: bytes) -> tuple[int, str]:
-    """Number and text of an ERROR packet."""
+    """Return the error number and message of an ERROR packet."""
     text = packet[3:]
     if text[:1] == b"#":
         text = text[6:]

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What ``mysqlbinlog --raw`` writes, as the packets in which its source sent it: ``Copier`` knows nothing else. Pure.
+"""Convert the output of ``mysqlbinlog --raw`` back into the replication packets that ``Copier`` expects. Pure.
 
-The client leaves out two things that the source sends, and they are made here: the name of each file, and the word of a
-source that has nothing new. When it is asked for a place within a file, it writes a file that begins with that file's
-description and goes on at that place; the source sends the same.
+The client omits two things that the source sends, so they are generated here: the Rotate event that names each file,
+and heartbeats. Asked for a position within a file, the client writes the file's Format_description event and continues
+at that position, just as the source does.
 """
 
 from __future__ import annotations
@@ -16,49 +16,50 @@ from ...errors import HaError
 from .protocol import LARGEST
 
 _HEAD = struct.Struct("<IB")
-"""Of a packet that is the only one of its event: its length, the number 0, and OK."""
+"""The header of an event's only packet: its length, sequence number 0, and OK."""
 _LENGTH = struct.Struct("<9xI")
-"""Of an event."""
+"""The length field of an event header."""
 _EVENT = struct.Struct("<IBIIIH")
 _ARTIFICIAL = 0x20
 
 
 def turn(file: str, position: int) -> bytes:
-    """What comes is of this file, from that place on."""
-    return _made(Kind.ROTATE, struct.pack("<Q", position) + file.encode(), _ARTIFICIAL)
+    """Return an artificial Rotate event: the following events are from this file and position."""
+    return _event_packet(Kind.ROTATE, struct.pack("<Q", position) + file.encode(), _ARTIFICIAL)
 
 
 def nothing_new(file: str) -> bytes:
-    return _made(Kind.HEARTBEAT, file.encode(), 0)
+    return _event_packet(Kind.HEARTBEAT, file.encode(), 0)
 
 
-def _made(kind: int, body: bytes, flags: int) -> bytes:
+def _event_packet(kind: int, body: bytes, flags: int) -> bytes:
     event = _EVENT.pack(0, kind, 0, HEADER_LENGTH + len(body) + 4, 0, flags) + body
     event += struct.pack("<I", zlib.crc32(event))
     return _HEAD.pack(len(event) + 1, 0) + event
 
 
 class Packets:
-    """One file of the client's. ``feed`` it."""
+    """Converts one file of the client into packets. Call ``feed``."""
 
     def __init__(self) -> None:
         self._rest = b""
         self._begun = False
         self._event = 0
-        """Bytes of an event that are still to come, and of the packet that it is in."""
+        """The remaining bytes of the current event, and (below) of the current packet."""
         self._packet = 0
         self._number = 0
         self._more = False
-        """Whether that packet is as long as one can be: another one follows, be it empty."""
+        """Whether the current packet has the maximum size, so that another follows, even if empty."""
 
     @property
     def whole(self) -> bool:
-        """Whether it ended with an event."""
+        """Return whether the input so far ends at an event boundary."""
         return not self._rest and not self._event
 
     def feed(self, data: bytes) -> bytearray:
-        """
-        :raises HaError: ``stream_damaged``: that is no binary log.
+        """Convert the next bytes into packets.
+
+        :raises HaError: ``stream_damaged``: the input is not a binlog.
         """
         if self._rest:
             data = self._rest + data
@@ -70,7 +71,7 @@ class Packets:
         length_of, head = _LENGTH.unpack_from, _HEAD.pack
         while self._begun:
             if self._event:
-                at = self._go_on(data, at, out)
+                at = self._continue_event(data, at, out)
             if end - at < _LENGTH.size:
                 break
             (length,) = length_of(data, at)
@@ -88,8 +89,8 @@ class Packets:
         self._rest = data[at:]
         return out
 
-    def _go_on(self, data: bytes, at: int, out: bytearray) -> int:
-        """What is there of an event that came in part, or that fills more than one packet."""
+    def _continue_event(self, data: bytes, at: int, out: bytearray) -> int:
+        """Convert the available part of an event that arrived partially or spans several packets."""
         end = len(data)
         while at < end and self._event:
             taken = min(self._packet, end - at)
@@ -109,5 +110,5 @@ def _damaged(why: str) -> HaError:
     return HaError(
         "stream_damaged",
         f"mysqlbinlog wrote {why}",
-        next_step="It is asked for again. If that does not help, use the mysqlbinlog of the server's release.",
+        next_step="It is requested again. If the error persists, use the mysqlbinlog of the server's release.",
     )

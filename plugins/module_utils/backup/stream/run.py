@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The stream: finds the primary, receives its log, keeps it, and begins anew after whatever went wrong.
+"""The binlog archiver: find the primary, receive and store its binlog, and reconnect after any error.
 
-One thread receives, writes and syncs; another one looks from time to time whether somebody else is primary.
+One thread receives, writes and syncs. Another periodically checks whether the primary has changed.
 """
 
 from __future__ import annotations
@@ -29,17 +29,17 @@ from .source import Arriving, Connect, find
 STREAMING, CONNECTING, STOPPED, FAILED = "streaming", "connecting", "stopped", "failed"
 
 SYNC_EVERY = 0.15
-"""Seconds from the first byte that is not on disk to the next sync."""
-_LOOK_EVERY = 2.0
-_TELL_EVERY = 1.0
+"""Seconds from the first unsynced byte to the next sync."""
+_PRIMARY_CHECK_INTERVAL = 2.0
+_STATUS_INTERVAL = 1.0
 _PAUSES = (0.1, 0.2, 0.5, 1.0, 2.0, 5.0)
-"""Seconds before each new attempt after one that received nothing; the last one again and again."""
-_LONGER = 4
-"""How often the time is doubled in which a source may say nothing."""
-_NOT_OURS = frozenset(
+"""Seconds before each retry after an attempt that received nothing. The last value repeats."""
+_MAX_DOUBLINGS = 4
+"""How many times the read timeout is doubled at most."""
+_ARCHIVE_INTACT = frozenset(
     {"connection_lost", "primary_unknown", "pymysql_missing", "backup_program_missing", "backup_program_unfit"}
 )
-"""After these the archive is as good as before; after anything else it is opened, and read, anew."""
+"""These errors leave the archive intact. After any other, it is reopened and scanned."""
 _GRANT = "Run the playbook lossless.mysql_ha.site, or grant the account REPLICATION SLAVE and REPLICATION CLIENT."
 _BUFFER = 1 << 21
 _WRITE_AT = 1 << 19
@@ -49,11 +49,11 @@ Say = Callable[[str], None]
 
 @dataclasses.dataclass(frozen=True)
 class Status:
-    """What ``status.json`` says, about once a second.
+    """The content of ``status.json``, written about once a second.
 
-    :param durable_at: when the last transaction that is on disk was committed, in microseconds since the epoch.
-    :param lag_s: how long ago that was; 0 when the source has nothing more; None while nothing is received.
-    :param previous: what the source's log held before that file; None: not known yet.
+    :param durable_at: commit time of the last transaction on disk, in microseconds since the epoch.
+    :param lag_s: the age of that commit; 0 if the source is idle; None while not streaming.
+    :param previous: the Previous_gtids of the current file; None if not known yet.
     """
 
     at: float
@@ -72,7 +72,7 @@ class Status:
 
 
 class Stream:
-    """One cluster's stream into its repository."""
+    """Archives one cluster's binlog into its repository."""
 
     def __init__(
         self,
@@ -80,131 +80,135 @@ class Stream:
         members: Sequence[Member],
         engine: str,
         connect: Connect,
-        say: Say,
-        sealing: Sealing = AS_IT_IS,
+        log: Say,
+        codec: Sealing = AS_IT_IS,
     ) -> None:
-        """:param engine: what the way is called in which ``connect`` reaches a member."""
+        """:param engine: the name of the engine that ``connect`` uses."""
         self._repository = repository
         self._members = tuple(members)
         self._engine = engine
         self._connect = connect
-        self._say = say
-        self._sealing = sealing
+        self._log = log
+        self._codec = codec
         self._stop = threading.Event()
-        self._elsewhere = threading.Event()
+        self._reconnect = threading.Event()
         self._source: Optional[Member] = None
-        self._told = 0.0
-        self._said = ""
-        self._mute = False
+        self._status_written_at = 0.0
+        self._last_message = ""
+        self._status_failing = False
 
     def stop(self) -> None:
-        """Have ``run`` end, soon. From any thread, and from a signal."""
+        """Make ``run`` return soon. Safe to call from any thread and from a signal handler."""
         self._stop.set()
-        self._elsewhere.set()
+        self._reconnect.set()
 
     def run(self) -> None:
-        """Until ``stop``.
+        """Archive the binlog until ``stop`` is called.
 
-        :raises HaError: ``repository_busy``, ``index_broken``: a person has to look.
+        :raises HaError: ``repository_busy``, ``index_broken``: these need an operator.
         """
         with self._repository.writing(STREAM):
-            threading.Thread(target=self._look_out, name="lookout", daemon=True).start()
+            threading.Thread(target=self._watch_primary, name="lookout", daemon=True).start()
             failures, diverged = 0, False
             archive: Optional[Archive] = None
             while True:
-                archive = archive or Archive(self._repository, self._sealing)
+                archive = archive or Archive(self._repository, self._codec)
                 if self._stop.is_set():
-                    self._tell(archive, STOPPED)
+                    self._write_status(archive, STOPPED)
                     archive.close()
                     return
                 before, usable = archive.known, True
                 try:
-                    self._once(archive, diverged, failures)
+                    self._stream_once(archive, diverged, failures)
                     diverged = False
                 except HaError as error:
-                    if _lacks_a_right(error):
+                    if _lacks_privilege(error):
                         error.next_step = _GRANT
                     diverged = error.code == "stream_diverged"
-                    usable = error.code in _NOT_OURS
+                    usable = error.code in _ARCHIVE_INTACT
                     if not self._stop.is_set():
-                        # Who ends us mostly ends the client at the same time.
-                        self._note(str(error))
-                    self._tell(archive, CONNECTING, message=f"{error.message}. {error.next_step}".strip())
+                        # On shutdown, the client process is usually killed at the same time; that is not an error.
+                        self._log_once(str(error))
+                    self._write_status(archive, CONNECTING, message=f"{error.message}. {error.next_step}".strip())
                 failures = 0 if archive.known != before else failures + 1
                 if not usable:
                     archive.close()
                     archive = None
-                if not diverged and not self._elsewhere.is_set():
+                if not diverged and not self._reconnect.is_set():
                     self._stop.wait(_PAUSES[min(failures, len(_PAUSES) - 1)])
 
-    def _look_out(self) -> None:
-        """Whether another server is primary than the one that sends."""
-        while not self._stop.wait(_LOOK_EVERY):
+    def _watch_primary(self) -> None:
+        """Watch for a primary other than the current source."""
+        while not self._stop.wait(_PRIMARY_CHECK_INTERVAL):
             current = self._source
             with contextlib.suppress(HaError):
                 if current is not None and find(self._members, self._connect, current.name) != current:
-                    self._elsewhere.set()
+                    self._reconnect.set()
 
     # --- one connection ----------------------------------------------------------------------------------------------
-    def _once(self, archive: Archive, diverged: bool, failures: int) -> None:
-        self._elsewhere.clear()
+    def _stream_once(self, archive: Archive, diverged: bool, failures: int) -> None:
+        self._reconnect.clear()
         member = find(self._members, self._connect)
         connection = self._connect(member)
         try:
             source = connection.source()
-            has_key = self._sealing.key is not None
+            has_key = self._codec.key is not None
             decision = plan.decide(archive.known, source, connection.previous, diverged=diverged, has_key=has_key)
             if isinstance(decision, Refusal):
                 raise decision.as_error()
             if isinstance(decision, plan.Wait):
                 return
-            position = archive.go(decision, source.server_uuid, source.version)
-            self._explain(member.name, decision)
-            arriving = connection.stream(decision.file, position, lambda: archive.has)
+            position = archive.prepare(decision, source.server_uuid, source.version)
+            self._log_decision(member.name, decision)
+            reader = connection.stream(decision.file, position, lambda: archive.has)
         finally:
             connection.close()
         self._source = member
         copier = Copier(archive)
         try:
-            self._receive(arriving, copier, archive, connection.silence, 2 ** min(failures, _LONGER))
+            self._receive(reader, copier, archive, connection.silence, 2 ** min(failures, _MAX_DOUBLINGS))
         finally:
             self._source = None
-            arriving.close()
+            reader.close()
             copier.flush()
             archive.pause(whole=copier.between_events)
 
-    def _explain(self, name: str, decision: Union[plan.GoOn, plan.Begin]) -> None:
+    def _log_decision(self, name: str, decision: Union[plan.GoOn, plan.Begin]) -> None:
         if isinstance(decision, plan.GoOn):
-            self._note(f"goes on with {decision.file} of {name}")
+            self._log_once(f"resuming at {decision.file} of {name}")
             return
-        self._note(f"begins an epoch ({decision.reason}) with {decision.file} of {name}")
+        self._log_once(f"starting a new epoch ({decision.reason}) at {decision.file} of {name}")
         if decision.missing:
-            self._say(f"nobody has these transactions any more; take a full backup now: {decision.missing}")
+            self._log(
+                f"these transactions were purged before they were archived; take a full backup now: {decision.missing}"
+            )
         if decision.alone:
-            self._say(f"{name} never got these, and nobody was told that they are committed: {decision.alone}")
+            self._log(f"{name} never received these unacknowledged transactions: {decision.alone}")
 
-    def _receive(self, arriving: Arriving, copier: Copier, archive: Archive, silence: float, longer: int) -> None:
-        """:param longer: how many times ``silence`` it waits for the first that is new. A source says nothing while it
-        reads a large event, and attempts may have failed for that.
+    def _receive(self, reader: Arriving, copier: Copier, archive: Archive, silence: float, timeout_factor: int) -> None:
+        """Receive and store events until the primary changes or the archiver stops.
+
+        :param timeout_factor: multiplies ``silence`` until the first new data arrives. A source sends nothing while it
+            reads a large event, which may be why earlier attempts failed.
         """
         before = archive.known
         buffer, filled = bytearray(_BUFFER), 0
-        heard, dirty_since = time.monotonic(), 0.0
-        while not self._elsewhere.is_set():
+        received_at, dirty_since = time.monotonic(), 0.0
+        while not self._reconnect.is_set():
             now = time.monotonic()
-            arriving.settimeout(max(dirty_since + SYNC_EVERY - now, 0.001) if dirty_since else 0.5)
+            reader.settimeout(max(dirty_since + SYNC_EVERY - now, 0.001) if dirty_since else 0.5)
             try:
-                with memoryview(buffer) as room:
-                    got = arriving.recv_into(room[filled:])
+                with memoryview(buffer) as view:
+                    got = reader.recv_into(view[filled:])
                 if not got:
                     raise HaError("connection_lost", "the source closed the connection")
             except socket.timeout:
                 got = 0
             except OSError as error:
-                raise HaError("connection_lost", f"the connection to the source broke: {error}") from error
+                raise HaError("connection_lost", f"the connection to the source was lost: {error}") from error
             now = time.monotonic()
             if got:
-                heard = now
+                received_at = now
                 filled += got
                 taken = copier.feed(buffer, filled)
                 if taken:
@@ -215,27 +219,27 @@ class Stream:
                 dirty_since = dirty_since or now
                 if copier.waiting >= _WRITE_AT:
                     copier.flush()
-            elif now - heard > silence:
-                patience = silence * (longer if archive.known == before else 1)
-                if now - heard > patience:
-                    raise HaError("connection_lost", f"the source has been silent for {patience:g} s")
+            elif now - received_at > silence:
+                timeout = silence * (timeout_factor if archive.known == before else 1)
+                if now - received_at > timeout:
+                    raise HaError("connection_lost", f"the source has sent nothing for {timeout:g} s")
             if dirty_since and now - dirty_since >= SYNC_EVERY:
                 copier.flush()
                 archive.sync()
                 dirty_since = 0.0
-                if now - self._told >= _TELL_EVERY:
-                    self._tell(archive, STREAMING, idle=copier.idle)
+                if now - self._status_written_at >= _STATUS_INTERVAL:
+                    self._write_status(archive, STREAMING, idle=copier.idle)
 
-    # --- what is said ------------------------------------------------------------------------------------------------
-    def _note(self, text: str) -> None:
-        """Once, however often it is tried."""
-        if text != self._said:
-            self._said = text
-            self._say(text)
+    # --- logging and status ------------------------------------------------------------------------------------------
+    def _log_once(self, text: str) -> None:
+        """Log a message, unless it repeats the previous one."""
+        if text != self._last_message:
+            self._last_message = text
+            self._log(text)
 
-    def _tell(self, archive: Archive, state: str, *, idle: bool = False, message: str = "") -> None:
+    def _write_status(self, archive: Archive, state: str, *, idle: bool = False, message: str = "") -> None:
         now, known = time.time(), archive.known
-        self._told = time.monotonic()
+        self._status_written_at = time.monotonic()
         lag = None if state != STREAMING else 0.0 if idle else max(now - archive.durable_at / 1e6, 0.0)
         status = Status(
             now,
@@ -253,21 +257,21 @@ class Stream:
             self._engine,
         )
         path = os.path.join(self._repository.stream, STATUS)
-        # Read by others, and worth nothing after a crash: it need not be on disk.
+        # Other processes read the status, but it is worthless after a crash, so it is not synced.
         try:
             with open(f"{path}.new", "w", encoding="utf-8") as file:
                 json.dump(dataclasses.asdict(status), file)
             os.replace(f"{path}.new", path)
-            self._mute = False
+            self._status_failing = False
         except OSError as error:
-            # The log may still find room, and it comes first. Readers see a status that grows old.
-            if not self._mute:
-                self._say(str(unwritable(path, error)))
-            self._mute = True
+            # The binlog may still fit on the disk, and it has priority. Readers see a stale status.
+            if not self._status_failing:
+                self._log(str(unwritable(path, error)))
+            self._status_failing = True
 
 
-def _lacks_a_right(error: HaError) -> bool:
-    """Who is logged in, and may not receive the log, is told the same as who has a wrong password."""
+def _lacks_privilege(error: HaError) -> bool:
+    """Return whether a privilege is missing. Without REPLICATION SLAVE, the error is that of a wrong password."""
     if isinstance(error, StatementFailed):
         return error.errno == 1227
     return error.code == "stream_refused" and "Access denied" in error.message

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The stream as a process: ``python3 -m ...module_utils.backup.stream.service --config PATH``.
+"""The binlog archiver service: ``python3 -m ...module_utils.backup.stream.service --config PATH``.
 
-``--check`` reads the configuration and says what is wrong with it. Otherwise it runs until SIGTERM.
+``--check`` validates the configuration. Otherwise it runs until SIGTERM.
 """
 
 from __future__ import annotations
@@ -20,17 +20,17 @@ from .run import Stream
 from .source import Connect
 
 EXIT_CONFIG = 78
-"""EX_CONFIG of sysexits.h: the unit does not start it again, for it would fail again."""
+"""EX_CONFIG of sysexits.h: systemd does not restart the unit, because it would fail again."""
 
 
-def say(text: str) -> None:
-    """One line for the journal, whatever was typed into the names in it."""
+def log(text: str) -> None:
+    """Write one line to the systemd journal, even if a name in it contains line breaks."""
     sys.stderr.write(" ".join(text.split()) + "\n")
     sys.stderr.flush()
 
 
 def main(arguments: Optional[Sequence[str]] = None) -> int:
-    parser = argparse.ArgumentParser(prog="mysql-ha-stream", description="Receives and keeps a cluster's binary log.")
+    parser = argparse.ArgumentParser(prog="mysql-ha-stream", description="Receive and archive a cluster's binlog.")
     parser.add_argument("--config", required=True, help="the configuration file")
     parser.add_argument("--check", action="store_true", help="only check the configuration")
     options = parser.parse_args(arguments)
@@ -42,14 +42,14 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
         connect: Connect = functools.partial(Native, settings.login, settings.server_id)
         if settings.engine == client.NAME:
             connect = client.Clients(settings.login, settings.server_id, settings.program)
-        stream = Stream(repository, settings.members, settings.engine, connect, say, settings.sealing)
+        stream = Stream(repository, settings.members, settings.engine, connect, log, settings.codec)
         for number in (signal.SIGTERM, signal.SIGINT):
             signal.signal(number, lambda _number, _frame: stream.stop())
         stream.run()
     except HaError as error:
-        say(str(error))
-        wrong = error.code.startswith(("config_", "repository_", "stored_key"))
-        return EXIT_CONFIG if wrong and error.code != "repository_busy" else 1
+        log(str(error))
+        permanent = error.code.startswith(("config_", "repository_", "stored_key"))
+        return EXIT_CONFIG if permanent and error.code != "repository_busy" else 1
     return 0
 
 

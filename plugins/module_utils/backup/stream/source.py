@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The server whose log is received: finding it, what it says of its log, and on what this arrives.
+"""The source of the binlog: find the primary, read its binlog state, and open the stream.
 
-There are two ways to a server: ``native.Native`` and ``client.Client``.
+There are two engines: ``native.Native`` and ``client.Client``.
 """
 
 from __future__ import annotations
@@ -21,9 +21,9 @@ from ...server.state import LOGIN_FAILED, NOT_SUPPORTED, TLS_FAILED, Member
 from .plan import LogFile, Source
 
 WITHIN = 5.0
-"""Seconds for a statement."""
+"""Statement timeout in seconds."""
 HEARTBEAT = 1.0
-"""Seconds after which a source that has nothing new says so."""
+"""Heartbeat period of an idle source in seconds."""
 _FACTS = (
     "SELECT @@GLOBAL.server_uuid AS uuid, @@GLOBAL.gtid_mode AS gtid_mode, @@GLOBAL.gtid_executed AS executed,"
     " @@GLOBAL.gtid_purged AS purged, @@GLOBAL.log_bin AS log_bin"
@@ -36,15 +36,15 @@ _GROUP = (
     f"SELECT ({IN_QUORUM}) AS in_quorum, RECEIVED_TRANSACTION_SET AS received"
     " FROM performance_schema.replication_connection_status WHERE CHANNEL_NAME = 'group_replication_applier'"
 )
-_BY_A_PERSON = (LOGIN_FAILED, NOT_SUPPORTED, TLS_FAILED)
-"""These do not pass by themselves."""
+_NEEDS_OPERATOR = (LOGIN_FAILED, NOT_SUPPORTED, TLS_FAILED)
+"""These failures do not clear up without an operator."""
 _DENIED = 1142
-"""An account without rights is told this also of a table that is not there."""
+"""An account without privileges gets this error even for a table that does not exist."""
 _WRITABLE = "SELECT @@GLOBAL.server_uuid AS uuid, @@GLOBAL.super_read_only = 0 AND @@GLOBAL.read_only = 0 AS writable"
 
 
 @dataclasses.dataclass(frozen=True)
-class _Answer:
+class _Role:
     server_uuid: str
     writable: bool
     revision: int = 0
@@ -54,54 +54,56 @@ class _Answer:
 
 
 Connect = Callable[[Member], "Connection"]
-"""Raises ``ConnectFailed``; another ``HaError`` where this host lacks something."""
+"""Raises ``ConnectFailed``, or another ``HaError`` if this host lacks something."""
 
 
 def find(members: Sequence[Member], connect: Connect, current: str = "") -> Member:
-    """The primary: who a group has elected, or the newest term names. Without either, the only one that takes writes.
+    """Return the primary: the one a group elected, or the newest membership record names, or the only writable server.
 
-    :param current: of a group's several primaries, this one.
-    :raises HaError: ``primary_unknown``: nobody knows, or the one that is meant does not answer; and those of
+    :param current: preferred if a group has several primaries.
+    :raises HaError: ``primary_unknown``: there is no single primary, or it is unreachable; and the errors of
         ``connect`` about this host.
     """
-    answers: dict[str, _Answer] = {}
-    silent: list[str] = []
-    next_step = "Nothing has to be done here: it goes on once a primary answers."
-    asking = {member.name: functools.partial(_ask, member, connect) for member in members}
-    for name, outcome in in_parallel(asking, within=WITHIN).items():
-        if isinstance(outcome, _Answer):
-            answers[name] = outcome
+    roles: dict[str, _Role] = {}
+    unreachable: list[str] = []
+    next_step = "No action is needed on this host: archiving resumes when a primary is reachable."
+    probes = {member.name: functools.partial(_read_role, member, connect) for member in members}
+    for name, outcome in in_parallel(probes, within=WITHIN).items():
+        if isinstance(outcome, _Role):
+            roles[name] = outcome
         elif outcome is None or isinstance(outcome, (ConnectFailed, StatementFailed)):
-            silent.append(outcome.message if outcome else f"{name}: no answer within {WITHIN:g} s")
-            if isinstance(outcome, ConnectFailed) and outcome.kind in _BY_A_PERSON:
+            unreachable.append(outcome.message if outcome else f"{name}: no response within {WITHIN:g} s")
+            if isinstance(outcome, ConnectFailed) and outcome.kind in _NEEDS_OPERATOR:
                 next_step = outcome.next_step
         else:
             raise outcome
-    wanted = _primaries(answers, current)
-    if len(wanted) != 1:
-        said = ", ".join(sorted(wanted)) or "nobody"
+    primaries = _primaries(roles, current)
+    if len(primaries) != 1:
+        listed = ", ".join(sorted(primaries)) or "none"
         raise HaError(
             "primary_unknown",
-            "; ".join([f"{said} of those that answer is primary", *silent]),
-            evidence={"answer": sorted(answers), "primary": sorted(wanted)},
+            "; ".join(
+                [f"cannot determine the primary (primaries among the reachable servers: {listed})", *unreachable]
+            ),
+            evidence={"answer": sorted(roles), "primary": sorted(primaries)},
             next_step=next_step,
         )
-    return next(member for member in members if member.name == wanted[0])
+    return next(member for member in members if member.name == primaries[0])
 
 
-def _primaries(answers: Mapping[str, _Answer], current: str) -> list[str]:
-    elected = sorted(name for name, each in answers.items() if each.in_quorum and each.writable)
+def _primaries(roles: Mapping[str, _Role], current: str) -> list[str]:
+    elected = sorted(name for name, each in roles.items() if each.in_quorum and each.writable)
     if elected:
         return [current if current in elected else elected[0]]
-    # A member of a group that was not elected is no primary, whatever a term from before the group says.
-    others = {name: each for name, each in answers.items() if not each.in_group}
-    newest = max(answers.values(), key=lambda each: each.revision, default=None)
+    # A group member that was not elected is not the primary, whatever a membership record from before the group says.
+    others = {name: each for name, each in roles.items() if not each.in_group}
+    newest = max(roles.values(), key=lambda each: each.revision, default=None)
     if newest and newest.revision:
         return [name for name, each in others.items() if each.server_uuid == newest.primary]
     return [name for name, each in others.items() if each.writable]
 
 
-def _ask(member: Member, connect: Connect) -> _Answer:
+def _read_role(member: Member, connect: Connect) -> _Role:
     """:raises HaError:"""
     connection = connect(member)
     try:
@@ -111,7 +113,7 @@ def _ask(member: Member, connect: Connect) -> _Answer:
 
 
 class Asked(Protocol):
-    """Who answers statements, as ``Session`` does."""
+    """The part of ``Session`` that the archiver uses."""
 
     @property
     def version(self) -> str: ...
@@ -124,7 +126,7 @@ class Asked(Protocol):
 
 
 class Arriving(Protocol):
-    """What a log arrives on, as packets of the replication protocol; a socket is one."""
+    """A source of replication protocol packets, such as a socket."""
 
     def settimeout(self, value: Optional[float], /) -> None: ...
 
@@ -134,22 +136,23 @@ class Arriving(Protocol):
 
 
 class Connection(abc.ABC):
-    """One server that is asked for its log, in one of the two ways."""
+    """A connection to one server, through either engine."""
 
     silence = 4.0
-    """Seconds without a word after which the link is dead."""
+    """Seconds without data after which the connection counts as dead."""
 
     def __init__(self, member: Member, session: Asked) -> None:
         self.member = member
         self._session = session
 
-    def role(self) -> _Answer:
-        """
+    def role(self) -> _Role:
+        """Read what determines whether this server is the primary.
+
         :raises HaError: a statement failed.
         """
         row = self._session.one(_WRITABLE, within=WITHIN)
         group, term = self._group(), self._term()
-        return _Answer(
+        return _Role(
             str(row["uuid"]),
             bool(int(row["writable"])),
             int(term.get("revision", 0)),
@@ -159,12 +162,12 @@ class Connection(abc.ABC):
         )
 
     def _group(self) -> Row:
-        """Empty without a group, and for an account that was not granted to see it."""
+        """Read the group state; empty without a group, or if the account may not see it."""
         granted = len(self._session.query(_GROUP_TABLES, within=WITHIN)) == 2
         return self._session.one(_GROUP, within=WITHIN) if granted else {}
 
     def _term(self) -> Row:
-        """The last question of a session: the program ``mysql`` ends at an error."""
+        """Read the membership record. This must be the session's last statement: ``mysql`` exits on an error."""
         try:
             return self._session.one(schema.SELECT_TERM, within=WITHIN)
         except StatementFailed as error:
@@ -173,7 +176,8 @@ class Connection(abc.ABC):
             return {}
 
     def source(self) -> Source:
-        """
+        """Read the server's binlog files and GTID sets.
+
         :raises HaError: a statement failed.
         """
         facts = self._session.one(_FACTS, within=WITHIN)
@@ -195,21 +199,21 @@ class Connection(abc.ABC):
         )
 
     def previous(self, file: str) -> GtidSet:
-        """What the log held before that file.
+        """Return the Previous_gtids of a binlog file.
 
         :raises HaError: a statement failed.
         """
         for row in self._session.query("SHOW BINLOG EVENTS IN %s LIMIT 2", (file,), within=WITHIN * 4):
             if str(row["Event_type"]) == "Previous_gtids":
                 return GtidSet.parse(str(row["Info"]))
-        raise HaError("binlog_event_malformed", f"{self.member.name}: {file} does not say what was before it")
+        raise HaError("binlog_event_malformed", f"{self.member.name}: {file} has no Previous_gtids event")
 
     @abc.abstractmethod
     def stream(self, file: str, position: int, has: Callable[[], GtidSet]) -> Arriving:
-        """Ask for the log. What arrives is for ``Copier``.
+        """Request the binlog, and return the packet source for ``Copier``.
 
-        :param has: says which transactions are here.
-        :raises HaError: it does not send it.
+        :param has: returns the archived transactions.
+        :raises HaError: the server refuses to send it.
         """
 
     def close(self) -> None:

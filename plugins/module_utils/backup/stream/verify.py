@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Reading all that the stream has kept: is every byte what the source sent, and does nothing lack in between.
+"""Verify the archived binlog: every byte is what the source sent, and no transactions are missing between files.
 
-A file is whole if its digest is the one in the index. Only where it is not, its events say where the first wrong byte
-is: each has a checksum.
+A file is intact if its checksum matches the index. Only on a mismatch are its events scanned, whose own checksums
+locate the first wrong byte.
 """
 
 from __future__ import annotations
@@ -23,13 +23,13 @@ from .archive import INDEX, STATUS
 from .contents import read
 from .part import ENDING
 
-_PIECE = 1 << 20
+_CHUNK = 1 << 20
 Say = Callable[[str], None]
 
 
 @dataclasses.dataclass(frozen=True)
 class Problem:
-    """``offset``: in the file as it lies there; None where no single place is wrong."""
+    """``offset``: the position in the stored file; None if the problem has no single position."""
 
     code: str
     file: str
@@ -42,7 +42,7 @@ class Problem:
 
 @dataclasses.dataclass
 class Verified:
-    """What was read. ``gtids``: the transactions that are there, whole."""
+    """The result of a verification. ``gtids``: the transactions in the intact files."""
 
     files: int = 0
     size: int = 0
@@ -51,8 +51,8 @@ class Verified:
     problems: tuple[Problem, ...] = ()
 
 
-def verify(repository: Repository, key: Optional[bytes] = None, say: Say = lambda _line: None) -> Verified:
-    """Read everything; a running stream goes on meanwhile.
+def verify(repository: Repository, key: Optional[bytes] = None, report_progress: Say = lambda _line: None) -> Verified:
+    """Verify every archived file. The archiver may keep running.
 
     :raises HaError: ``index_broken``, ``archive_unreadable``.
     """
@@ -68,13 +68,13 @@ def verify(repository: Repository, key: Optional[bytes] = None, say: Say = lambd
     found = Verified()
     problems = list(_missing_between(closed))
     for number, entry in enumerate(closed, 1):
-        wrong = list(_file(repository, entry, key))
-        problems += wrong
+        file_problems = list(_file(repository, entry, key))
+        problems += file_problems
         found.files, found.size = found.files + 1, found.size + entry.size
-        if not wrong:
+        if not file_problems:
             found.transactions += entry.transactions
             found.gtids |= entry.gtids
-        say(f"{number} of {len(closed)} files, {found.size / 1e9:.1f} GB, {len(problems)} problems")
+        report_progress(f"{number} of {len(closed)} files, {found.size / 1e9:.1f} GB, {len(problems)} problems")
     epochs = [each for each in entries if isinstance(each, Epoch)]
     if epochs:
         problems += _open_file(repository, epochs[-1].name, key)
@@ -82,33 +82,35 @@ def verify(repository: Repository, key: Optional[bytes] = None, say: Say = lambd
     return found
 
 
-def verified(directory: str, key_file: str = "", say: Say = lambda _line: None) -> dict[str, Any]:
-    """As ``verify``, for who wants to hear that all is well.
+def verified(directory: str, key_file: str = "", report_progress: Say = lambda _line: None) -> dict[str, Any]:
+    """Run ``verify`` and raise an error if it finds a problem.
 
     :raises HaError: ``stream_broken`` with every problem; and as ``verify``.
     """
-    found = verify(Repository.open(directory), stored.read_key(key_file) if key_file else None, say)
+    found = verify(Repository.open(directory), stored.read_key(key_file) if key_file else None, report_progress)
     if found.problems:
         first = found.problems[0]
-        place = "" if first.offset is None else f", from byte {first.offset} on"
+        position = "" if first.offset is None else f", at byte {first.offset}"
         more = f" (and {len(found.problems) - 1} more)" if len(found.problems) > 1 else ""
         raise HaError(
             "stream_broken",
-            f"{first.file}{place}: {first.why}{more}",
+            f"{first.file}{position}: {first.why}{more}",
             evidence={"problems": [each.as_result() for each in found.problems]},
-            next_step="Take these files from the off-site copy. Without them no second after them and before the next"
-            " full backup can be restored: take one now.",
+            next_step="Restore these files from the off-site copy. Without them, no point in time between them and the"
+            " next full backup can be restored, so take a full backup now.",
         )
     return {"files": found.files, "size": found.size, "transactions": found.transactions, "gtids": str(found.gtids)}
 
 
 def _missing_between(closed: list[Closed]) -> Iterator[Problem]:
-    """Within an epoch each file begins where the one before it ended."""
+    """Check that, within an epoch, each file starts where the previous one ended."""
     for before, after in zip(closed, closed[1:]):
         lacking = after.previous - (before.previous | before.gtids)
         if before.epoch == after.epoch and lacking:
             name = os.path.join(after.epoch, after.stored)
-            yield Problem("transactions_missing", name, f"between it and {before.file} these are missing: {lacking}")
+            yield Problem(
+                "transactions_missing", name, f"transactions are missing between {before.file} and this file: {lacking}"
+            )
 
 
 def _file(repository: Repository, entry: Closed, key: Optional[bytes]) -> Iterator[Problem]:
@@ -117,10 +119,10 @@ def _file(repository: Repository, entry: Closed, key: Optional[bytes]) -> Iterat
     digest = hashlib.sha256()
     try:
         with open(path, "rb", buffering=0) as file:
-            while piece := file.read(_PIECE):
-                digest.update(piece)
+            while chunk := file.read(_CHUNK):
+                digest.update(chunk)
     except FileNotFoundError:
-        yield Problem("file_missing", name, "it is in the index, and not there")
+        yield Problem("file_missing", name, "it is in the index but not on disk")
         return
     except OSError as error:
         yield Problem("file_unreadable", name, error.strerror or str(error))
@@ -129,7 +131,7 @@ def _file(repository: Repository, entry: Closed, key: Optional[bytes]) -> Iterat
         return
     try:
         broken = read(stored.pieces(path, key)).broken
-        at, why = (broken.offset, str(broken)) if broken else (None, "it is not the file that was written")
+        at, why = (broken.offset, str(broken)) if broken else (None, "its checksum does not match the index")
     except HaError as error:
         offset = error.evidence.get("offset")
         at, why = (int(offset) if offset is not None else None), error.message
@@ -137,30 +139,30 @@ def _file(repository: Repository, entry: Closed, key: Optional[bytes]) -> Iterat
 
 
 def _position(repository: Repository, epoch: str, file: str) -> int:
-    """How much of the file the stream has said to be on disk."""
+    """Return how many bytes of the file the archiver has reported as durable."""
     try:
         with open(os.path.join(repository.stream, STATUS), encoding="utf-8") as status:
-            said = json.load(status)
-        return int(said["position"]) if (said["epoch"], said["file"]) == (epoch, file) else 0
+            reported = json.load(status)
+        return int(reported["position"]) if (reported["epoch"], reported["file"]) == (epoch, file) else 0
     except (OSError, ValueError, KeyError):
         return 0
 
 
 def _open_file(repository: Repository, epoch: str, key: Optional[bytes]) -> Iterator[Problem]:
-    """The one that is being received: it may end anywhere, and has to be right up to there."""
+    """Verify the file that is being received: it may end anywhere, but must be valid up to there."""
     directory = os.path.join(repository.stream, epoch)
     for name in sorted(os.listdir(directory)):
         if ENDING not in name or name.endswith(".new"):
             continue
         path = os.path.join(directory, name)
         size = os.path.getsize(path)
-        there = 0
+        readable = 0
 
         def counted(path: str = path) -> Iterator[bytes]:
-            nonlocal there
-            for piece in stored.pieces(path, key, unfinished=True):
-                there += len(piece)
-                yield piece
+            nonlocal readable
+            for chunk in stored.pieces(path, key, unfinished=True):
+                readable += len(chunk)
+                yield chunk
 
         try:
             broken = read(counted()).broken
@@ -168,10 +170,10 @@ def _open_file(repository: Repository, epoch: str, key: Optional[bytes]) -> Iter
             yield Problem("file_damaged", os.path.join(epoch, name), error.message)
             continue
         known = _position(repository, epoch, name.partition(ENDING)[0])
-        if there < known:
-            why = f"{known} bytes of it were on disk, and {there} can be read"
+        if readable < known:
+            why = f"{known} bytes were reported as durable, but only {readable} can be read"
             yield Problem("file_damaged", os.path.join(epoch, name), why)
             continue
-        # What is being written ends within an event; a wrong one in the middle has more behind it.
-        if broken is not None and not str(broken).startswith("it ends within") and broken.offset < size:
+        # A file that is being written may end inside an event; a damaged event has more data after it.
+        if broken is not None and not str(broken).startswith("the file ends inside") and broken.offset < size:
             yield Problem("file_damaged", os.path.join(epoch, name), str(broken), broken.offset)
