@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What an observation means: who is primary, what each server is, and a verdict for the whole. Pure.
+"""Topology diagnosis: the primary, a verdict for each server, and a verdict for the cluster. Pure.
 
-Verdicts are named by what is known. An ``_uncertain`` twin says that the evidence allows the name and does not force
-it: a hung host and a cut network look alike from one place.
+A verdict states only what is known. The suffix ``_uncertain`` means that the evidence is consistent with the verdict
+but does not prove it: from one observer, a hung host and a network partition look the same.
 """
 
 from __future__ import annotations
@@ -22,65 +22,66 @@ from .testimony import FRESH_WITHIN
 # --- verdicts for one server -----------------------------------------------------------------------------------------
 PRIMARY = "primary"
 PRIMARY_READ_ONLY = "primary_read_only"
-"""The term names it, it answers, and it takes no writes."""
+"""The membership record names it as primary and it is reachable, but it accepts no writes."""
 REPLICA = "replica"
 REPLICA_CONNECTING = "replica_connecting"
-"""Its receiver wants to, and does not, reach its source."""
+"""Its receiver is trying to connect to its source."""
 REPLICA_STOPPED = "replica_stopped"
-"""Configured, no error, receiver or applier off."""
+"""Replication is configured, and the receiver or applier is stopped without an error."""
 REPLICA_BROKEN = "replica_broken"
-"""Receiver or applier stopped with an error."""
+"""The receiver or applier stopped with an error."""
 REPLICA_ASTRAY = "replica_astray"
-"""It follows a server that is not the primary."""
+"""Wrong replication source: it replicates from a server that is not the primary."""
 ERRANT = "errant"
-"""It holds transactions that the primary does not have and did not make."""
+"""It has errant transactions, which the primary neither has nor originated."""
 FENCED = "fenced"
-"""It is not the primary, and offline: its keeper found it deposed. Nobody is served."""
+"""It is not the primary and is in offline mode, because its keeper found it demoted. It serves no clients."""
 WRITABLE_STRANGER = "writable_stranger"
-"""It takes writes and is not the primary."""
+"""It is writable but is not the primary."""
 EMPTY_SERVER = "empty"
-"""No transactions, no source: to be seeded."""
+"""It has no transactions and no source, and needs to be seeded."""
 STANDALONE = "standalone"
-"""Transactions, no source, not the primary."""
+"""It has transactions but no source, and is not the primary."""
 DEAD = "dead"
-"""The host answers and no mysqld listens, and no replica hears it."""
+"""The host is up, mysqld is not listening, and no replica is connected to it."""
 DEAD_UNCERTAIN = "dead_uncertain"
-"""No answer, and no replica hears it: dead, hung or cut off."""
+"""It is unreachable and no replica is connected to it: it is down, hung or partitioned."""
 UNREACHABLE_FROM_HERE = "unreachable_from_here"
-"""No answer here, and a replica hears it: the cut is ours."""
+"""It is unreachable from here, but a replica is connected to it: the observer is partitioned."""
 SILENT = "silent"
-"""A server that nobody depends on gives no answer."""
+"""A server other than the primary is unreachable."""
 ALIVE_NO_LOGIN = "alive_no_login"
-"""It answers, and does not let us in."""
+"""It responds, but the login fails."""
 
-# --- verdicts for the whole ------------------------------------------------------------------------------------------
+# --- verdicts for the cluster ----------------------------------------------------------------------------------------
 LOSSLESS = "lossless"
-"""A primary, semi-sync armed with k, every registered acknowledger attached, no drift that safety rests on."""
+"""The primary waits for k acknowledgements, all semi-sync replicas are connected, and no safety setting drifted."""
 LOSSLESS_AT_RISK = "lossless_at_risk"
-"""Nothing acknowledged can be lost now; something is missing that the next fault would need."""
+"""No acknowledged transaction can be lost now, but something needed to survive the next fault is missing."""
 LOSSLESS_UNCERTAIN = "lossless_uncertain"
-"""It works, and a failover now could not be proven."""
+"""Writes work, but a failover now could not be proven lossless."""
 ASYNCHRONOUS = "asynchronous"
-"""A primary that does not wait for acknowledgements."""
+"""The primary does not wait for acknowledgements."""
 BLOCKED = "blocked"
-"""The primary waits for acknowledgements that do not come: writes hang."""
+"""Writes are blocked: the primary waits for acknowledgements that do not arrive."""
 PRIMARY_DEAD = "primary_dead"
 PRIMARY_DEAD_UNCERTAIN = "primary_dead_uncertain"
 PRIMARY_UNREACHABLE_FROM_HERE = "primary_unreachable_from_here"
 NO_WRITES = "no_writes"
-"""The primary of the term answers and is read-only."""
+"""The primary of the current term is reachable but read-only."""
 SEVERAL_WRITABLE = "several_writable"
 NO_PRIMARY = "no_primary"
 FRESH = "fresh"
-"""Only empty servers."""
+"""All reachable servers are empty."""
 NO_ANSWER = "no_answer"
 
 
 @dataclasses.dataclass(frozen=True)
 class ServerVerdict:
-    """One server: ``verdict`` as above, ``reasons`` for a person, ``lag`` in seconds by heartbeat (None: not known).
+    """The verdict for one server, with ``reasons`` for the operator.
 
-    The lag of a delayed replica is what exceeds its delay. ``read_replica``: the term row has it as one.
+    ``lag``: replication lag in seconds by heartbeat, None if unknown; for a delayed replica, the lag beyond its delay.
+    ``read_replica``: the membership record lists it as a read replica.
     """
 
     name: str
@@ -94,7 +95,7 @@ class ServerVerdict:
 
 @dataclasses.dataclass(frozen=True)
 class Diagnosis:
-    """The whole: ``primary`` is the name of the primary of record, also when it is dead; None when there is none."""
+    """The cluster verdict. ``primary`` names the primary of record, even if it is down; None if there is none."""
 
     verdict: str
     reasons: tuple[str, ...]
@@ -110,9 +111,10 @@ class Diagnosis:
 
 
 def primary_of_record(observation: Observation) -> tuple[Optional[str], str]:
-    """Name and server_uuid of the primary: by the newest term row, else by who is writable, else by who is followed.
+    """Return the primary's name and server_uuid.
 
-    The name is None when nothing names one server alone. Of a replication group it is the first of its primaries.
+    Use the newest membership record, else the only writable server, else the replicas' common source. The name is None
+    if that identifies no single server. For a replication group, return the first of its primaries.
     """
     if observation.elected:
         return observation.elected[0].name, observation.elected[0].server_uuid
@@ -131,17 +133,17 @@ def primary_of_record(observation: Observation) -> tuple[Optional[str], str]:
         return writable[0].name, writable[0].server_uuid
     if not writable:
         replicas = [s for s in observation.states.values() if s.receiver and s.receiver.source_host]
-        followed = {_followed(s, observation) for s in replicas}
-        if len(followed) == 1:
-            return followed.pop()
+        sources = {_source_of(s, observation) for s in replicas}
+        if len(sources) == 1:
+            return sources.pop()
     return None, ""
 
 
-def _followed(server: ServerState, observation: Observation) -> tuple[Optional[str], str]:
-    """Name and server_uuid of the member that a server follows. A receiver that has just started knows no uuid yet."""
+def _source_of(server: ServerState, observation: Observation) -> tuple[Optional[str], str]:
+    """Return the name and server_uuid of a replica's source. A receiver that has just started has no UUID yet."""
     receiver = server.receiver
     if receiver is None:
-        raise AssertionError("who follows somebody has a receiver")
+        raise AssertionError("a replica must have a receiver")
     for member in observation.members:
         state = observation.states.get(member.name)
         address = (member.host, member.replication_port) == (receiver.source_host, receiver.source_port)
@@ -155,13 +157,14 @@ def _same_server(member: Member, registered: Member) -> bool:
 
 
 def errant(server: ServerState, observation: Observation, primary: Optional[ServerState], primary_uuid: str) -> GtidSet:
-    """Transactions that only this server has, and should not.
+    """Return the server's errant transactions.
 
-    A replica of an AFTER_SYNC primary is allowed to be ahead of it with the primary's own transactions: they wait for
-    their acknowledgement there. So with the primary's answer at hand, what the primary itself made is not errant.
-    Without it, what this server made itself and nobody else received is errant: who was primary once made a part of the
-    history, which everybody has who knows the term in force. Where nobody else does, there is nothing to compare with,
-    and nothing is errant. The same where nothing names a primary.
+    With AFTER_SYNC, a replica can be ahead of the primary by the primary's own transactions, which wait there for their
+    acknowledgement. So if the primary is reachable, transactions that it originated are not errant.
+
+    If the primary is unreachable, a transaction is errant if this server originated it and no other server received it.
+    A former primary originated part of the history, but every server that knows the current term has that part. If no
+    other server knows the current term, or there is no primary, nothing can be compared and the result is empty.
     """
     if not primary_uuid or server.server_uuid == primary_uuid:
         return EMPTY
@@ -180,23 +183,24 @@ def _term_number(term: Optional[TermRow]) -> int:
 
 
 def lag(server: ServerState, primary: Optional[ServerState], primary_uuid: str) -> Optional[float]:
-    """Seconds between the primary's newest heartbeat and the newest one this server has applied; both by one clock.
+    """Return the seconds between the primary's newest heartbeat and the newest one applied here, by the same clock.
 
-    None when it is not known: also when no keeper writes heartbeats any more, for then equal rows say nothing.
+    Return None if the lag is unknown. That includes a keeper that stopped writing heartbeats: equal rows then prove
+    nothing.
     """
 
     def beat(state: Optional[ServerState]) -> Optional[float]:
         rows = state.heartbeats if state else ()
         return next((b.written_at for b in rows if b.server_uuid == primary_uuid), None)
 
-    ours, theirs = beat(server), beat(primary)
-    if primary is None or ours is None or theirs is None or primary.clock - theirs > FRESH_WITHIN:
+    applied_at, written_at = beat(server), beat(primary)
+    if primary is None or applied_at is None or written_at is None or primary.clock - written_at > FRESH_WITHIN:
         return None
-    return round(max(theirs - ours, 0.0), 3)
+    return round(max(written_at - applied_at, 0.0), 3)
 
 
 def heard_by(observation: Observation, primary_uuid: str) -> list[str]:
-    """The servers whose receiver is connected to the primary."""
+    """Return the servers whose receiver is connected to the primary."""
     return [
         s.name
         for s in observation.states.values()
@@ -205,7 +209,7 @@ def heard_by(observation: Observation, primary_uuid: str) -> list[str]:
 
 
 def progressed(before: Observation, after: Observation, primary_uuid: str) -> list[str]:
-    """The servers that heard something of the primary between two observations: heartbeats, or transactions."""
+    """Return the servers that received heartbeats or transactions from the primary between two observations."""
     names = []
     for name, now in after.states.items():
         was = before.states.get(name)
@@ -217,27 +221,28 @@ def progressed(before: Observation, after: Observation, primary_uuid: str) -> li
 
 
 def diagnose(observation: Observation, *, acknowledgement: str = "disk") -> Diagnosis:
-    """Judge every server and the whole.
+    """Compute the verdicts for every server and for the cluster.
 
-    :param acknowledgement: what the cluster is meant to promise, when no term row says it yet.
+    :param acknowledgement: the intended acknowledgement mode, used if there is no membership record yet.
     """
     term = observation.term
     name, uuid = primary_of_record(observation)
     primary = observation.by_uuid(uuid) if uuid else None
-    wanted = term.acknowledgement if term else acknowledgement
+    mode = term.acknowledgement if term else acknowledgement
     servers = {
-        member.name: _server(member.name, observation, name, uuid, primary, wanted) for member in observation.members
+        member.name: _server_verdict(member.name, observation, name, uuid, primary, mode)
+        for member in observation.members
     }
     statement = None
     if term:
         own = next((m for m in term.members if m.server_uuid == term.primary_uuid), None)
         if own:
             statement = durability.state(own, term.acknowledgers, term.k, term.acknowledgement)
-    verdict, reasons = _whole(observation, servers, name, uuid, primary, term)
+    verdict, reasons = _cluster_verdict(observation, servers, name, uuid, primary, term)
     return Diagnosis(verdict, tuple(reasons), name, uuid, term, servers, statement)
 
 
-def _server(
+def _server_verdict(
     name: str,
     observation: Observation,
     primary_name: Optional[str],
@@ -247,55 +252,57 @@ def _server(
 ) -> ServerVerdict:
     answer = observation.answers[name]
     if isinstance(answer, NoAnswer):
-        return _silent(answer, observation, name == primary_name, primary_uuid)
+        return _unreachable_verdict(answer, observation, name == primary_name, primary_uuid)
     drifted = settings.drift(answer.settings, acknowledgement)
-    surplus = errant(answer, observation, primary, primary_uuid)
-    late = lag(answer, primary, primary_uuid) if answer.server_uuid != primary_uuid else None
-    if late is not None and answer.applier:
-        late = round(max(late - answer.applier.delay, 0.0), 3)
-    verdict, reasons = _answered(answer, primary_uuid, surplus)
+    errant_gtids = errant(answer, observation, primary, primary_uuid)
+    lag_seconds = lag(answer, primary, primary_uuid) if answer.server_uuid != primary_uuid else None
+    if lag_seconds is not None and answer.applier:
+        lag_seconds = round(max(lag_seconds - answer.applier.delay, 0.0), 3)
+    verdict, reasons = _reachable_verdict(answer, primary_uuid, errant_gtids)
     term = observation.term
     read_replica = term is not None and answer.server_uuid in {m.server_uuid for m in term.read_replicas}
     if read_replica and verdict == ERRANT:
-        reasons = [f"{reason} (archive them and bring it back: {lineage.rejoin_command(name)})" for reason in reasons]
+        reasons = [f"{reason} (archive them and rejoin it: {lineage.rejoin_command(name)})" for reason in reasons]
     if term and answer.server_uuid in term.out_of_service:
         reasons.append(f"out of service: {term.out_of_service[answer.server_uuid]}")
-    return ServerVerdict(name, verdict, tuple(reasons), surplus, drifted, late, read_replica)
+    return ServerVerdict(name, verdict, tuple(reasons), errant_gtids, drifted, lag_seconds, read_replica)
 
 
-def _silent(answer: NoAnswer, observation: Observation, is_primary: bool, primary_uuid: str) -> ServerVerdict:
+def _unreachable_verdict(
+    answer: NoAnswer, observation: Observation, is_primary: bool, primary_uuid: str
+) -> ServerVerdict:
     reasons: list[str] = [answer.message]
     if answer.alive:
         return ServerVerdict(answer.name, ALIVE_NO_LOGIN, tuple(reasons))
     if not is_primary:
         return ServerVerdict(answer.name, SILENT, tuple(reasons))
-    hearing = heard_by(observation, primary_uuid)
-    if hearing:
-        reasons.append(f"still connected to it: {', '.join(hearing)}")
+    connected = heard_by(observation, primary_uuid)
+    if connected:
+        reasons.append(f"replicas still connected to it: {', '.join(connected)}")
         return ServerVerdict(answer.name, UNREACHABLE_FROM_HERE, tuple(reasons))
-    reasons.append("no replica that answered is connected to it")
+    reasons.append("no reachable replica is connected to it")
     return ServerVerdict(answer.name, DEAD if answer.kind == REFUSED else DEAD_UNCERTAIN, tuple(reasons))
 
 
-def _answered(server: ServerState, primary_uuid: str, surplus: GtidSet) -> tuple[str, list[str]]:
+def _reachable_verdict(server: ServerState, primary_uuid: str, errant_gtids: GtidSet) -> tuple[str, list[str]]:
     if server.server_uuid == primary_uuid:
         if server.fenced:
-            return PRIMARY_READ_ONLY, ["the term names it primary and it is offline"]
+            return PRIMARY_READ_ONLY, ["it is the registered primary but is in offline mode"]
         if server.writable:
             return PRIMARY, []
-        return PRIMARY_READ_ONLY, ["the term names it primary and it is read-only"]
+        return PRIMARY_READ_ONLY, ["it is the registered primary but is read-only"]
     if server.fenced:
-        waits = "; commits still wait there, restart mysqld" if server.writable else ""
-        return FENCED, [f"it is offline (fenced): nobody is served{waits}"]
+        waits = "; commits are still waiting there, restart mysqld" if server.writable else ""
+        return FENCED, [f"it is in offline mode (fenced) and serves no clients{waits}"]
     if server.writable:
-        return WRITABLE_STRANGER, ["it takes writes and is not the primary"]
-    if surplus:
-        return ERRANT, [f"only this server has {surplus}"]
+        return WRITABLE_STRANGER, ["it is writable but is not the primary"]
+    if errant_gtids:
+        return ERRANT, [f"it has errant transactions: {errant_gtids}"]
     receiver, applier = server.receiver, server.applier
     if receiver is None or applier is None or not (receiver.source_host or receiver.source_uuid):
         if not server.executed:
             return EMPTY_SERVER, []
-        return STANDALONE, ["it has transactions and follows nobody"]
+        return STANDALONE, ["it has transactions but no replication source"]
     if receiver.error_number and receiver.state != ON:
         broken = f"receiver: {receiver.error} ({receiver.error_number})"
         if receiver.state == CONNECTING:
@@ -304,7 +311,7 @@ def _answered(server: ServerState, primary_uuid: str, surplus: GtidSet) -> tuple
     if applier.error_number:
         return REPLICA_BROKEN, [f"applier: {applier.error} ({applier.error_number})"]
     if primary_uuid and receiver.source_uuid and receiver.source_uuid != primary_uuid:
-        return REPLICA_ASTRAY, [f"it follows {receiver.source_host} ({receiver.source_uuid})"]
+        return REPLICA_ASTRAY, [f"it replicates from {receiver.source_host} ({receiver.source_uuid}), not the primary"]
     if receiver.state == OFF or applier.state == OFF:
         stopped = [what for what, state in (("receiver", receiver.state), ("applier", applier.state)) if state == OFF]
         return REPLICA_STOPPED, [f"stopped: {' and '.join(stopped)}"]
@@ -313,7 +320,7 @@ def _answered(server: ServerState, primary_uuid: str, surplus: GtidSet) -> tuple
     return REPLICA, []
 
 
-def _whole(
+def _cluster_verdict(
     observation: Observation,
     servers: dict[str, ServerVerdict],
     primary_name: Optional[str],
@@ -323,14 +330,14 @@ def _whole(
 ) -> tuple[str, list[str]]:
     if not observation.states:
         return NO_ANSWER, [answer.message for answer in observation.silent.values()]
-    strangers = [s.name for s in servers.values() if s.verdict == WRITABLE_STRANGER]
-    writable = strangers + ([primary.name] if primary and primary.writable and not primary.fenced else [])
+    unexpected = [s.name for s in servers.values() if s.verdict == WRITABLE_STRANGER]
+    writable = unexpected + ([primary.name] if primary and primary.writable and not primary.fenced else [])
     if len(writable) > 1:
         return SEVERAL_WRITABLE, [f"writable at the same time: {', '.join(sorted(writable))}"]
     if not primary_uuid and primary_name is None:
         if all(s.verdict == EMPTY_SERVER for s in servers.values() if s.name in observation.states):
-            return FRESH, ["the servers that answered are all empty"]
-        return NO_PRIMARY, ["nothing names one server as primary"]
+            return FRESH, ["all reachable servers are empty"]
+        return NO_PRIMARY, ["no single server can be identified as the primary"]
     if primary is None:
         silent = servers.get(primary_name or "")
         verdict = {
@@ -341,22 +348,23 @@ def _whole(
         }.get(silent.verdict if silent else "", PRIMARY_DEAD_UNCERTAIN)
         return verdict, list(silent.reasons) if silent else ["the primary of record is not among the members"]
     if primary.fenced or not primary.writable:
-        how = "offline" if primary.fenced else "read-only"
-        return NO_WRITES, [f"{primary.name} is the primary of record and {how}"]
-    return _alive(observation, servers, primary, term)
+        how = "in offline mode" if primary.fenced else "read-only"
+        return NO_WRITES, [f"{primary.name} is the primary of record but is {how}"]
+    return _writable_primary_verdict(observation, servers, primary, term)
 
 
-def _alive(
+def _writable_primary_verdict(
     observation: Observation, servers: dict[str, ServerVerdict], primary: ServerState, term: Optional[TermRow]
 ) -> tuple[str, list[str]]:
     semi = primary.semi_sync
     if term is None:
-        return ASYNCHRONOUS, ["no term row: nobody is registered to acknowledge"]
+        return ASYNCHRONOUS, ["no membership record: no semi-sync replica is registered"]
     if not (semi.source_enabled and semi.source_active):
         return ASYNCHRONOUS, [f"{primary.name} does not wait for acknowledgements: semi-sync is off"]
     if semi.wait_sessions and semi.clients < semi.wait_count:
         return BLOCKED, [
-            f"{semi.wait_sessions} commits wait; {semi.clients} acknowledgers attached, {semi.wait_count} needed"
+            f"{semi.wait_sessions} commits are waiting; {semi.clients} semi-sync replicas connected,"
+            f" {semi.wait_count} required"
         ]
     doubts = uncertain(observation, servers, primary, term)
     if doubts:
@@ -366,9 +374,13 @@ def _alive(
     attached = [s for s in observation.states.values() if s.server_uuid in registered and _acknowledging(s, primary)]
     if len(attached) < term.n:
         absent = [m.name for m in term.acknowledgers if m.server_uuid not in {s.server_uuid for s in attached}]
-        risks.append(f"registered and not acknowledging: {', '.join(absent)}")
-    risks += [_many_logs(s) for s in observation.states.values() if _loses_count(s, dialect.MOST_LOGS * 0.9)]
-    out = {m.name for m in term.members} - _serving(term)
+        risks.append(f"registered semi-sync replicas that are not acknowledging: {', '.join(absent)}")
+    risks += [
+        _binlog_number_warning(s)
+        for s in observation.states.values()
+        if _near_binlog_overflow(s, dialect.MOST_LOGS * 0.9)
+    ]
+    out = {m.name for m in term.members} - _in_service(term)
     risks += [
         f"{s.name}: {d.name} is {d.actual}, not {d.expected}"
         for s in servers.values()
@@ -378,24 +390,24 @@ def _alive(
     return (LOSSLESS_AT_RISK, risks) if risks else (LOSSLESS, [])
 
 
-def _loses_count(server: ServerState, after: float) -> bool:
+def _near_binlog_overflow(server: ServerState, after: float) -> bool:
     return dialect.log_number(server.binary_log) > after and dialect.loses_count(server.version)
 
 
-def _many_logs(server: ServerState) -> str:
+def _binlog_number_warning(server: ServerState) -> str:
     return (
-        f"{server.name} writes {server.binary_log}: as primary, MySQL {server.version} stops waiting for"
-        f" acknowledgements after number {dialect.MOST_LOGS}. Upgrade to 8.4.8 or 9.7; until then let a server with a"
-        " lower number be primary, and clone this one, which begins at 1"
+        f"{server.name} is writing {server.binary_log}: as primary, MySQL {server.version} stops waiting for"
+        f" acknowledgements after binlog number {dialect.MOST_LOGS}. Upgrade to 8.4.8 or 9.7. Until then, switch over"
+        " to a server with a lower binlog number and clone this one, which resets its number to 1"
     )
 
 
 def _risky(server: ServerVerdict, term: TermRow) -> bool:
-    return server.verdict not in (PRIMARY, REPLICA) and server.name in _serving(term)
+    return server.verdict not in (PRIMARY, REPLICA) and server.name in _in_service(term)
 
 
-def _serving(term: TermRow) -> frozenset[str]:
-    """The members that the cluster counts on: not those that a person took out of service."""
+def _in_service(term: TermRow) -> frozenset[str]:
+    """Return the members that are in service, excluding those that an operator took out."""
     return frozenset(m.name for m in term.members if m.server_uuid not in term.out_of_service)
 
 
@@ -411,11 +423,13 @@ def _acknowledging(server: ServerState, primary: ServerState) -> bool:
 def uncertain(
     observation: Observation, servers: dict[str, ServerVerdict], primary: ServerState, term: TermRow
 ) -> list[str]:
-    """What would keep a failover from being proven, were the primary to die now."""
+    """Return the reasons why a failover could not be proven lossless if the primary failed now."""
     semi = primary.semi_sync
     doubts = []
     if semi.wait_count < term.k:
-        doubts.append(f"{primary.name} waits for {semi.wait_count} acknowledgements; the term says {term.k}")
+        doubts.append(
+            f"{primary.name} waits for {semi.wait_count} acknowledgements; the membership record requires {term.k}"
+        )
     if semi.wait_point != "AFTER_SYNC":
         doubts.append(f"{primary.name} waits at {semi.wait_point}, not AFTER_SYNC")
     if semi.no_tx > term.no_tx_base:
@@ -423,50 +437,54 @@ def uncertain(
     if semi.timeout_ms < settings.MAXIMUM_TIMEOUT_MS:
         doubts.append(f"{primary.name} would stop waiting after {semi.timeout_ms} ms")
     if not semi.wait_no_replica:
-        doubts.append(f"{primary.name} would stop waiting when its acknowledgers are gone")
+        doubts.append(f"{primary.name} would stop waiting when its semi-sync replicas disconnect")
     if semi.clients > term.n:
-        doubts.append(f"{semi.clients} servers acknowledge, {term.n} are registered")
-    if _loses_count(primary, dialect.MOST_LOGS):
-        doubts.append(_many_logs(primary))
+        doubts.append(f"{semi.clients} semi-sync replicas are connected, but {term.n} are registered")
+    if _near_binlog_overflow(primary, dialect.MOST_LOGS):
+        doubts.append(_binlog_number_warning(primary))
     doubts += [
-        f"{s.name} has further replication channels: {', '.join(s.other_channels)}"
+        f"{s.name} has additional replication channels: {', '.join(s.other_channels)}"
         for s in observation.states.values()
         if s.other_channels and s.server_uuid in {m.server_uuid for m in term.acknowledgers}
     ]
     doubts += [
-        f"{s.name} lacks {lost}, which it wrote itself when it was primary and so never receives again: clone it"
+        f"{s.name} is missing {lost}, which it originated as primary and so cannot receive again: clone it"
         for s in observation.states.values()
         if s.receiver and s.server_uuid in {m.server_uuid for m in term.acknowledgers}
         if (lost := primary.executed.of([s.server_uuid]) - s.received)
     ]
-    strangers = [
+    unexpected = [
         s.name
         for s in observation.states.values()
         if s.server_uuid not in {m.server_uuid for m in term.acknowledgers}
         and s.server_uuid != primary.server_uuid
         and _acknowledging(s, primary)
     ]
-    if strangers:
-        doubts.append(f"not registered, and acknowledging: {', '.join(strangers)}")
+    if unexpected:
+        doubts.append(f"unregistered servers are acknowledging: {', '.join(unexpected)}")
     doubts += [
         f"{s.name}: {d.name} is {d.actual}, not {d.expected}: {d.why}"
         for s in servers.values()
         for d in s.drift
-        if d.safety and d.spoils != settings.LATER and s.name in _serving(term) and not s.read_replica
+        if d.safety and d.spoils != settings.LATER and s.name in _in_service(term) and not s.read_replica
     ]
     beat = next((b for b in primary.heartbeats if b.server_uuid == primary.server_uuid), None)
     if beat is None or primary.clock - beat.written_at > FRESH_WITHIN:
-        doubts.append(f"{primary.name} writes no heartbeat: its keeper does not run, or commits hang")
+        doubts.append(f"{primary.name} writes no heartbeat: its keeper is not running, or commits are blocked")
     return doubts
 
 
 def in_a_group(observation: Observation) -> tuple[Reason, ...]:
-    """Whatever their term row says: nobody but the group makes one of these a primary, or a replica."""
+    """Return a refusal reason if any member uses Group Replication.
+
+    Only the group assigns the roles of those members, whatever their membership record says.
+    """
     names = sorted(each.name for each in observation.states.values() if each.in_group)
     reason = Reason(
         "group_elects_itself",
         f"Group Replication is set up on {', '.join(names)}",
         {"members": names},
-        "Use the playbook lossless.mysql_ha.innodb_cluster; back to semi-sync: lossless.mysql_ha.dissolve_cluster.",
+        "Use the playbook lossless.mysql_ha.innodb_cluster. To return to semi-sync, run"
+        " lossless.mysql_ha.dissolve_cluster.",
     )
     return (reason,) if names else ()

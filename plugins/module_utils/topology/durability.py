@@ -1,21 +1,21 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""How much may be lost, and how much must be held, so that no acknowledged transaction disappears. Pure.
+"""Quorum arithmetic: how many servers may be lost, and how many receivers must be stopped, for RPO 0. Pure.
 
-n servers can acknowledge, k acknowledgements are waited for (AFTER_SYNC, no time-out). So an acknowledged transaction
-is in at least k of the n relay logs.
+There are n semi-sync replicas, and the primary waits for k acknowledgements (AFTER_SYNC, no timeout). An acknowledged
+transaction is therefore in at least k of the n relay logs.
 
-Freeze means: the receiver is stopped, so the server can neither receive nor acknowledge more. With R of the n frozen:
+A replica whose receiver is stopped ("frozen" in results) can neither receive nor acknowledge. With R of the n stopped:
 
-*Revocation.* A commit needs k acknowledgements from the n - R that are not frozen. It cannot get them exactly when
-n - R < k, that is R >= n - k + 1. The old primary is then fenced without being touched.
+*Revocation.* A commit needs k acknowledgements from the other n - R replicas. It cannot get them exactly when n - R <
+k, that is R >= n - k + 1. The old primary is then fenced without being contacted.
 
-*Containment.* A set of R and a set of k among n meet whenever R + k > n, that is R >= n - k + 1. So some frozen server
-holds any given acknowledged transaction, and the union of what they hold contains all of them. One primary writes one
-sequence, so the received sets are ordered and the most advanced server holds the union; the election checks that
-instead of trusting it.
+*Containment.* A set of R and a set of k among n intersect whenever R + k > n, that is R >= n - k + 1. So every
+acknowledged transaction is on some stopped replica, and the union of their GTID sets contains them all. One primary
+writes one sequence, so the received sets are ordered and the most advanced replica has the union. The election verifies
+this instead of assuming it.
 
-Both obligations have the same threshold: ``freeze_required``. Everything that asks "how many" asks this file.
-Proof by exhaustion over small n and k: ``tests/unit/topology/test_durability.py``.
+Both conditions have the same threshold: ``freeze_required``. All quorum sizes are computed in this file.
+``tests/unit/topology/test_durability.py`` proves them exhaustively for small n and k.
 """
 
 from __future__ import annotations
@@ -29,12 +29,12 @@ LEVELS = ("host", "zone", "city")
 
 
 def freeze_required(n: int, k: int) -> int:
-    """How many acknowledgers must be frozen before anything is promoted.
+    """Return the number of semi-sync replicas whose receivers must be stopped before a promotion.
 
-    With k > n the primary could acknowledge nothing: zero frozen servers would prove that, yet at least one server
-    has to be held to be promoted, so the answer is never less than 1.
+    The result is at least 1. With k > n no commit could be acknowledged, so the proof needs no stopped receiver, but
+    the server to promote must still have its receiver stopped.
 
-    :raises ValueError: when n < 1 or k < 1: without an acknowledger, or without waiting, nothing can be proven.
+    :raises ValueError: if n < 1 or k < 1: nothing can be proven without a semi-sync replica, or without waiting.
     """
     if n < 1 or k < 1:
         raise ValueError(f"nothing can be proven with n={n}, k={k}")
@@ -42,30 +42,29 @@ def freeze_required(n: int, k: int) -> int:
 
 
 def locks_required(n: int, k: int) -> int:
-    """How many acknowledgers' advisory locks keep two runs apart: enough to freeze, and more than half."""
+    """Return the number of advisory locks that exclude a second run: at least ``freeze_required``, and a majority."""
     return max(freeze_required(n, k), n // 2 + 1)
 
 
 def witnesses_required(n: int, k: int) -> int:
-    """How many acknowledgers must answer to know that none of them was promoted, before a primary that was restarted
-    takes writes again.
+    """Return how many semi-sync replicas must confirm that there was no promotion before a restarted primary reopens.
 
-    A promotion that was proven has frozen n - k + 1 of them, and k others are too many to be missed by it. One that a
-    person accepted without a proof has frozen fewer, yet whoever was promoted has another one behind it that
-    acknowledges: all but one cannot miss both. Where n - k + 1 is fewer than that, k acknowledge besides, so more are
-    not asked for.
+    A proven promotion stopped n - k + 1 receivers, so any k replicas include one of them. A promotion that an operator
+    accepted without proof stopped fewer. But the promoted server has a semi-sync replica of its own, and any n - 1
+    replicas include one of those two. If n - k + 1 is less than n - 1, that number is enough, because k replicas must
+    acknowledge as well.
     """
     return max(k, min(freeze_required(n, k), n - 1))
 
 
 @dataclasses.dataclass(frozen=True)
 class LevelStatement:
-    """What the loss of the primary's host, zone or city means.
+    """The effect of losing the primary's host, zone or city.
 
-    ``lost_acknowledgers``: those that go down with it. ``may_be_lost``: how many of the n may be lost with the primary
-    and the rest still prove that nothing acknowledged is missing (k - 1). ``survived``: the first is at most the
-    second. ``k_required``: the smallest k that would survive it; ``possible``: that k still leaves enough
-    acknowledgers (k <= n) for writes before the loss.
+    ``lost_acknowledgers``: the semi-sync replicas that fail with it. ``may_be_lost``: how many of the n may fail with
+    the primary while the rest can still prove that no acknowledged transaction is missing (k - 1). ``survived``: no
+    more than that many fail. ``k_required``: the smallest k that would survive the loss. ``possible``: there are enough
+    semi-sync replicas for that k (k <= n), so writes work before the loss.
     """
 
     level: str
@@ -78,7 +77,7 @@ class LevelStatement:
 
 @dataclasses.dataclass(frozen=True)
 class DurabilityStatement:
-    """The answer to "what may die": for k of n and the places of the members."""
+    """The failures that the cluster survives without data loss, given k, n and the members' locations."""
 
     n: int
     k: int
@@ -93,7 +92,7 @@ class DurabilityStatement:
 
 
 def sentences(statement: DurabilityStatement) -> list[str]:
-    """The statement for a person."""
+    """Format the durability statement for an operator."""
     lines = [f"k={statement.k} of n={statement.n} acknowledgements, on {statement.acknowledgement}"]
     for level in statement.levels:
         answer = "survived without loss" if level.survived else f"not survived (needs k={level.k_required})"
@@ -101,37 +100,37 @@ def sentences(statement: DurabilityStatement) -> list[str]:
     return lines
 
 
-def _inside(level: str, primary: Member, acknowledgers: Iterable[Member]) -> tuple[str, ...]:
-    """The acknowledgers that go down with the primary's host, zone or city.
+def _colocated(level: str, primary: Member, acknowledgers: Iterable[Member]) -> tuple[str, ...]:
+    """Return the semi-sync replicas that fail together with the primary's host, zone or city.
 
-    Places nest: a zone is named inside its city. An unnamed place is one place: who did not say that two servers are
-    apart may not count on it. Nor does who wrote a name once in capitals.
+    Zone names are scoped to their city. All unnamed locations count as one, because servers that are not declared to be
+    apart cannot be assumed to be. Names are compared case-insensitively for the same reason.
     """
     if level == "host":
         return tuple(m.name for m in acknowledgers if m.host == primary.host)
     if level == "zone":
-        return tuple(m.name for m in acknowledgers if _place(m) == _place(primary))
-    return tuple(m.name for m in acknowledgers if _place(m)[0] == _place(primary)[0])
+        return tuple(m.name for m in acknowledgers if _location(m) == _location(primary))
+    return tuple(m.name for m in acknowledgers if _location(m)[0] == _location(primary)[0])
 
 
-def _place(member: Member) -> tuple[str, str]:
+def _location(member: Member) -> tuple[str, str]:
     return member.city.strip().casefold(), member.zone.strip().casefold()
 
 
 def state(
     primary: Member, acknowledgers: Iterable[Member], k: int, acknowledgement: str = "disk"
 ) -> DurabilityStatement:
-    """What the cluster survives without loss, per disaster level.
+    """Compute which losses the cluster survives without data loss, for each failure domain.
 
-    A level with a acknowledgers inside it is survived exactly when the n - a others still reach ``freeze_required``:
-    n - a >= n - k + 1, that is k > a.
+    A failure domain with ``a`` semi-sync replicas in it is survived exactly when the other n - a still reach
+    ``freeze_required``: n - a >= n - k + 1, that is k > a.
     """
     others = tuple(acknowledgers)
     n = len(others)
     required = freeze_required(n, k) if n and k else 0
     levels = []
     for level in LEVELS:
-        inside = _inside(level, primary, others)
+        inside = _colocated(level, primary, others)
         k_required = len(inside) + 1
         levels.append(
             LevelStatement(
@@ -155,10 +154,10 @@ def state(
 
 
 def consequences(term: TermRow) -> Iterator[str]:
-    """What a cluster with this row can no longer bear, besides what ``state`` says of losing transactions."""
+    """Yield the availability risks of a membership record. ``assess_durability`` covers the risk of data loss."""
     n, k = term.n, term.k
     if n == k:
-        yield f"the loss of one more acknowledger stops writes: {k} of {n} have to acknowledge"
+        yield f"losing one more semi-sync replica blocks writes: {k} of {n} must acknowledge"
     if n - 1 < k:
         only = "" if n == 1 else f", unless lower_k allows {n - 1}"
-        yield f"no failover can be completed: a new primary would have {n - 1} acknowledgers and wait for {k}{only}"
+        yield f"no failover can complete: a new primary would have {n - 1} semi-sync replicas and wait for {k}{only}"

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Which transactions of a replica are not part of the primary's history. Pure.
+"""Detection of replica transactions that are not part of the primary's history. Pure.
 
 Subtracting GTID sets is not enough. A former primary that was rewound or cloned and is promoted again reuses the GTIDs
 of the transactions that it lost, so a replica that still holds the lost ones looks like a subset of the primary.
@@ -18,11 +18,11 @@ from ..server.state import ServerState, TermRow
 
 
 def abandoned(received: GtidSet, executed: GtidSet, promotions: Iterable[TermRow]) -> GtidSet:
-    """What a replica holds beyond the first promotion that it has not followed.
+    """Return the GTIDs that a replica has beyond the inherited set of the first promotion that it missed.
 
-    :param received: everything that the replica holds, applied or not.
+    :param received: all GTIDs on the replica, applied or not.
     :param executed: the primary's ``gtid_executed``. Promotions outside it, as after a GTID reset, prove nothing.
-    :param promotions: term rows, oldest first.
+    :param promotions: membership records, oldest first.
     """
     for row in promotions:
         inherited = GtidSet.parse(row.inherited)
@@ -33,18 +33,18 @@ def abandoned(received: GtidSet, executed: GtidSet, promotions: Iterable[TermRow
 
 
 def _first_transaction(server_uuid: str, inherited: GtidSet) -> GtidSet:
-    """MySQL assigns the smallest unused number."""
+    """Return the first GTID of the new term. MySQL assigns the smallest unused number."""
     used = next((interval for origin, interval in inherited if origin == (server_uuid, "")), (0, 0))
     number = used[1] + 1 if used[0] == 1 else 1
     return GtidSet({(server_uuid, ""): [(number, number)]})
 
 
 def ahead(received: GtidSet, primary: ServerState, promotions: Iterable[TermRow]) -> GtidSet:
-    """Every errant transaction of a replica. The primary's own may reach a replica before they commit there."""
+    """Return a replica's errant GTIDs. The primary's own transactions may reach a replica before they commit."""
     lacking = received - primary.executed
     return (lacking - lacking.of(primary.origins)) | abandoned(received, primary.executed, promotions)
 
 
 def rejoin_command(name: str) -> str:
-    """The command that archives a member's errant transactions and brings it back."""
+    """Return the command that archives a member's errant transactions and rejoins it."""
     return f"ansible-playbook -i inventory lossless.mysql_ha.rejoin -e mysql_ha_returning={name}"

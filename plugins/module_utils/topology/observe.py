@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Asking all members at once, under one deadline.
+"""Parallel polling of all members under one deadline.
 
-The slowest member does not delay what is known of the others: after the deadline it counts as ``timed_out`` and its
-late answer is dropped.
+A slow member does not delay the results of the others: at the deadline it counts as ``timed_out``, and its late
+response is discarded.
 """
 
 from __future__ import annotations
@@ -21,11 +21,11 @@ from ..server.session import PROGRAM, ConnectFailed, Login, Session, StatementFa
 from ..server.state import TIMED_OUT, Answer, Member, NoAnswer, Observation, ServerState
 
 LOG_WITHIN = 0.25
-"""Seconds for what the binary log says of itself: it takes a fraction of one thousandth, unless somebody is writing."""
+"""Timeout in seconds for the binlog status query. It takes under a millisecond unless the binlog is being written."""
 
 
 class Members(Pool):
-    """A pool whose members can be asked for their state."""
+    """A connection pool that can read the state of its members."""
 
     def __init__(
         self,
@@ -38,35 +38,33 @@ class Members(Pool):
         logins: Optional[Mapping[str, Login]] = None,
         logs: bool = True,
     ) -> None:
-        """
-        :param logs: whether ``observe`` also asks for the name and the filters of the binary log.
-        """
+        """:param logs: whether ``observe`` also reads the binlog name and filters."""
         super().__init__(
             members, login, settings=settings, connect_within=connect_within, program=program, logins=logins
         )
-        self._asks_logs = logs
+        self._reads_logs = logs
         self._logs: dict[str, tuple[Session, str, Mapping[str, str]]] = {}
 
     def observe(self, names: Optional[Sequence[str]] = None, *, within: float = 2.0) -> Observation:
-        """Ask the members, all or those named, for their state."""
-        asked = [m.name for m in self.members] if names is None else list(names)
+        """Read the state of all members, or of the named ones."""
+        selected = [m.name for m in self.members] if names is None else list(names)
         started = time.monotonic()
         deadline = Deadline(within)
         wall = time.time()
 
-        def ask(name: str) -> Answer:
+        def query(name: str) -> Answer:
             asked_at = time.monotonic()
             try:
                 session = self.session(name)
                 state = read_state(session, within=deadline.left)
-                if self._asks_logs:
+                if self._reads_logs:
                     state = self._with_log(session, state, started + within - time.monotonic())
-                # Connecting is part of the answer.
+                # The response time includes connecting.
                 return dataclasses.replace(state, asked_at=asked_at)
             except (ConnectFailed, StatementFailed) as error:
                 return no_answer(name, error, asked_at)
 
-        outcome = in_parallel({name: functools.partial(ask, name) for name in asked}, within=within)
+        outcome = in_parallel({name: functools.partial(query, name) for name in selected}, within=within)
         ended = time.monotonic()
         answers: dict[str, Answer] = {}
         for name, answer in outcome.items():
@@ -74,8 +72,8 @@ class Members(Pool):
                 raise answer
             if answer is None:
                 member = self.member(name)
-                said = f"{name} ({member.host}:{member.port}): no answer within {within:g} s"
-                answer = NoAnswer(name, TIMED_OUT, said, asked_at=started, answered_at=ended)
+                message = f"{name} ({member.host}:{member.port}): no response within {within:g} s"
+                answer = NoAnswer(name, TIMED_OUT, message, asked_at=started, answered_at=ended)
             answers[name] = answer
         return Observation(
             members=tuple(m for m in self.members if m.name in answers),
@@ -86,19 +84,19 @@ class Members(Pool):
         )
 
     def keeper_reports(self, observation: Observation, *, within: float = 2.0) -> keeper_report.Reports:
-        """Read the keepers' reports from the members that answered. One that fails now is left out."""
+        """Read the keepers' reports from the reachable members, omitting any member whose query fails."""
 
-        def ask(name: str) -> tuple[Optional[tuple[keeper_report.Problem, ...]]]:
+        def query(name: str) -> tuple[Optional[tuple[keeper_report.Problem, ...]]]:
             return (keeper_report.read(self.session(name), within=within),)
 
-        outcome = in_parallel({name: functools.partial(ask, name) for name in observation.states}, within=within)
+        outcome = in_parallel({name: functools.partial(query, name) for name in observation.states}, within=within)
         return {name: answer[0] for name, answer in outcome.items() if isinstance(answer, tuple)}
 
     def _with_log(self, session: Session, state: ServerState, left: float) -> ServerState:
-        """Add what is known of the binary log: asked once for each connection, and where nothing can come of it.
+        """Add the binlog name and filters to the state. Query them once per connection, and only when that is safe.
 
-        The question may wait for a commit that waits, or for a large one, and then costs the connection: so not one
-        that holds a lock, and never the rest of the answer.
+        The query can block behind a waiting or large commit, and its timeout closes the connection. It is therefore
+        never sent on a connection that holds a lock, and its failure never discards the rest of the state.
         """
         known = self._logs.get(session.name)
         if known is None or known[0] is not session:

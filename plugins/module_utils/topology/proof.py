@@ -1,18 +1,18 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The proof that a promotion loses nothing: a list of facts, each with its evidence, none of which may be missing.
+"""The proof that a promotion loses no acknowledged transaction.
 
-A fact is something one server said at one time. The proof holds when, for the term row in force, every claim below has
-its facts. Take any one away and the result is ``unproven``, and ``missing`` says which claim and what would make it
-provable.
+A fact is a value that one server reported at one time. The proof holds if every claim below is supported by facts, for
+the current membership record. If any fact is missing, the result is ``unproven``, and ``missing`` names the claim and
+what would make it provable.
 
-    registered  the term row with n members that may acknowledge, and k: the newest one that the elected server holds
-                when it has applied everything, so no later row can exist that was acknowledged
-    frozen      at least n - k + 1 of those have a stopped receiver          (revocation and containment: durability)
-    kept        each of them says truly what it acknowledged, and the       (relay_log_recovery=OFF and the other
-                elected server left nothing of it out                        settings that safety rests on; no filters)
-    testified   the primary still waited for k acknowledgements             (testimony)
-    contains    the elected server received all that any of them received   (checks that received sets are ordered)
-    applied     the elected server has executed all it received
+    registered  the membership record (n semi-sync replicas, and k) is the newest one on the elected server after it has
+                applied everything, so no later record can have been acknowledged
+    frozen      at least n - k + 1 of those replicas have a stopped receiver (revocation and containment: durability.py)
+    kept        each of them correctly reports what it acknowledged, and the elected server omitted none of it
+                (relay_log_recovery=OFF, the other safety settings, and no filters)
+    testified   the primary's last reported semi-sync state shows that it still waited for k acknowledgements
+    contains    the elected server received everything that any of them received (the received sets are ordered)
+    applied     the elected server has applied everything that it received
 
 Pure.
 """
@@ -33,25 +33,25 @@ PROVEN, UNPROVEN, VIOLATED = "proven", "unproven", "violated"
 CLAIMS = ("registered", "frozen", "kept", "testified", "contains", "applied")
 
 _REMEDY = {
-    "registered": "Run the replication role while the primary lives: it registers who may acknowledge.",
-    "frozen": "Bring back one more registered acknowledger, then run again.",
+    "registered": "Run the replication role while the primary is up: it registers the semi-sync replicas.",
+    "frozen": "Bring one more registered semi-sync replica back online, then run again.",
     "kept": "Restore the settings named in the evidence; until then this server's acknowledgements prove nothing.",
-    "testified": "Keep the keeper running on the primary and semi-sync on; for this failure compare the old primary's"
-    " binary log by hand, or bring the old primary back.",
-    "contains": "The servers diverged: compare the GTID sets in the evidence and decide by hand.",
-    "applied": "Mend the applier's error on the elected server, then run again.",
+    "testified": "Keep the keeper running and semi-sync enabled on the primary. For this failure, compare the old"
+    " primary's binlog manually, or bring the old primary back.",
+    "contains": "The servers have diverged: compare the GTID sets in the evidence and decide manually.",
+    "applied": "Fix the applier error on the elected server (see SHOW REPLICA STATUS), then run again.",
 }
 
-_WHERE_DATA_LACK = (
-    "Use primary: auto, which takes a server that keeps everything if one has received as much; else bring the old"
-    " primary back. Undoing the setting does not bring back what was left out: clone this server (mysql_clone), or"
-    " compare it (mysql_consistency)."
+_INCOMPLETE_DATA_REMEDY = (
+    "Use primary: auto, which elects a server with complete data if one has received as much; otherwise bring the old"
+    " primary back. Reverting the setting does not restore the omitted data: clone this server (mysql_clone), or run a"
+    " consistency check (mysql_consistency)."
 )
 
 
 @dataclasses.dataclass(frozen=True)
 class Fact:
-    """``claim`` is one of ``CLAIMS``; ``value`` what that server said; ``at`` epoch seconds of the observer's clock."""
+    """One fact: the ``value`` that a server reported for one of ``CLAIMS``, ``at`` the observer's epoch time."""
 
     claim: str
     server_uuid: str
@@ -61,7 +61,7 @@ class Fact:
 
 @dataclasses.dataclass(frozen=True)
 class Missing:
-    """A claim that could not be shown: why (a code and a sentence), and what would make it provable."""
+    """An unproven claim, with the cause (code and message) and the step that would make it provable."""
 
     claim: str
     code: str
@@ -81,7 +81,9 @@ class Proof:
     testimony: Testimony
 
     def as_result(self) -> dict[str, Any]:
-        """For results, journal and report: {n, k, frozen, required, testimony, evidence, missing}."""
+        """Serialize for results, the failover journal and reports: {n, k, frozen, required, testimony, evidence,
+        missing}.
+        """
         return {
             "n": self.n,
             "k": self.k,
@@ -94,12 +96,12 @@ class Proof:
 
 
 def testimony_as_result(testimony: Testimony) -> dict[str, Any]:
-    """JSON-able; ``testimony_from_result`` reads it back."""
+    """Serialize the last reported semi-sync state; ``testimony_from_result`` is the inverse."""
     return dataclasses.asdict(testimony)
 
 
 def testimony_from_result(values: Mapping[str, Any]) -> Testimony:
-    """What ``testimony_as_result`` wrote into a journal."""
+    """Parse the value that ``testimony_as_result`` wrote to a failover journal."""
     beat = values["heartbeat"]
     return Testimony(**dict(values, reasons=tuple(values["reasons"]), heartbeat=Heartbeat(**beat) if beat else None))
 
@@ -107,9 +109,9 @@ def testimony_from_result(values: Mapping[str, Any]) -> Testimony:
 def gather(
     term: TermRow, elected: ServerState, held: Sequence[ServerState], testimony: Testimony, *, at: float
 ) -> tuple[Fact, ...]:
-    """The facts that the frozen servers give. A fact that does not hold is not gathered.
+    """Collect the facts from the replicas with stopped receivers, omitting any fact that does not hold.
 
-    :param held: the registered acknowledgers whose receiver is stopped (or follows nobody), the elected one included.
+    :param held: the registered semi-sync replicas with a stopped receiver or no source, including the elected server.
     """
     registered = {m.server_uuid for m in term.acknowledgers}
     facts = []
@@ -130,22 +132,22 @@ def gather(
             facts.append(Fact("contains", uuid, {"elected_lacks": ""}, at))
     if testimony.holds and testimony.heartbeat:
         beat = testimony.heartbeat
-        said = {"sequence": beat.sequence, "no_tx": beat.no_tx, "heard_by": testimony.way}
-        facts.append(Fact("testified", testimony.heartbeat.server_uuid, said, at))
+        reported = {"sequence": beat.sequence, "no_tx": beat.no_tx, "heard_by": testimony.way}
+        facts.append(Fact("testified", testimony.heartbeat.server_uuid, reported, at))
     if not elected.lacks_applied:
         facts.append(Fact("applied", elected.server_uuid, {"executed": str(elected.executed)}, at))
     return tuple(facts)
 
 
 def not_held(server: ServerState) -> str:
-    """Why this server may still receive and acknowledge something; empty when it cannot.
+    """Return why this server could still receive and acknowledge transactions, or an empty string if it cannot.
 
-    A receiver that is only connecting may: whoever answers at that address next may be the old primary. So may one that
-    is connected to a third server, as long as nobody has stopped it. Further channels are not ours: what they received
-    is not looked at, so a server that has any is not counted.
+    A connecting receiver could: the old primary may be the next to respond at that address. So could a receiver that is
+    connected to a third server, until it is stopped. The collection does not inspect additional channels, so a server
+    that has any is not counted.
     """
     if server.other_channels:
-        return f"it has further replication channels: {', '.join(server.other_channels)}"
+        return f"it has additional replication channels: {', '.join(server.other_channels)}"
     receiver = server.receiver
     if receiver is not None and receiver.state != OFF:
         return f"its receiver is {receiver.state}"
@@ -153,13 +155,17 @@ def not_held(server: ServerState) -> str:
 
 
 def _unsafe(server: ServerState, term: TermRow, elected: ServerState) -> tuple[Drift, ...]:
-    """What speaks against the claim ``kept`` of this server.
+    """Return the drift that invalidates the claim ``kept`` for this server.
 
-    Who leaves out some of what it received shows all the same what was acknowledged: another one that received as much
-    is proven by it. What takes effect at its next start says nothing about what it has.
+    A server that omits part of what it received still shows what was acknowledged, so it supports the proof for another
+    server that received as much. Drift that takes effect at the next start does not affect its current data.
     """
-    every = tuple(d for d in drift(server.settings, term.acknowledgement) if d.safety and d.spoils != LATER)
-    return every if server.server_uuid == elected.server_uuid else tuple(d for d in every if d.spoils != DATA)
+    safety_drift = tuple(d for d in drift(server.settings, term.acknowledgement) if d.safety and d.spoils != LATER)
+    return (
+        safety_drift
+        if server.server_uuid == elected.server_uuid
+        else tuple(d for d in safety_drift if d.spoils != DATA)
+    )
 
 
 def prove(
@@ -169,44 +175,47 @@ def prove(
     testimony: Testimony,
     facts: Sequence[Fact],
 ) -> Proof:
-    """Weigh the facts. ``held`` only serves to say what is wrong with a server whose fact is missing."""
+    """Evaluate the facts. ``held`` is used only to explain why a server's fact is missing."""
     required = durability.freeze_required(term.n, term.k) if term.n and term.k else 1
     by_claim = {claim: {fact.server_uuid for fact in facts if fact.claim == claim} for claim in CLAIMS}
     missing: list[Missing] = []
 
-    def lacking(claim: str, code: str, message: str, remedy: str = "") -> None:
+    def add_missing(claim: str, code: str, message: str, remedy: str = "") -> None:
         missing.append(Missing(claim, code, message, remedy or _REMEDY[claim]))
 
     names = {s.server_uuid: s.name for s in held}
     frozen = by_claim["frozen"] & {m.server_uuid for m in term.acknowledgers}
     if not term.n or not term.k or elected.server_uuid not in by_claim["registered"]:
-        lacking("registered", "acknowledgers_unknown", f"{elected.name} does not hold the term row that was relied on")
+        message = f"{elected.name} does not have the membership record that the election used"
+        add_missing("registered", "acknowledgers_unknown", message)
     if len(frozen) < required:
-        lacking(
+        add_missing(
             "frozen",
             "too_few_frozen",
-            f"{len(frozen)} of {term.n} acknowledgers are held; with k={term.k}, {required} are needed",
+            f"{len(frozen)} of {term.n} semi-sync replicas have a stopped receiver; k={term.k} requires {required}",
         )
     for uuid in sorted(frozen):
         server = next((s for s in held if s.server_uuid == uuid), None)
         name = names.get(uuid, uuid)
         if uuid not in by_claim["kept"]:
-            against = _unsafe(server, term, elected) if server else ()
-            data = [d for d in against if d in left_out(server.settings)] if server else []
+            unsafe_drift = _unsafe(server, term, elected) if server else ()
+            data = [d for d in unsafe_drift if d in left_out(server.settings)] if server else []
             if data:
-                what = f"{name} may lack some of what it acknowledged: {_said(data)}"
-                lacking("kept", "incomplete_data", what, _WHERE_DATA_LACK)
-            if not data or len(data) < len(against):
-                what = _said([d for d in against if d not in data]) or "unknown"
-                lacking("kept", "unsafe_settings", f"{name} may not have kept what it acknowledged: {what}")
+                what = f"{name} may be missing data that it acknowledged: {_format_drift(data)}"
+                add_missing("kept", "incomplete_data", what, _INCOMPLETE_DATA_REMEDY)
+            if not data or len(data) < len(unsafe_drift):
+                what = _format_drift([d for d in unsafe_drift if d not in data]) or "unknown"
+                add_missing(
+                    "kept", "unsafe_settings", f"{name} may have lost transactions that it acknowledged: {what}"
+                )
         if uuid not in by_claim["contains"]:
-            surplus = server.received - elected.received if server else ""
-            lacking("contains", "diverged", f"{name} received what {elected.name} did not: {surplus}")
+            extra = server.received - elected.received if server else ""
+            add_missing("contains", "diverged", f"{name} received transactions that {elected.name} did not: {extra}")
     if not by_claim["testified"]:
         for reason in testimony.reasons or ("semi_sync_unobserved",):
-            lacking("testified", reason, _TESTIMONY_SENTENCES.get(reason, reason))
+            add_missing("testified", reason, _SEMI_SYNC_MESSAGES.get(reason, reason))
     if elected.server_uuid not in by_claim["applied"]:
-        lacking("applied", "not_applied", f"{elected.name} has not executed {elected.lacks_applied}")
+        add_missing("applied", "not_applied", f"{elected.name} has not applied {elected.lacks_applied}")
     return Proof(
         zero_loss=UNPROVEN if missing else PROVEN,
         n=term.n,
@@ -219,20 +228,20 @@ def prove(
     )
 
 
-def _said(drifted: Sequence[Drift]) -> str:
+def _format_drift(drifted: Sequence[Drift]) -> str:
     return ", ".join(f"{d.name}={d.actual}" for d in drifted)
 
 
-_TESTIMONY_SENTENCES = {
-    "semi_sync_unobserved": "no fresh heartbeat says that the primary still waited for acknowledgements",
+_SEMI_SYNC_MESSAGES = {
+    "semi_sync_unobserved": "no recent heartbeat shows that the primary still waited for acknowledgements",
     "semi_sync_testimony_of_another_term": "the last heartbeat belongs to another term",
-    "semi_sync_was_off": "the primary's last heartbeat says that semi-sync was off",
+    "semi_sync_was_off": "the primary's last heartbeat shows that semi-sync was off",
     "semi_sync_had_degraded": "the primary had committed without waiting for an acknowledgement",
-    "semi_sync_waited_for_fewer": "the primary waited for fewer acknowledgements than the term says",
-    "semi_sync_wait_point": "the primary did not wait AFTER_SYNC",
-    "semi_sync_time_out_too_short": "the primary's semi-sync time-out would let it stop waiting by itself",
-    "semi_sync_gives_up_without_replicas": "the primary would have stopped waiting once too few replicas were attached",
-    "semi_sync_lost_count": f"the primary's binary log had gone beyond number {MOST_LOGS}, where its version may stop"
+    "semi_sync_waited_for_fewer": "the primary waited for fewer acknowledgements than the membership record requires",
+    "semi_sync_wait_point": "the primary's semi-sync wait point was not AFTER_SYNC",
+    "semi_sync_time_out_too_short": "the primary's semi-sync timeout allowed a fallback to asynchronous replication",
+    "semi_sync_gives_up_without_replicas": "the primary would have stopped waiting with too few replicas connected",
+    "semi_sync_lost_count": f"the primary's binlog number exceeded {MOST_LOGS}, after which its MySQL version may stop"
     " waiting for acknowledgements",
-    "semi_sync_unregistered_acknowledger": "more servers acknowledged than are registered, so n is not known",
+    "semi_sync_unregistered_acknowledger": "more servers acknowledged than are registered, so n is unknown",
 }

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""An observation and its diagnosis as JSON-able values, and as the few lines that a person reads at a glance. Pure."""
+"""Rendering of an observation and its diagnosis as JSON values and as a short text summary. Pure."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from .durability import DurabilityStatement
 
 
 def as_result(observation: Observation, diagnosis: Diagnosis) -> dict[str, Any]:
-    """The return values of ``mysql_topology_info``."""
+    """Build the return values of ``mysql_topology_info``."""
     return {
         "verdict": diagnosis.verdict,
         "reasons": list(diagnosis.reasons),
@@ -85,7 +85,7 @@ def _receiver(state: ServerState) -> Optional[dict[str, Any]]:
 
 
 def summary(observation: Observation, diagnosis: Diagnosis) -> list[str]:
-    """One line for the whole, one for each server, one for each disaster level, one for each reason."""
+    """Return one line for the cluster, and one for each server, failure domain and reason."""
     term = diagnosis.term
     head = f"{diagnosis.verdict}: primary {diagnosis.primary or '(none)'}"
     if term:
@@ -116,7 +116,7 @@ def _details(answer: Any, verdict: ServerVerdict) -> str:
     if verdict.lag is not None:
         parts.append(f"lag {verdict.lag:.1f} s")
     if semi.source_enabled:
-        parts.append(f"waits for {semi.wait_count} of {semi.clients} attached")
+        parts.append(f"waits for {semi.wait_count} of {semi.clients} connected semi-sync replicas")
     if semi.replica_enabled and answer.receiver:
         parts.append("acknowledges" if answer.receiver.state == "ON" else "does not acknowledge")
     if answer.lacks_applied:

@@ -1,27 +1,26 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What the primary said of its semi-sync before it went silent, and whether that was still fresh.
+"""The primary's last reported semi-sync state ("testimony" in results), and whether that report was still fresh.
 
-The heartbeat row is written by the primary and holds its own semi-sync state; it reaches the replicas like any other
-transaction. So after the primary's death the survivors know whether it still waited for acknowledgements. A row that
-is older than the last thing heard of the primary testifies nothing about the time in between: that is how a keeper
-that stopped, or semi-sync that was switched off, is seen.
+The primary writes its semi-sync state into the heartbeat row, which replicates like any other transaction. After the
+primary fails, the replicas therefore know whether it still waited for acknowledgements. A row that is older than the
+last contact with the primary proves nothing about the time in between. This is how a stopped keeper, or disabled
+semi-sync, is detected.
 
-While a large transaction or a global lock holds up every commit, no row can be written. Then the keeper tells the
-acknowledgers what the row would say (``server/spoken_heartbeat.py``), and the newest of row and word counts.
+While a large transaction or a global lock blocks all commits, no row can be written. The keeper then sends an
+out-of-band heartbeat to the semi-sync replicas (``server/out_of_band_heartbeat.py``), and the newer of the two counts.
 
-Freshness is measured twice, each time within one clock, so clocks that disagree do no harm:
+Freshness is measured twice, each time on a single clock, so clock skew has no effect:
 
-* by the primary's clock: from the row's or the word's ``written_at`` to the commit time of the last transaction
-  received;
-* by the replica's clock, to the last thing heard of the primary: for a row from the arrival of the last transaction,
-  for a word from the moment that it was told for.
+* On the primary's clock: from the heartbeat's ``written_at`` to the commit time of the last received transaction.
+* On the replica's clock, up to the last contact with the primary: for a row, from the arrival of the last transaction;
+  for an out-of-band heartbeat, from its timestamp.
 
-**A shutdown has no last word.** When mysqld closes its ports it goes on feeding its replicas for up to ten seconds. It
-is tempting to say then that nothing is committed any more, so that testimony does not grow old. But a shutdown
-releases the commits that still wait as soon as too few replicas are attached, and tells their clients OK; a
-transaction that is large enough is still on its way by then. So after a shutdown without the unit's guard
-(``server/stop_guard.py``) nothing proves what clients were told. A crash needs no last word: its replicas hear nothing
-more either.
+**A shutdown must not send a final heartbeat.** After mysqld closes its ports, it keeps sending to its replicas for up
+to ten seconds. It is tempting to report at that point that nothing more will commit, so that the state stays fresh. But
+a shutdown releases the waiting commits as soon as too few replicas are connected, and sends OK to their clients; a
+large transaction may still be in transit then. So after a shutdown that bypasses the unit's guard
+(``server/stop_guard.py``), nothing proves which commits were confirmed to clients. A crash needs no final heartbeat,
+because the replicas lose contact at the same moment.
 
 Pure.
 """
@@ -36,10 +35,10 @@ from ..server.settings import MAXIMUM_TIMEOUT_MS
 from ..server.state import Heartbeat, Receiver, ServerState, TermRow, Word
 
 FRESH_WITHIN = 3.0
-"""Seconds; six missed heartbeats of the keeper's default interval."""
+"""Maximum age in seconds: six missed heartbeats at the keeper's default interval."""
 
 SMALLEST_TIMEOUT_MS = 86_400_000
-"""A day. Below that, semi-sync could have given up waiting by itself while nobody looked."""
+"""One day. With a shorter timeout, semi-sync could have fallen back to asynchronous replication unobserved."""
 
 
 ROW, WORD = "row", "word"
@@ -47,10 +46,11 @@ ROW, WORD = "row", "word"
 
 @dataclasses.dataclass(frozen=True)
 class Testimony:
-    """``holds``: semi-sync had not degraded as far as was heard. ``reasons``: codes of what is wrong, none if it holds.
+    """The evaluation of the primary's last reported semi-sync state.
 
-    ``gap_primary``/``gap_replica``: the two measured gaps, in seconds. ``way``: how it was heard, by ``row`` or by
-    ``spoken_heartbeat``.
+    ``holds``: semi-sync had not degraded, as far as was reported. ``reasons``: problem codes, empty if it holds.
+    ``heard_by``: the UUID of the replica with the worst gap. ``gap_primary``, ``gap_replica``: the two measured gaps in
+    seconds. ``way``: ``row`` for the heartbeat row, or ``word`` for the out-of-band heartbeat.
     """
 
     holds: bool
@@ -65,15 +65,16 @@ class Testimony:
 def judge(
     term: TermRow, elected: ServerState, witnesses: Sequence[ServerState], *, fresh_within: float = FRESH_WITHIN
 ) -> Testimony:
-    """Weigh the last heartbeat of the term's primary.
+    """Evaluate the last heartbeat of the term's primary.
 
-    :param elected: the server to be promoted, all it received applied, so that its heartbeat table is complete.
-    :param witnesses: frozen servers; the freshness is taken from those that received as much as the elected one.
+    :param elected: the server to promote. It has applied everything it received, so its heartbeat table is complete.
+    :param witnesses: replicas with stopped receivers. Freshness is measured on those that received as much as
+        ``elected``.
     """
     row = next((b for b in elected.heartbeats if b.server_uuid == term.primary_uuid), None)
     if row is None:
         return Testimony(False, ("semi_sync_unobserved",))
-    heard = [
+    up_to_date = [
         s
         for s in witnesses
         if s.receiver
@@ -81,56 +82,64 @@ def judge(
         and s.receiver.last_queued_at
         and elected.received <= s.received
     ]
-    words = {s.server_uuid: word for s in heard for word in (_newest_word(term, s),) if word}
-    # Both are dated by the primary's own clock.
-    said = max([row, *(word.heartbeat for word in words.values())], key=lambda beat: beat.written_at)
-    reasons = list(degraded(term, said))
-    if not heard:
-        return Testimony(False, (*reasons, "semi_sync_unobserved"), said)
+    out_of_band_heartbeats = {
+        s.server_uuid: out_of_band for s in up_to_date for out_of_band in (_newest_out_of_band(term, s),) if out_of_band
+    }
+    # Both kinds of heartbeat are timestamped by the primary's clock.
+    newest = max(
+        [row, *(out_of_band.heartbeat for out_of_band in out_of_band_heartbeats.values())],
+        key=lambda beat: beat.written_at,
+    )
+    reasons = list(degraded(term, newest))
+    if not up_to_date:
+        return Testimony(False, (*reasons, "semi_sync_unobserved"), newest)
     gaps = []
-    for witness in heard:
+    for witness in up_to_date:
         receiver = witness.receiver
         if receiver is None:
-            raise AssertionError("only a witness with a receiver is heard")
-        by_row, word = _since_row(receiver, row), words.get(witness.server_uuid)
-        by_word = _since_word(receiver, word) if word else by_row
-        way, gap = (WORD, by_word) if max(by_word) < max(by_row) else (ROW, by_row)
+            raise AssertionError("a witness must have a receiver")
+        by_row, out_of_band = _gaps_after_row(receiver, row), out_of_band_heartbeats.get(witness.server_uuid)
+        by_out_of_band = _gaps_after_out_of_band(receiver, out_of_band) if out_of_band else by_row
+        way, gap = (WORD, by_out_of_band) if max(by_out_of_band) < max(by_row) else (ROW, by_row)
         gaps.append((max(gap), *gap, witness.server_uuid, way))
-    # Any witness that heard the primary long after the last testimony shows that it was stale: the worst gap counts.
+    # One witness with contact long after the last heartbeat shows that it was stale, so the worst gap counts.
     worst, gap_primary, gap_replica, uuid, way = max(gaps)
     if worst > fresh_within:
         reasons.append("semi_sync_unobserved")
-    # What the primary says of itself does not show it. Its version is not known, and no newer than a replica's.
-    if any(loses_count(w.version) and w.receiver and log_number(w.receiver.source_log) > MOST_LOGS for w in heard):
+    # The heartbeat does not reveal the binlog number bug. The primary's version is unknown, but no newer than a
+    # replica's.
+    if any(loses_count(w.version) and w.receiver and log_number(w.receiver.source_log) > MOST_LOGS for w in up_to_date):
         reasons.append("semi_sync_lost_count")
-    return Testimony(not reasons, tuple(reasons), said, uuid, round(gap_primary, 3), round(gap_replica, 3), way)
+    return Testimony(not reasons, tuple(reasons), newest, uuid, round(gap_primary, 3), round(gap_replica, 3), way)
 
 
-def _since_row(receiver: Receiver, row: Heartbeat) -> tuple[float, float]:
-    """For how long this replica heard of the primary after the row: by the primary's clock, and by its own."""
+def _gaps_after_row(receiver: Receiver, row: Heartbeat) -> tuple[float, float]:
+    """Return how long the replica had contact with the primary after the row, on the primary's and its own clock."""
     return (
         receiver.last_queued_committed_at - row.written_at,
         max(receiver.last_heartbeat_at - receiver.last_queued_at, 0.0),
     )
 
 
-def _since_word(receiver: Receiver, word: Word) -> tuple[float, float]:
-    """The same after a word."""
+def _gaps_after_out_of_band(receiver: Receiver, out_of_band: Word) -> tuple[float, float]:
+    """Return the same two gaps for an out-of-band heartbeat."""
     return (
-        receiver.last_queued_committed_at - word.heartbeat.written_at,
-        max(receiver.last_heartbeat_at, receiver.last_queued_at) - word.said_at,
+        receiver.last_queued_committed_at - out_of_band.heartbeat.written_at,
+        max(receiver.last_heartbeat_at, receiver.last_queued_at) - out_of_band.said_at,
     )
 
 
-def _newest_word(term: TermRow, witness: ServerState) -> Optional[Word]:
-    """The last that the term's primary said to this server."""
+def _newest_out_of_band(term: TermRow, witness: ServerState) -> Optional[Word]:
+    """Return the newest out-of-band heartbeat that this replica has from the term's primary."""
     about = (term.primary_uuid, term.term)
-    words = [w for w in witness.words if (w.heartbeat.server_uuid, w.heartbeat.term) == about]
-    return max(words, key=lambda w: w.heartbeat.written_at, default=None)
+    out_of_band_heartbeats = [
+        w for w in witness.out_of_band_heartbeats if (w.heartbeat.server_uuid, w.heartbeat.term) == about
+    ]
+    return max(out_of_band_heartbeats, key=lambda w: w.heartbeat.written_at, default=None)
 
 
 def degraded(term: TermRow, beat: Heartbeat) -> Sequence[str]:
-    """What the row itself says against semi-sync: codes; none when it says nothing."""
+    """Return the codes of the semi-sync problems that the heartbeat itself shows; empty if there are none."""
     reasons = []
     if beat.term != term.term:
         reasons.append("semi_sync_testimony_of_another_term")

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Clusters as values: a healthy one, and the changes that make it ill. Used by the tests of every pure room.
+"""Builders for a healthy cluster state and its faults, used by the tests of every pure package.
 
-``db1`` is the primary of term 1, revision 1; the others acknowledge. A test names the one thing it changes.
+``db1`` is the primary of term 1, revision 1; the others are semi-sync replicas. A test specifies only what it changes.
 """
 
 from __future__ import annotations
@@ -34,23 +34,23 @@ GOOD_SETTINGS: Mapping[str, str] = {s.name: s.expected for s in (*settings.SETTI
 
 
 def uuid(number: int) -> str:
-    """The server_uuid of ``db<number>``."""
+    """Return the server_uuid of ``db<number>``."""
     return f"{number:08d}-aaaa-11ef-8000-000000000000"
 
 
 def gtids(text: str) -> GtidSet:
-    """A set in short: ``1:1-5,2:7`` is transactions 1 to 5 of db1 and 7 of db2."""
+    """Parse a short GTID set: ``1:1-5,2:7`` is transactions 1 to 5 of db1 and 7 of db2."""
     parts = [part.partition(":") for part in text.split(",") if part]
     return GtidSet.parse(",".join(f"{uuid(int(number))}:{rest}" for number, _colon, rest in parts))
 
 
 def member(number: int, **changes: Any) -> Member:
-    """As configured: it has not been seen yet, so it has no server_uuid."""
+    """Return a configured member. It has not been queried yet, so it has no server_uuid."""
     return dataclasses.replace(Member(name=f"db{number}", host=f"10.0.0.{number}"), **changes)
 
 
 def registered(number: int, **changes: Any) -> Member:
-    """As it stands in a term row."""
+    """Return a member as it appears in a membership record."""
     return member(number, **{"server_uuid": uuid(number), **changes})
 
 
@@ -60,7 +60,7 @@ def term(size: int = 3, k: int = 1, *, primary: int = 1, **changes: Any) -> Term
 
 
 def beat(row: TermRow, **changes: Any) -> Heartbeat:
-    """What the primary of that term says of itself when all is well."""
+    """Return the heartbeat of that term's healthy primary."""
     said = Heartbeat(
         server_uuid=row.primary_uuid,
         term=row.term,
@@ -148,12 +148,12 @@ def replica(row: TermRow, number: int, **changes: Any) -> ServerState:
 
 
 def frozen(row: TermRow, number: int, **changes: Any) -> ServerState:
-    """A replica whose receiver was stopped, a moment after it last heard its source."""
+    """Return a replica whose receiver was stopped just after its last contact with its source."""
     return replica(row, number, **{"receiver": receiver(state=OFF), **changes})
 
 
 def bare(number: int, **changes: Any) -> ServerState:
-    """A server that was installed and nothing else: read-only, no transactions, no source."""
+    """Return a newly installed server: read-only, no transactions, no source."""
     state = ServerState(
         name=f"db{number}",
         server_uuid=uuid(number),
@@ -173,13 +173,13 @@ def no_answer(number: int, kind: str = REFUSED, message: str = "connection refus
 
 
 def cut(state: ServerState) -> ServerState:
-    """Its source is gone: the receiver tries to connect."""
+    """Return the replica after it lost its source: the receiver is trying to connect."""
     assert state.receiver is not None
     return dataclasses.replace(state, receiver=dataclasses.replace(state.receiver, state=CONNECTING))
 
 
 def observe(*answers: Answer, members: tuple[Member, ...] = ()) -> Observation:
-    """What was answered; the members are those that were asked, unless given."""
+    """Build an observation from the answers. By default, the members are those that the answers name."""
     asked = members or tuple(member(int(a.name.removeprefix("db"))) for a in answers)
     return Observation(asked, {a.name: a for a in answers}, started=10.0, wall=NOW, elapsed=0.01)
 
@@ -189,10 +189,10 @@ def healthy(row: TermRow) -> Observation:
 
 
 def after_crash(row: TermRow, kind: str = REFUSED) -> Observation:
-    """The primary is gone, all others answer and try to reach it."""
+    """Return an observation in which the primary is down, and all replicas are reachable and reconnecting."""
     return observe(no_answer(1, kind), *(cut(replica(row, i)) for i in range(2, len(row.members) + 1)))
 
 
 def replaced(observation: Observation, *answers: Answer) -> Observation:
-    """The same observation with other answers of these servers."""
+    """Return the observation with the answers of these servers replaced."""
     return dataclasses.replace(observation, answers={**observation.answers, **{a.name: a for a in answers}})

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Situations and what they are called: a verdict for each server and one for the whole."""
+"""Tests of the server and cluster verdicts for a table of situations."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ NO_ROWS = {"term": None, "heartbeats": ()}
 
 
 def semi(**changes: Any) -> dict[str, SemiSync]:
-    """The primary's semi-sync, with something else."""
+    """Return the primary's semi-sync state with the given changes."""
     return {"semi_sync": dataclasses.replace(primary(T).semi_sync, **changes)}
 
 
@@ -66,19 +66,19 @@ def drifted(**values: str) -> dict[str, dict[str, str]]:
     return {"settings": {**GOOD_SETTINGS, **values}}
 
 
-def mute(number: int, **changes: Any) -> dict[str, SemiSync]:
-    """A replica whose acknowledgement side is off."""
+def semi_sync_off(number: int, **changes: Any) -> dict[str, SemiSync]:
+    """Return the semi-sync state of a replica with its replica side disabled."""
     return {"semi_sync": dataclasses.replace(replica(T, number).semi_sync, replica_enabled=False, **changes)}
 
 
-def attached_stranger() -> Observation:
+def unregistered_semi_sync_replica() -> Observation:
     two = term(2, 1)
     return observe(primary(two), replica(two, 2), replica(two, 3))
 
 
 @dataclasses.dataclass(frozen=True)
 class Row:
-    """A situation, the verdict for the whole, the name of the primary, and the verdicts that are worth a look."""
+    """A situation with its expected cluster verdict, primary, and relevant server verdicts."""
 
     what: str
     seen: Observation
@@ -90,10 +90,10 @@ class Row:
 ROWS = [
     Row("healthy", H, "lossless", "db1", {"db1": "primary", "db2": "replica", "db3": "replica"}),
     Row("healthy, by name of an old run", healthy(term(5, 2)), "lossless", "db1", {"db5": "replica"}),
-    # --- at risk: works, and the next fault may not be survived ---
-    Row("a replica is silent", replaced(H, no_answer(3)), "lossless_at_risk", "db1", {"db3": "silent"}),
+    # --- at risk: writes work, but the next fault may not be survived ---
+    Row("a replica is unreachable", replaced(H, no_answer(3)), "lossless_at_risk", "db1", {"db3": "silent"}),
     Row(
-        "a replica does not let us in",
+        "a replica rejects the login",
         replaced(H, no_answer(3, LOGIN_FAILED)),
         "lossless_at_risk",
         "db1",
@@ -142,14 +142,14 @@ ROWS = [
         {"db3": "replica_connecting"},
     ),
     Row(
-        "an error that is over",
+        "a past error",
         replaced(H, replica(T, 3, receiver=receiver(error_number=2003, error="was away"))),
         "lossless",
         "db1",
         {"db3": "replica"},
     ),
     Row(
-        "a replica follows a replica",
+        "a replica replicates from a replica",
         replaced(H, replica(T, 3, receiver=receiver(2))),
         "lossless_at_risk",
         "db1",
@@ -171,32 +171,32 @@ ROWS = [
     ),
     Row("a registered server was wiped", replaced(H, bare(3)), "lossless_at_risk", "db1", {"db3": "empty"}),
     Row(
-        "an acknowledger is switched off",
-        replaced(H, replica(T, 3, **mute(3))),
+        "semi-sync is off on a replica",
+        replaced(H, replica(T, 3, **semi_sync_off(3))),
         "lossless_at_risk",
         "db1",
         {"db3": "replica"},
     ),
     Row(
-        "a replica has transactions of its own",
+        "a replica has errant transactions",
         replaced(H, replica(T, 3, executed=gtids("1:1-100,3:1-2"))),
         "lossless_at_risk",
         "db1",
         {"db3": "errant"},
     ),
     Row(
-        "a setting that no proof rests on drifted",
+        "a non-safety setting drifted",
         replaced(H, replica(T, 3, **drifted(replica_net_timeout="60"))),
         "lossless_at_risk",
         "db1",
         {"db3": "replica"},
     ),
-    # --- uncertain: works, and a failover now could not be proven ---
+    # --- uncertain: writes work, but a failover could not be proven ---
     Row("the primary waits for fewer", replaced(H, primary(T, **semi(wait_count=0))), "lossless_uncertain", "db1"),
     Row("AFTER_COMMIT", replaced(H, primary(T, **semi(wait_point="AFTER_COMMIT"))), "lossless_uncertain", "db1"),
     Row("commits went unacknowledged", replaced(H, primary(T, **semi(no_tx=1))), "lossless_uncertain", "db1"),
     Row(
-        "a time-out a millisecond short",
+        "the timeout is one millisecond short",
         replaced(H, primary(T, **semi(timeout_ms=MAXIMUM_TIMEOUT_MS - 1))),
         "lossless_uncertain",
         "db1",
@@ -208,7 +208,13 @@ ROWS = [
         "db1",
     ),
     Row("more acknowledge than registered", replaced(H, primary(T, **semi(clients=3))), "lossless_uncertain", "db1"),
-    Row("a stranger acknowledges", attached_stranger(), "lossless_uncertain", "db1", {"db3": "replica"}),
+    Row(
+        "an unregistered server acknowledges",
+        unregistered_semi_sync_replica(),
+        "lossless_uncertain",
+        "db1",
+        {"db3": "replica"},
+    ),
     Row("no heartbeat", replaced(H, primary(T, heartbeats=())), "lossless_uncertain", "db1"),
     Row(
         "the heartbeat is of another server",
@@ -223,46 +229,46 @@ ROWS = [
         "db1",
     ),
     Row(
-        "relay logs would be thrown away",
+        "relay logs would be discarded",
         replaced(H, replica(T, 3, **drifted(relay_log_recovery="ON"))),
         "lossless_uncertain",
         "db1",
     ),
     Row(
-        "the primary's disk may forget",
+        "the primary does not sync commits",
         replaced(H, primary(T, **drifted(sync_binlog="0"))),
         "lossless_uncertain",
         "db1",
     ),
     Row(
-        "a persisted variable will win over the file, and has not yet",
+        "a persisted variable will override the file at the next start",
         replaced(H, replica(T, 3, settings={**GOOD_SETTINGS, "@persisted.super_read_only": "OFF"})),
         "lossless_at_risk",
         "db1",
     ),
     Row(
-        "a frozen replica that starts again would follow the old primary by itself",
+        "a restarted replica would reconnect to the old primary on its own",
         replaced(H, replica(T, 3, settings={**GOOD_SETTINGS, "@persisted.skip_replica_start": "OFF"})),
         "lossless_uncertain",
         "db1",
     ),
-    # --- the primary lives and does not do its work ---
+    # --- the primary is up but degraded ---
     Row(
         "semi-sync is off",
         replaced(H, primary(T, **semi(source_enabled=False, source_active=False))),
         "asynchronous",
         "db1",
     ),
-    Row("semi-sync gave up", replaced(H, primary(T, **semi(source_active=False))), "asynchronous", "db1"),
+    Row("semi-sync timed out", replaced(H, primary(T, **semi(source_active=False))), "asynchronous", "db1"),
     Row(
-        "no term row, one is writable",
+        "no membership record, one is writable",
         observe(primary(T, **NO_ROWS), replica(T, 2, **NO_ROWS)),
         "asynchronous",
         "db1",
         {"db1": "primary"},
     ),
     Row(
-        "acknowledgers are gone and commits wait",
+        "semi-sync replicas are gone and commits wait",
         replaced(H, primary(T, **semi(clients=0, wait_sessions=5))),
         "blocked",
         "db1",
@@ -276,13 +282,13 @@ ROWS = [
         {"db1": "primary_read_only"},
     ),
     Row(
-        "an interrupted switchover: the target is open, the old one closed",
+        "an interrupted switchover: the target is writable, the old primary is not",
         replaced(H, primary(T, super_read_only=True), primary(T, 2)),
         "no_writes",
         "db1",
         {"db1": "primary_read_only", "db2": "writable_stranger"},
     ),
-    # --- several ---
+    # --- several writable servers ---
     Row(
         "the primary and another take writes",
         replaced(H, replica(T, 3, read_only=False, super_read_only=False)),
@@ -304,7 +310,7 @@ ROWS = [
         "db1",
     ),
     Row(
-        "two take writes, and nobody is registered",
+        "two take writes, and no server is registered",
         observe(primary(T, 1, **NO_ROWS), primary(T, 2, **NO_ROWS)),
         "several_writable",
         None,
@@ -312,7 +318,7 @@ ROWS = [
     ),
     # --- fenced ---
     Row(
-        "a deposed primary that its keeper fenced: no second server takes writes",
+        "a old primary that its keeper fenced: no second server takes writes",
         replaced(H, replica(T, 3, read_only=False, super_read_only=False, offline_mode=True)),
         "lossless_at_risk",
         "db1",
@@ -337,29 +343,29 @@ ROWS = [
     Row("hung", after_crash(T, TIMED_OUT), "primary_dead_uncertain", "db1", {"db1": "dead_uncertain"}),
     Row("no route", after_crash(T, UNREACHABLE), "primary_dead_uncertain", "db1", {"db1": "dead_uncertain"}),
     Row(
-        "cut off from here only",
+        "partitioned from the observer only",
         replaced(H, no_answer(1, TIMED_OUT)),
         "primary_unreachable_from_here",
         "db1",
         {"db1": "unreachable_from_here"},
     ),
     Row(
-        "one replica hears it",
+        "one replica is connected to it",
         replaced(DEAD, replica(T, 3)),
         "primary_unreachable_from_here",
         "db1",
         {"db1": "unreachable_from_here"},
     ),
-    Row("refused here, heard there", replaced(H, no_answer(1)), "primary_unreachable_from_here", "db1"),
+    Row("refused here, replicas still connected", replaced(H, no_answer(1)), "primary_unreachable_from_here", "db1"),
     Row(
-        "frozen by a run that died",
+        "receivers stopped by a run that died",
         replaced(DEAD, frozen(T, 2), frozen(T, 3)),
         "primary_dead",
         "db1",
         {"db2": "replica_stopped"},
     ),
     Row(
-        "half promoted: writable before the term row",
+        "half promoted: writable before the membership record",
         replaced(DEAD, primary(T, 2)),
         "primary_dead",
         "db1",
@@ -377,14 +383,14 @@ ROWS = [
     ),
     Row("the primary is not among the members", observe(replica(T, 2), replica(T, 3)), "primary_dead_uncertain", "db1"),
     Row(
-        "no term row, dead, all followed it",
+        "no membership record, the common source is down",
         observe(no_answer(1), cut(replica(T, 2, **NO_ROWS)), cut(replica(T, 3, **NO_ROWS))),
         "primary_dead",
         "db1",
     ),
     # --- no primary at all ---
     Row(
-        "no term row, followers of two",
+        "no membership record, replicas of two sources",
         observe(no_answer(1), cut(replica(T, 2, **NO_ROWS)), replica(T, 3, receiver=receiver(4), **NO_ROWS)),
         "no_primary",
         None,
@@ -400,7 +406,7 @@ ROWS = [
     Row("fresh", observe(bare(1), bare(2), bare(3)), "fresh", None, {"db1": "empty"}),
     Row("fresh, one not up yet", observe(bare(1), bare(2), no_answer(3)), "fresh", None, {"db3": "silent"}),
     Row(
-        "nobody answers",
+        "no server is reachable",
         observe(no_answer(1, TIMED_OUT), no_answer(2, TIMED_OUT)),
         "no_answer",
         None,
@@ -408,7 +414,7 @@ ROWS = [
     ),
     # --- after a failover ---
     Row(
-        "the deposed primary is back with transaction 101",
+        "the old primary is back with transaction 101",
         observe(
             bare(1, executed=gtids("1:1-101"), term=T),
             primary(term(primary=2, term=2, revision=2), 2, executed=gtids("1:1-100,2:1-9")),
@@ -418,7 +424,7 @@ ROWS = [
         {"db1": "errant", "db2": "primary"},
     ),
     Row(
-        "the deposed primary is back and writable",
+        "the old primary is back and writable",
         observe(
             primary(T, executed=gtids("1:1-101")),
             primary(term(primary=2, term=2, revision=2), 2, executed=gtids("1:1-100,2:1-9")),
@@ -435,12 +441,12 @@ def test_verdicts(row: Row) -> None:
     diagnosis = diagnose(row.seen)
     assert (diagnosis.verdict, diagnosis.primary) == (row.verdict, row.primary), diagnosis.reasons
     assert {name: diagnosis.servers[name].verdict for name in row.servers} == row.servers
-    assert diagnosis.reasons or diagnosis.verdict == verdicts.LOSSLESS, "a verdict that is not good has its reasons"
+    assert diagnosis.reasons or diagnosis.verdict == verdicts.LOSSLESS, "every other verdict must have a reason"
     assert set(diagnosis.servers) == {m.name for m in row.seen.members}
 
 
 def test_every_verdict_has_a_situation() -> None:
-    """Read from the source: a verdict that is added without a row here fails."""
+    """Read the verdicts from the source, so that a new verdict without a row here fails."""
     names = {
         target.id
         for node in ast.parse(inspect.getsource(verdicts)).body
@@ -473,17 +479,18 @@ def test_reasons_name_the_server_and_the_fact() -> None:
     assert "db3: relay_log_recovery is ON, not OFF" in text
 
 
-def test_an_absent_acknowledger_is_named() -> None:
-    assert "registered and not acknowledging: db3" in diagnose(replaced(H, replica(T, 3, **mute(3)))).reasons
+def test_missing_semi_sync_replica_is_named() -> None:
+    reasons = diagnose(replaced(H, replica(T, 3, **semi_sync_off(3)))).reasons
+    assert "registered semi-sync replicas that are not acknowledging: db3" in reasons
 
 
 def test_drift_of_a_server_that_is_not_registered_makes_no_proof_uncertain() -> None:
     two = term(2, 1)
-    extra = replica(two, 3, **mute(3), **drifted(relay_log_recovery="ON"))
+    extra = replica(two, 3, **semi_sync_off(3), **drifted(relay_log_recovery="ON"))
     assert diagnose(observe(primary(two), replica(two, 2), extra)).verdict == verdicts.LOSSLESS_AT_RISK
 
 
-def test_what_the_term_promises_decides_what_is_drift() -> None:
+def test_acknowledgement_mode_of_the_record_determines_drift() -> None:
     loose = drifted(sync_relay_log="10000")
     row = term(acknowledgement="memory")
     assert diagnose(observe(primary(row), replica(row, 2, **loose), replica(row, 3))).verdict == verdicts.LOSSLESS
@@ -492,14 +499,14 @@ def test_what_the_term_promises_decides_what_is_drift() -> None:
     assert diagnose(seen, acknowledgement="memory").verdict == verdicts.LOSSLESS_UNCERTAIN
 
 
-def test_what_the_primary_could_not_know_was_harmless_when_it_was_armed() -> None:
+def test_unacknowledged_commits_before_enabling_semi_sync_are_ignored() -> None:
     row = term(no_tx_base=4)
     seen = observe(primary(row, **semi(no_tx=4)), replica(row, 2), replica(row, 3))
     assert diagnose(seen).verdict == verdicts.LOSSLESS
 
 
-# --- who is primary --------------------------------------------------------------------------------------------------
-def test_the_newest_term_row_names_the_primary_whoever_holds_it() -> None:
+# --- identifying the primary -----------------------------------------------------------------------------------------
+def test_newest_membership_record_on_any_server_names_the_primary() -> None:
     newer = term(primary=2, term=2, revision=2)
     seen = observe(primary(T), primary(newer, 2), replica(T, 3))
     assert diagnose(seen).primary == "db2"
@@ -519,7 +526,7 @@ def test_a_revision_of_the_same_term_replaces_the_older_one() -> None:
         ((member(2), member(9, host="10.0.0.1", port=3306)), "db1"),
     ],
 )
-def test_a_silent_primary_is_known_by_its_name_or_its_address(asked: tuple, name: str) -> None:
+def test_unreachable_primary_is_matched_by_name_or_address(asked: tuple, name: str) -> None:
     silent = [dataclasses.replace(no_answer(1), name=m.name) for m in asked if m.name != "db2"]
     seen = observe(cut(replica(T, 2)), *silent, members=asked)
     assert verdicts.primary_of_record(seen) == (name, uuid(1))
@@ -530,13 +537,13 @@ def test_without_a_term_a_writable_replica_is_not_taken_for_the_primary() -> Non
     assert verdicts.primary_of_record(observe(primary(T, **NO_ROWS), astray))[0] == "db1"
 
 
-def test_without_a_term_a_read_only_server_that_all_follow_is_the_primary() -> None:
+def test_without_a_term_the_common_read_only_source_is_the_primary() -> None:
     seen = observe(bare(1, executed=gtids("1:1-9")), replica(T, 2, **NO_ROWS), replica(T, 3, **NO_ROWS))
     assert verdicts.primary_of_record(seen) == ("db1", uuid(1))
     assert diagnose(seen).verdict == verdicts.NO_WRITES
 
 
-def test_the_statement_of_durability_goes_by_the_term_row() -> None:
+def test_durability_statement_uses_the_membership_record() -> None:
     statement = diagnose(healthy(term(5, 2))).durability
     assert statement is not None
     assert (statement.n, statement.k, statement.freeze_required) == (4, 2, 3)
@@ -553,12 +560,12 @@ DEPOSED = term(primary=2, term=2, revision=2)
         ("the same as the primary", "1:1-100,2:1-9", ""),
         ("behind", "1:1-90", ""),
         ("ahead with what waits for its acknowledgement at the primary", "1:1-100,2:1-12", ""),
-        ("what it made itself", "1:1-100,2:1-9,3:1", "3:1"),
-        ("what the deposed primary left there", "1:1-101,2:1-9", "1:101"),
+        ("its own transactions", "1:1-100,2:1-9,3:1", "3:1"),
+        ("what the old primary left there", "1:1-101,2:1-9", "1:101"),
         ("both at once", "1:1-101,2:1-12,3:4-5", "1:101,3:4-5"),
     ],
 )
-def test_errant_with_the_answer_of_the_primary(what: str, executed: str, surplus: str) -> None:
+def test_errant_gtids_with_reachable_primary(what: str, executed: str, surplus: str) -> None:
     new = primary(DEPOSED, 2, executed=gtids("1:1-100,2:1-9"))
     server = replica(DEPOSED, 3, executed=gtids(executed), receiver=receiver(2))
     assert verdicts.errant(server, observe(new, server), new, uuid(2)) == gtids(surplus)
@@ -567,19 +574,19 @@ def test_errant_with_the_answer_of_the_primary(what: str, executed: str, surplus
 @pytest.mark.parametrize(
     ("what", "executed", "others", "surplus"),
     [
-        ("transactions of the silent primary", "1:1-105", "1:1-100", ""),
-        ("its own, and nobody else has them", "1:1-100,3:1-2", "1:1-100", "3:1-2"),
+        ("transactions of the unreachable primary", "1:1-105", "1:1-100", ""),
+        ("its own, and no other server has them", "1:1-100,3:1-2", "1:1-100", "3:1-2"),
         ("its own, and another one has some", "1:1-100,3:1-2", "1:1-100,3:1", "3:2"),
         ("its own, from a time when it was primary", "1:1-100,3:1-2", "1:1-100,3:1-9", ""),
     ],
 )
-def test_errant_without_the_answer_of_the_primary(what: str, executed: str, others: str, surplus: str) -> None:
+def test_errant_gtids_with_unreachable_primary(what: str, executed: str, others: str, surplus: str) -> None:
     server = cut(replica(T, 3, executed=gtids(executed)))
     other = cut(replica(T, 2, executed=gtids(others)))
     assert verdicts.errant(server, observe(no_answer(1), other, server), None, uuid(1)) == gtids(surplus)
 
 
-def test_what_another_received_and_has_not_executed_is_not_errant() -> None:
+def test_transactions_in_another_relay_log_are_not_errant() -> None:
     server = cut(replica(T, 3, executed=gtids("1:1-100,3:1")))
     other = cut(replica(T, 2, receiver=receiver(retrieved=gtids("3:1"))))
     assert verdicts.errant(server, observe(no_answer(1), other, server), None, uuid(1)) == EMPTY
@@ -592,9 +599,9 @@ def test_what_another_received_and_has_not_executed_is_not_errant() -> None:
         dataclasses.replace(replica(DEPOSED, 2, executed=EMPTY), term=None),
         replica(term(term=1), 2, executed=gtids("1:1-50")),
     ],
-    ids=["nobody", "one that is still empty", "one that was away since before"],
+    ids=["no other server", "an empty server", "a server from an earlier term"],
 )
-def test_who_was_primary_once_is_not_errant_for_want_of_somebody_to_compare_with(other: Any) -> None:
+def test_former_primary_is_not_errant_without_a_server_to_compare(other: Any) -> None:
     server = cut(replica(DEPOSED, 3, executed=gtids("1:1-100,3:1-2"), receiver=receiver(2)))
     assert verdicts.errant(server, observe(no_answer(1), other, server), None, uuid(2)) == EMPTY
 
@@ -620,7 +627,7 @@ def test_errant_transactions_are_listed_by_server() -> None:
     [(NOW - 5.0, NOW, 5.0), (NOW, NOW, 0.0), (NOW + 1.0, NOW, 0.0), (None, NOW, None), (NOW, None, None)],
 )
 def test_lag_is_the_distance_between_heartbeat_rows(ours: Any, theirs: Any, lag: Any) -> None:
-    """Both rows bear the primary's clock, so the replica's clock does not matter."""
+    """Both rows use the primary's clock, so the replica's clock does not matter."""
 
     def rows(at: Any) -> tuple:
         return () if at is None else (beat(T, server_uuid=uuid(7)), beat(T, written_at=at))
@@ -644,7 +651,7 @@ def test_lag_is_unknown_without_the_primary() -> None:
 
 
 # --- signs of life ---------------------------------------------------------------------------------------------------
-def test_only_connected_receivers_of_the_primary_hear_it() -> None:
+def test_only_connected_receivers_count_as_connected_to_the_primary() -> None:
     seen = observe(no_answer(1), replica(T, 2), cut(replica(T, 3)), replica(T, 4, receiver=receiver(2)))
     assert verdicts.heard_by(seen, uuid(1)) == ["db2"]
 
@@ -658,7 +665,7 @@ def test_only_connected_receivers_of_the_primary_hear_it() -> None:
         ("a heartbeat of another source", {"heartbeats": 11, "source_uuid": uuid(3)}, []),
     ],
 )
-def test_progress_between_two_looks(what: str, now: dict[str, Any], heard: list[str]) -> None:
+def test_progress_between_two_observations(what: str, now: dict[str, Any], heard: list[str]) -> None:
     before = observe(no_answer(1, TIMED_OUT), replica(T, 2))
     after = observe(no_answer(1, TIMED_OUT), replica(T, 2, receiver=receiver(**now)))
     assert verdicts.progressed(before, after, uuid(1)) == heard
@@ -689,7 +696,7 @@ def without_db3(**changes: Any) -> Any:
         lambda row: bare(3),
     ],
 )
-def test_who_was_taken_out_of_service_is_no_risk_and_no_doubt(answer: Any) -> None:
+def test_out_of_service_member_does_not_affect_the_verdict(answer: Any) -> None:
     row = without_db3(out="new disk")
     found = diagnose(observe(primary(row), replica(row, 2), answer(row)))
     assert found.verdict == "lossless", found.reasons
@@ -697,7 +704,7 @@ def test_who_was_taken_out_of_service_is_no_risk_and_no_doubt(answer: Any) -> No
     assert diagnose(observe(primary(row), replica(row, 2), answer(row))).verdict != "lossless"
 
 
-def test_that_a_server_is_out_of_service_is_said() -> None:
+def test_out_of_service_reason_is_reported() -> None:
     row = without_db3(out="new disk")
     found = diagnose(observe(primary(row), replica(row, 2), replica(row, 3, semi_sync=SemiSync())))
     assert "out of service: new disk" in found.servers["db3"].reasons
@@ -713,7 +720,7 @@ def test_the_primary_is_never_out_of_service() -> None:
     ("number", "name"),
     [(2, "@filter.channel:.replicate_ignore_db"), (1, "@filter.binlog.binlog_ignore_db"), (3, "replica_skip_errors")],
 )
-def test_a_server_that_leaves_something_out_is_named_before_the_failover(number: int, name: str) -> None:
+def test_filtered_server_is_reported_before_a_failover(number: int, name: str) -> None:
     make = primary if number == 1 else functools.partial(replica, number=number)
     found = diagnose(replaced(H, make(T, **drifted(**{name: "big"}))))
     assert found.verdict == "lossless_uncertain"
@@ -721,15 +728,15 @@ def test_a_server_that_leaves_something_out_is_named_before_the_failover(number:
     assert reason.startswith(f"db{number}: {name.rpartition('.')[2]} is big")
 
 
-def test_what_a_server_wrote_itself_and_has_lost_never_comes_back() -> None:
-    """Its receiver throws away whatever bears its own server_id, and it goes on acknowledging."""
+def test_server_missing_its_own_transactions_is_reported() -> None:
+    """Its receiver discards events with its own server_id, yet it keeps acknowledging."""
     one = primary(T)
     seen = replaced(H, dataclasses.replace(one, executed=one.executed | gtids("2:1-9,3:1-9")))
     seen = replaced(seen, dataclasses.replace(seen.states["db3"], executed=one.executed | gtids("2:1-9,3:1-9")))
     two = seen.states["db2"]
     found = diagnose(replaced(seen, dataclasses.replace(two, executed=two.executed | gtids("2:1-5"))))
     assert found.verdict == "lossless_uncertain"
-    assert [f"db2 lacks {uuid(2)}:6-9" in reason for reason in found.reasons] == [True]
+    assert [f"db2 is missing {uuid(2)}:6-9" in reason for reason in found.reasons] == [True]
 
 
 @pytest.mark.parametrize(
@@ -742,18 +749,18 @@ def test_what_a_server_wrote_itself_and_has_lost_never_comes_back() -> None:
         ("9.7.4", "binlog.1000001", False),
         ("26.7.0", "binlog.1000001", False),
         ("9.5.0", "binlog.950000", False),
-        # Younger than 8.4.8 by its number alone.
+        # Newer than 8.4.8 by version number only.
         ("9.3.0", "binlog.950000", True),
         ("8.0.30", "", False),
     ],
 )
-def test_names_of_logs_that_end_the_waiting_are_warned_of_in_time(version: str, log: str, warned: bool) -> None:
+def test_binlog_number_near_the_semi_sync_limit_is_reported(version: str, log: str, warned: bool) -> None:
     found = diagnose(replaced(H, replica(T, 2, version=version, binary_log=log)))
     assert found.verdict == ("lossless_at_risk" if warned else "lossless")
     assert [log in reason for reason in found.reasons] == [True] * warned
 
 
-def test_a_primary_that_may_have_stopped_waiting_for_the_name_of_its_log_is_not_called_lossless() -> None:
+def test_primary_past_the_binlog_number_limit_is_not_lossless() -> None:
     for log, verdict in (("binlog.999999", "lossless_at_risk"), ("binlog.1000000", "lossless_uncertain")):
         found = diagnose(replaced(H, primary(T, version="8.4.2", binary_log=log)))
         assert found.verdict == verdict

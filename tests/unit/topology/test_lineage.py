@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Errant transactions of a replica, also with reused GTIDs; and how the term row stores what that takes."""
+"""Tests of errant GTID detection, including reused GTIDs, and of its data in the membership record."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ NOW = gtids("1:1-200,2:1-50")
 
 
 @pytest.mark.parametrize("held", ["", "1:1-7", "1:1-100", "1:1-100,2:1", "1:1-100,2:1-50", "1:1-101,2:1-50"])
-def test_a_prefix_of_the_history_has_none(held: str) -> None:
+def test_prefix_of_the_history_has_no_errant_gtids(held: str) -> None:
     assert not abandoned(gtids(held), NOW, HISTORY)
 
 
@@ -38,7 +38,7 @@ def test_rows_from_before_a_gtid_reset_prove_nothing() -> None:
     assert not abandoned(gtids("3:1-5"), gtids("3:1-9"), HISTORY)
 
 
-def test_the_term_row_keeps_roles_and_inheritance_in_keys_that_older_releases_ignore() -> None:
+def test_membership_record_stores_new_fields_in_keys_that_older_releases_ignore() -> None:
     delayed = registered(2, acknowledges=False, read_replica=True, replication_delay=60, never_promote=True)
     row = TermRow(2, 2, uuid(1), (registered(1), delayed, registered(3)), 1, inherited=str(NOW))
     stored = schema.members_as_json(row)

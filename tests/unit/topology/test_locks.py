@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The cluster's lock on servers that are played: who gets it, who is told what, how it is kept, and how it is lost."""
+"""Tests of the cluster lock on fake servers: acquiring, error messages, keep-alive, and loss."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ NAME = "lossless_ha:ledger"
 
 
 class Server:
-    """One server's lock. ``answers``: clear while it hangs."""
+    """One server's lock. The ``answers`` event is cleared while the server hangs."""
 
     def __init__(self) -> None:
         self.holder: Optional[Connection] = None
@@ -47,7 +47,7 @@ class Server:
 
 
 class Connection:
-    """What ``Locks`` uses of a session."""
+    """The part of a session that ``Locks`` uses."""
 
     def __init__(self, name: str, server: Server) -> None:
         self.name = name
@@ -105,7 +105,7 @@ class Connection:
         self.server.free(self)
 
     def busy(self) -> Any:
-        """A statement of the run that is at work on this connection."""
+        """Simulate a statement of the run that is executing on this connection."""
         return self._turn
 
 
@@ -134,8 +134,8 @@ def taken(members: Optional[Members] = None, within: float = 0.5) -> Locks:
     return mine
 
 
-def test_of_two_runs_that_begin_at_once_one_gets_it(servers: dict[str, Server]) -> None:
-    """Each would have got it somewhere, and both would have been refused: they meet at the first member."""
+def test_exactly_one_of_two_concurrent_runs_gets_the_lock(servers: dict[str, Server]) -> None:
+    """Without the tie-breaker on the first member, each run could lock some members and both would be refused."""
 
     def run(names: tuple[str, ...], begin: threading.Barrier, outcomes: list[str]) -> None:
         mine = Locks(pool(), "ledger", within=2.0)
@@ -160,7 +160,7 @@ def test_of_two_runs_that_begin_at_once_one_gets_it(servers: dict[str, Server]) 
         assert all(server.holder is None for server in servers.values())
 
 
-def test_a_member_that_does_not_answer_decides_nothing(servers: dict[str, Server]) -> None:
+def test_unreachable_member_is_not_the_tie_breaker(servers: dict[str, Server]) -> None:
     servers["db1"].refuses = True
     mine = Locks(pool(), "ledger", within=0.5)
     assert mine.take(NAMES, 2) == ["db2", "db3"]
@@ -170,7 +170,7 @@ def test_a_member_that_does_not_answer_decides_nothing(servers: dict[str, Server
 def eventually(holds: Callable[[], Any]) -> None:
     ends = time.monotonic() + 5
     while not holds():
-        assert time.monotonic() < ends, "it did not come true"
+        assert time.monotonic() < ends, "the condition did not become true"
         time.sleep(0.005)
 
 
@@ -180,14 +180,14 @@ def error(call: Callable[[], Any]) -> HaError:
     return caught.value
 
 
-def stranger(server: Server) -> Connection:
+def other_holder(server: Server) -> Connection:
     other = Connection("other", server)
     assert other.one("SELECT GET_LOCK(%s, %s) AS got", (NAME, 0), within=1)["got"] == 1
     return other
 
 
-# --- taking ----------------------------------------------------------------------------------------------------------
-def test_the_lock_is_taken_with_a_short_wait_timeout_and_let_go_without(servers: dict[str, Server]) -> None:
+# --- acquiring -------------------------------------------------------------------------------------------------------
+def test_wait_timeout_is_shortened_while_the_lock_is_held(servers: dict[str, Server]) -> None:
     members = pool()
     mine = taken(members)
     sessions = [members.session(name) for name in NAMES]
@@ -201,16 +201,16 @@ def test_the_lock_is_taken_with_a_short_wait_timeout_and_let_go_without(servers:
     assert mine.held == ()
 
 
-def test_enough_is_enough(servers: dict[str, Server]) -> None:
-    stranger(servers["db3"])
+def test_required_number_of_locks_is_sufficient(servers: dict[str, Server]) -> None:
+    other_holder(servers["db3"])
     mine = Locks(pool(), "ledger", within=0.5)
     assert mine.take(NAMES, 2) == ["db1", "db2"]
     mine.check()
     mine.release()
 
 
-def test_who_holds_it_is_said_and_what_was_taken_is_released(servers: dict[str, Server]) -> None:
-    other = stranger(servers["db3"])
+def test_holder_is_reported_and_partial_locks_are_released(servers: dict[str, Server]) -> None:
+    other = other_holder(servers["db3"])
     refused = error(lambda: Locks(pool(), "ledger", within=0.5).take(NAMES, 3))
     assert refused.code == "locked"
     assert "db3: lossless.mysql_ha run-1 as lossless_admin from 10.0.0.9:1 (thread 7)" in refused.message
@@ -218,7 +218,7 @@ def test_who_holds_it_is_said_and_what_was_taken_is_released(servers: dict[str, 
     assert [servers[name].holder for name in NAMES] == [None, None, other]
 
 
-def test_a_member_that_does_not_answer_is_no_other_run(servers: dict[str, Server]) -> None:
+def test_unreachable_member_is_not_reported_as_another_run(servers: dict[str, Server]) -> None:
     servers["db2"].refuses = True
     refused = error(lambda: Locks(pool(), "ledger", within=0.5).take(NAMES, 3))
     assert refused.code == "locked" and "another run" not in refused.message and "db2: refused" in refused.message
@@ -226,19 +226,19 @@ def test_a_member_that_does_not_answer_is_no_other_run(servers: dict[str, Server
     assert servers["db1"].holder is None
 
 
-def test_it_is_waited_for(servers: dict[str, Server]) -> None:
-    other = stranger(servers["db2"])
+def test_take_waits_for_the_lock(servers: dict[str, Server]) -> None:
+    other = other_holder(servers["db2"])
     threading.Timer(0.1, other.close).start()
     mine = Locks(pool(), "ledger", within=0.5)
     assert mine.take(NAMES, 3, wait=3) == list(NAMES)
     mine.release()
 
 
-def test_while_one_is_waited_for_the_others_are_kept_alive(
+def test_held_locks_are_kept_alive_while_waiting_for_another(
     servers: dict[str, Server], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(locks, "KEEP_EVERY", 0.02)
-    other = stranger(servers["db2"])
+    other = other_holder(servers["db2"])
     members = pool()
     mine = Locks(members, "ledger", within=0.5)
     run = threading.Thread(target=lambda: mine.take(NAMES, 3, wait=5))
@@ -252,7 +252,7 @@ def test_while_one_is_waited_for_the_others_are_kept_alive(
     mine.release()
 
 
-def test_one_that_comes_too_late_is_let_go_again(servers: dict[str, Server]) -> None:
+def test_lock_acquired_too_late_is_released(servers: dict[str, Server]) -> None:
     members = pool()
     late: Any = members.session("db3")
     servers["db3"].answers.clear()
@@ -264,13 +264,16 @@ def test_one_that_comes_too_late_is_let_go_again(servers: dict[str, Server]) -> 
     assert servers["db3"].holder is None and mine.held == ()
 
 
-def test_more_locks_than_members_is_said_so(servers: dict[str, Server]) -> None:
+def test_requiring_more_locks_than_members_is_reported(servers: dict[str, Server]) -> None:
     refused = error(lambda: Locks(pool(), "ledger", within=0.5).take(NAMES, 4))
     assert refused.code == "locked"
-    assert refused.message == "3 members could be locked, 4 have to be, and no more answer"
+    assert (
+        refused.message
+        == "cannot take the cluster lock: 3 members locked, 4 required, and no other member is reachable"
+    )
 
 
-# --- keeping ---------------------------------------------------------------------------------------------------------
+# --- keep-alive ------------------------------------------------------------------------------------------------------
 def test_a_lock_is_kept_alive_while_the_run_waits_for_something_else(
     servers: dict[str, Server], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -283,18 +286,16 @@ def test_a_lock_is_kept_alive_while_the_run_waits_for_something_else(
         others: list[Any] = [members.session(name) for name in ("db1", "db3")]
         before = [len(s.statements) for s in others]
         eventually(lambda: all(len(s.statements) > n + 3 for s, n in zip(others, before, strict=True)))
-        assert len(busy.statements) == at_work, "a second statement on a connection that is at work"
+        assert len(busy.statements) == at_work, "a second statement was sent on a busy connection"
     eventually(lambda: len(busy.statements) > at_work)
     mine.check()
     mine.release()
     after = len(busy.statements)
     time.sleep(0.1)
-    assert len(busy.statements) == after, "kept alive after it was let go"
+    assert len(busy.statements) == after, "a keep-alive was sent after the release"
 
 
-def test_one_member_that_hangs_does_not_cost_the_locks_of_the_others(
-    servers: dict[str, Server], monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_hung_member_does_not_lose_the_other_locks(servers: dict[str, Server], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(locks, "KEEP_EVERY", 0.02)
     members = pool()
     mine = taken(members)
@@ -315,7 +316,7 @@ def test_a_connection_that_lost_its_lock_is_never_replaced(servers: dict[str, Se
     members.session("db2").close()
     assert error(lambda: members.session("db2")).code == "lock_lost"
     seen = members.observe(["db2"], within=0.5).answers["db2"]
-    assert isinstance(seen, NoAnswer) and seen.kind == FAILED, "that our connection broke does not say that it is dead"
+    assert isinstance(seen, NoAnswer) and seen.kind == FAILED, "a broken connection does not prove that it is down"
     lost = error(mine.check)
     assert lost.code == "lock_lost" and lost.evidence["members"] == ["db2"] and "db2" in lost.message
     assert error(mine.check).code == "lock_lost", "it stays lost"
@@ -328,13 +329,13 @@ def test_a_connection_that_lost_its_lock_is_never_replaced(servers: dict[str, Se
 def test_a_lock_that_another_holds_by_now_is_lost(servers: dict[str, Server]) -> None:
     mine = taken()
     servers["db1"].free()
-    stranger(servers["db1"])
+    other_holder(servers["db1"])
     assert error(mine.check).evidence["members"] == ["db1"]
     mine.release()
-    assert servers["db1"].holder is not None, "released what was not ours"
+    assert servers["db1"].holder is not None, "another run's lock was released"
 
 
-def test_what_the_keeping_thread_saw_is_not_forgotten(servers: dict[str, Server]) -> None:
+def test_loss_detected_by_keep_alive_is_permanent(servers: dict[str, Server]) -> None:
     mine = taken()
     servers["db1"].free()
     mine.keep()
@@ -343,7 +344,7 @@ def test_what_the_keeping_thread_saw_is_not_forgotten(servers: dict[str, Server]
     mine.release()
 
 
-def test_what_can_not_be_seen_in_time_counts_as_lost(servers: dict[str, Server]) -> None:
+def test_check_timeout_counts_as_lost(servers: dict[str, Server]) -> None:
     mine = taken(within=0.1)
     servers["db3"].answers.clear()
     assert error(mine.check).evidence["members"] == ["db3"]
@@ -351,7 +352,7 @@ def test_what_can_not_be_seen_in_time_counts_as_lost(servers: dict[str, Server])
     mine.release()
 
 
-def test_a_lock_that_can_not_be_let_go_goes_with_its_connection(servers: dict[str, Server]) -> None:
+def test_failed_release_closes_the_connection(servers: dict[str, Server]) -> None:
     members = pool()
     mine = taken(members, within=0.1)
     session = members.session("db2")
@@ -361,7 +362,7 @@ def test_a_lock_that_can_not_be_let_go_goes_with_its_connection(servers: dict[st
     assert [servers[name].holder for name in NAMES] == [None] * 3
 
 
-def test_a_server_that_restarts_is_forgone_and_locked_again(servers: dict[str, Server]) -> None:
+def test_lock_is_dropped_for_a_restart_and_taken_again(servers: dict[str, Server]) -> None:
     members = pool()
     mine = taken(members)
     mine.forgo("db2")
@@ -371,7 +372,7 @@ def test_a_server_that_restarts_is_forgone_and_locked_again(servers: dict[str, S
     assert mine.held == NAMES
     mine.check()
     mine.forgo("db2")
-    stranger(servers["db2"])
+    other_holder(servers["db2"])
     assert error(lambda: mine.take(["db2"], 1)).code == "locked"
-    assert mine.held == ("db1", "db3"), "what was held before stays so until the run ends"
+    assert mine.held == ("db1", "db3"), "earlier locks stay held until the run ends"
     mine.release()

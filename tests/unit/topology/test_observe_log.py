@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What only the binary log says is asked once for each connection, and never at the cost of the rest."""
+"""Tests that the binlog status is queried once per connection, and never at the cost of the remaining state."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ FILTER = {"@filter.binlog.binlog_ignore_db": "big"}
 
 
 class Pool:
-    """``db1`` behind ``Members``: how often its log was asked."""
+    """A ``Members`` pool with ``db1`` that counts the binlog status queries."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch, semi_sync: SemiSync | None = None, *, held_up: bool = False):
         self.asked = 0
@@ -42,32 +42,32 @@ class Pool:
         session: Any = types.SimpleNamespace(name="db1", usable=True)
         self.members._sessions["db1"] = session
 
-    def look(self) -> ServerState:
+    def observe_state(self) -> ServerState:
         return self.members.observe().states["db1"]
 
 
-def test_it_is_asked_once_for_each_connection(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_binlog_status_is_queried_once_per_connection(monkeypatch: pytest.MonkeyPatch) -> None:
     pool = Pool(monkeypatch)
     for _look in range(3):
-        seen = pool.look()
+        seen = pool.observe_state()
         assert seen.binary_log == "binlog.000007" and FILTER.items() <= seen.settings.items()
     assert pool.asked == 1
     pool.connect()
-    pool.look()
+    pool.observe_state()
     assert pool.asked == 2
 
 
-def test_a_log_that_is_held_up_costs_nothing_else(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_blocked_binlog_query_keeps_the_remaining_state(monkeypatch: pytest.MonkeyPatch) -> None:
     pool = Pool(monkeypatch, held_up=True)
-    assert pool.look() is not None and pool.look().binary_log == ""
+    assert pool.observe_state() is not None and pool.observe_state().binary_log == ""
 
 
 def test_a_connection_that_holds_a_lock_is_not_put_at_risk(monkeypatch: pytest.MonkeyPatch) -> None:
     pool = Pool(monkeypatch)
     pool.members.pin("db1")
-    assert (pool.look().binary_log, pool.asked) == ("", 0)
+    assert (pool.observe_state().binary_log, pool.asked) == ("", 0)
 
 
-def test_where_commits_wait_the_log_may_never_answer(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_binlog_status_is_not_queried_while_commits_wait(monkeypatch: pytest.MonkeyPatch) -> None:
     pool = Pool(monkeypatch, SemiSync(source_enabled=True, wait_sessions=1))
-    assert (pool.look().binary_log, pool.asked) == ("", 0)
+    assert (pool.observe_state().binary_log, pool.asked) == ("", 0)

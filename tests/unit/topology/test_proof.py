@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The proof: complete it holds; without any one of its facts it does not, and says which claim is missing."""
+"""Tests that a complete proof holds, and that without any one fact it fails and names the missing claim."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ from .situations import GOOD_SETTINGS, NOW, beat, frozen, gtids, receiver, repli
 
 @dataclasses.dataclass(frozen=True)
 class Case:
-    """A failover at the moment of the proof: as few frozen as are required, the elected one first."""
+    """A failover at the time of the proof, with the minimum of stopped receivers; the elected server is first."""
 
     row: TermRow
     held: tuple[ServerState, ...]
@@ -53,7 +53,7 @@ class Case:
         return prove(self.row, self.elected, self.held, self.testimony, self.facts() if facts is None else facts)
 
     def but(self, number: int, **changes: object) -> Case:
-        """The same case with one server changed."""
+        """Return the same case with one server changed."""
         held = tuple(dataclasses.replace(s, **changes) if s.name == f"db{number}" else s for s in self.held)
         return dataclasses.replace(self, held=held)
 
@@ -87,26 +87,26 @@ def test_without_any_one_fact_the_result_is_unproven_and_names_its_claim(size: i
     assert all(item.code and item.message and item.next_step for item in unproven.missing)
 
 
-def test_every_fact_says_who_when_and_what() -> None:
+def test_every_fact_has_server_time_and_value() -> None:
     for fact in case(4, 2).facts():
         assert fact.server_uuid in {uuid(number) for number in range(1, 5)}
         assert fact.at == NOW
         assert fact.value
 
 
-# For every claim a situation in which it does not hold: gather() must not produce it. The number says whose fact.
+# For each claim, situations in which it does not hold and gather() must omit it. The number identifies the server.
 NOT_GATHERED: dict[str, dict[str, tuple[Callable[[], Case], int]]] = {
     "registered": {
-        "the elected server holds no term row": (lambda: case().but(2, term=None), 2),
+        "the elected server has no membership record": (lambda: case().but(2, term=None), 2),
         "it holds another revision": (lambda: case().but(2, term=term(revision=2)), 2),
     },
     "frozen": {
         "its receiver runs": (lambda: case().but(3, receiver=receiver()), 3),
-        "its receiver is only connecting, and would acknowledge when the old primary wakes": (
+        "its receiver is only connecting, and would acknowledge if the old primary resumed": (
             lambda: case().but(3, receiver=receiver(state=CONNECTING)),
             3,
         ),
-        "it tries to connect, and was never connected to say whereto": (
+        "it is connecting, and its source UUID is not known yet": (
             lambda: case().but(3, receiver=receiver(state=CONNECTING, source_uuid="")),
             3,
         ),
@@ -114,13 +114,13 @@ NOT_GATHERED: dict[str, dict[str, tuple[Callable[[], Case], int]]] = {
             lambda: case().but(3, receiver=receiver(state=CONNECTING, source_uuid=uuid(4))),
             3,
         ),
-        "its receiver runs and nobody knows whom it follows": (
+        "its receiver runs and its source is unknown": (
             lambda: case().but(3, receiver=receiver(state=ON, source_uuid="")),
             3,
         ),
     },
     "kept": {
-        "it throws relay logs away at a restart": (
+        "it discards relay logs at a restart": (
             lambda: case().but(3, settings={**GOOD_SETTINGS, "relay_log_recovery": "ON"}),
             3,
         ),
@@ -164,19 +164,19 @@ def test_a_fact_that_does_not_hold_is_not_gathered(claim: str, why: str) -> None
     assert claim in {item.claim for item in unproven.missing}
 
 
-def test_every_claim_can_be_mended_and_has_words() -> None:
+def test_every_claim_has_a_remedy() -> None:
     assert set(proofs._REMEDY) == set(CLAIMS) == set(NOT_GATHERED)
     assert proofs.__doc__ is not None
     for claim in CLAIMS:
         assert f"\n    {claim} " in proofs.__doc__
 
 
-def test_a_server_that_could_not_be_stopped_is_not_frozen_whomever_it_follows() -> None:
+def test_running_receiver_is_not_frozen_whatever_its_source() -> None:
     assert case().but(3, receiver=receiver(4)).prove().zero_loss == UNPROVEN
 
 
-def test_a_server_with_further_channels_is_not_frozen() -> None:
-    """What it received and acknowledged there is not known here."""
+def test_server_with_additional_channels_is_not_frozen() -> None:
+    """What it received and acknowledged on those channels is unknown."""
     assert case().but(3, channels=("", "other")).prove().zero_loss == UNPROVEN
 
 
@@ -184,7 +184,7 @@ def test_a_server_without_a_source_is_frozen() -> None:
     assert case().but(3, receiver=None).prove().zero_loss == PROVEN
 
 
-def test_memory_as_promise_leaves_the_relay_log_unsynced() -> None:
+def test_memory_acknowledgement_allows_an_unsynced_relay_log() -> None:
     relaxed = dict(GOOD_SETTINGS, sync_relay_log="10000")
     row = term(acknowledgement="memory")
     held = tuple(frozen(row, number, settings=relaxed) for number in (2, 3))
@@ -192,22 +192,22 @@ def test_memory_as_promise_leaves_the_relay_log_unsynced() -> None:
 
 
 @pytest.mark.parametrize("why", ["not registered", "registered as one that does not acknowledge", "the old primary"])
-def test_servers_that_may_not_acknowledge_count_for_nothing(why: str) -> None:
-    whole = case()
-    members = list(whole.row.members)
-    stranger = frozen(whole.row, 9)
+def test_servers_that_are_not_semi_sync_replicas_do_not_count(why: str) -> None:
+    complete = case()
+    members = list(complete.row.members)
+    unregistered = frozen(complete.row, 9)
     if why == "registered as one that does not acknowledge":
         members.append(dataclasses.replace(members[1], name="db9", server_uuid=uuid(9), acknowledges=False))
     if why == "the old primary":
-        stranger = frozen(whole.row, 1)
-    row = dataclasses.replace(whole.row, members=tuple(members))
-    short = Case(row, (frozen(row, 2), dataclasses.replace(stranger, term=row)))
-    assert stranger.server_uuid not in {f.server_uuid for f in short.facts() if f.claim == "frozen"}
+        unregistered = frozen(complete.row, 1)
+    row = dataclasses.replace(complete.row, members=tuple(members))
+    short = Case(row, (frozen(row, 2), dataclasses.replace(unregistered, term=row)))
+    assert unregistered.server_uuid not in {f.server_uuid for f in short.facts() if f.claim == "frozen"}
     assert "too_few_frozen" in {item.code for item in short.prove().missing}
 
 
-def test_a_fact_of_an_unregistered_server_proves_nothing_whoever_brings_it() -> None:
-    """The proof weighs; it does not trust whoever gathered."""
+def test_fact_of_an_unregistered_server_is_ignored() -> None:
+    """prove() validates the facts; it does not trust the caller that gathered them."""
     facts = [f for f in case().facts() if f.server_uuid != uuid(3)]
     forged = [Fact(claim, uuid(9), {"forged": True}, NOW) for claim in ("frozen", "kept", "contains")]
     unproven = case().prove([*facts, *forged])
@@ -221,23 +221,23 @@ def test_one_server_counts_once_under_two_names() -> None:
     assert "too_few_frozen" in {item.code for item in Case(row, held).prove().missing}
 
 
-def test_a_fact_told_twice_counts_once() -> None:
+def test_duplicate_fact_counts_once() -> None:
     facts = case().facts()
     without = [f for f in facts if not (f.claim == "frozen" and f.server_uuid == uuid(3))]
     assert case().prove([*without, *without]).zero_loss == UNPROVEN
 
 
-def test_more_frozen_than_required_may_lose_a_fact_and_no_more() -> None:
+def test_spare_stopped_receiver_tolerates_one_missing_fact() -> None:
     row = term(4, 2)
-    whole = Case(row, tuple(frozen(row, number) for number in (2, 3, 4)))
-    facts = [f for f in whole.facts() if (f.claim, f.server_uuid) != ("frozen", uuid(4))]
-    assert whole.prove(facts).zero_loss == PROVEN
+    complete = Case(row, tuple(frozen(row, number) for number in (2, 3, 4)))
+    facts = [f for f in complete.facts() if (f.claim, f.server_uuid) != ("frozen", uuid(4))]
+    assert complete.prove(facts).zero_loss == PROVEN
     facts = [f for f in facts if (f.claim, f.server_uuid) != ("frozen", uuid(3))]
-    assert whole.prove(facts).zero_loss == UNPROVEN
+    assert complete.prove(facts).zero_loss == UNPROVEN
 
 
 @pytest.mark.parametrize("changes", [{"k": 0}, {"members": ()}])
-def test_a_term_that_waits_for_nobody_proves_nothing(changes: dict[str, object]) -> None:
+def test_term_without_semi_sync_proves_nothing(changes: dict[str, object]) -> None:
     row = dataclasses.replace(term(3, 1), **changes)
     unproven = Case(row, (frozen(row, 2), frozen(row, 3))).prove()
     assert unproven.zero_loss == UNPROVEN
@@ -256,21 +256,21 @@ def test_all_that_is_missing_is_named_at_once() -> None:
     assert {item.claim for item in ill.prove().missing} == {"registered", "frozen", "kept", "testified", "applied"}
 
 
-def test_the_surplus_of_a_diverged_server_is_named() -> None:
+def test_extra_gtids_of_a_diverged_server_are_named() -> None:
     unproven = case().but(3, executed=gtids("1:1-100,3:5")).prove()
     (item,) = unproven.missing
     assert (item.claim, item.code) == ("contains", "diverged")
     assert f"{uuid(3)}:5" in item.message
 
 
-def test_a_setting_that_made_an_acknowledgement_worthless_is_named() -> None:
+def test_unsafe_setting_is_named() -> None:
     unproven = case().but(3, settings={**GOOD_SETTINGS, "relay_log_recovery": "ON"}).prove()
     (item,) = unproven.missing
     assert (item.claim, item.code) == ("kept", "unsafe_settings")
     assert "relay_log_recovery=ON" in item.message
 
 
-def test_each_reason_of_the_testimony_is_missing_by_its_own_name() -> None:
+def test_each_semi_sync_problem_is_reported_by_its_code() -> None:
     unproven = case().but(2, heartbeats=(beat(term(), source_active=False, no_tx=3),)).prove()
     assert {item.code for item in unproven.missing} == {"semi_sync_was_off", "semi_sync_had_degraded"}
 
@@ -286,7 +286,7 @@ def test_the_result_can_be_written_as_json(ill: bool) -> None:
 
 
 @pytest.mark.parametrize("ill", [False, True])
-def test_a_testimony_survives_the_journal(ill: bool) -> None:
+def test_semi_sync_state_round_trips_through_the_journal(ill: bool) -> None:
     given = (case().but(2, heartbeats=()) if ill else case()).testimony
     written = json.loads(json.dumps(proofs.testimony_as_result(given)))
     assert proofs.testimony_from_result(written) == given
@@ -295,20 +295,20 @@ def test_a_testimony_survives_the_journal(ill: bool) -> None:
 FILTERED = {**GOOD_SETTINGS, "@filter.channel:.replicate_ignore_db": "big"}
 
 
-def test_an_elected_server_that_leaves_something_out_proves_nothing() -> None:
+def test_elected_server_with_incomplete_data_is_unproven() -> None:
     (item,) = case().but(2, settings=FILTERED).prove().missing
     assert (item.claim, item.code) == ("kept", "incomplete_data")
     assert "replicate_ignore_db=big" in item.message and "clone" in item.next_step
 
 
-def test_what_another_server_leaves_out_is_in_the_elected_one() -> None:
-    """Its relay log had all of it, so what it received says truly what was acknowledged."""
+def test_filter_on_another_replica_does_not_affect_the_proof() -> None:
+    """Its relay log was complete, so its received set correctly shows what was acknowledged."""
     proven = case().but(3, settings=FILTERED).prove()
     assert proven.zero_loss == PROVEN
     (fact,) = [f for f in proven.facts if f.claim == "kept" and f.server_uuid == uuid(3)]
     assert fact.value["drift"] == ["replicate_ignore_db=big"]
 
 
-def test_what_is_wrong_with_data_and_with_acknowledgements_is_told_apart() -> None:
+def test_incomplete_data_and_unsafe_settings_are_reported_separately() -> None:
     unproven = case().but(2, settings={**FILTERED, "relay_log_recovery": "ON"}).prove()
     assert {item.code for item in unproven.missing} == {"incomplete_data", "unsafe_settings"}

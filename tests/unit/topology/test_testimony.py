@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What the last heartbeat row may testify, and when it is worth nothing."""
+"""Tests of what the last heartbeat proves about the primary's semi-sync state, and when it proves nothing."""
 
 from __future__ import annotations
 
@@ -29,12 +29,12 @@ def witness(number: int = 2, **changes: Any) -> ServerState:
     return frozen(TERM, number, receiver=receiver(state="OFF", **changes))
 
 
-def said(**changes: Any) -> Judgement:
-    """The judgement when the row says something else."""
+def judge_row(**changes: Any) -> Judgement:
+    """Return the evaluation of a heartbeat row with the given changes."""
     return judge(TERM, frozen(TERM, 2, heartbeats=(beat(TERM, **changes),)), [witness()])
 
 
-def test_a_fresh_row_of_an_armed_primary_holds() -> None:
+def test_fresh_row_with_semi_sync_enabled_holds() -> None:
     judged = judge(TERM, witness(), [witness(), witness(3)])
     assert judged.holds
     assert judged.reasons == ()
@@ -58,8 +58,8 @@ DEGRADED = [
 
 
 @pytest.mark.parametrize(("change", "reason"), DEGRADED)
-def test_a_row_that_speaks_against_semi_sync_testifies_nothing(change: dict[str, Any], reason: str) -> None:
-    judged = said(**change)
+def test_row_that_shows_degraded_semi_sync_does_not_hold(change: dict[str, Any], reason: str) -> None:
+    judged = judge_row(**change)
     assert not judged.holds
     assert judged.reasons == (reason,)
     assert judged.heartbeat is not None, "the row is evidence, also when it does not hold"
@@ -77,12 +77,12 @@ def test_a_row_that_speaks_against_semi_sync_testifies_nothing(change: dict[str,
         {"clients": 3},
     ],
 )
-def test_what_does_not_weaken_semi_sync_is_no_reason(change: dict[str, Any]) -> None:
-    assert said(**change).holds
+def test_harmless_changes_give_no_reason(change: dict[str, Any]) -> None:
+    assert judge_row(**change).holds
 
 
 def test_all_reasons_are_given_at_once() -> None:
-    judged = said(
+    judged = judge_row(
         term=9,
         source_active=False,
         no_tx=99,
@@ -106,23 +106,21 @@ def test_all_reasons_are_given_at_once() -> None:
         ("9.7.4", "binlog.1000000", True),
     ],
 )
-def test_semi_sync_says_that_all_is_well_when_it_has_lost_count_of_the_logs(
-    version: str, log: str, holds: bool
-) -> None:
+def test_binlog_number_past_the_limit_fails_despite_healthy_status(version: str, log: str, holds: bool) -> None:
     heard = dataclasses.replace(witness(source_log=log), version=version)
     judged = judge(TERM, heard, [heard, witness(3)])
     assert (judged.holds, judged.reasons) == (holds, () if holds else ("semi_sync_lost_count",))
 
 
-def test_no_row_of_this_primary_is_no_testimony() -> None:
+def test_missing_heartbeat_row_does_not_hold() -> None:
     for rows in ((), (beat(TERM, server_uuid=uuid(3)),)):
         judged = judge(TERM, frozen(TERM, 2, heartbeats=rows), [witness()])
         assert (judged.holds, judged.reasons, judged.heartbeat) == (False, ("semi_sync_unobserved",), None)
 
 
 NOBODY_HEARD = {
-    "nobody was frozen": [],
-    "it follows another server": [witness(source_uuid=uuid(4))],
+    "no receiver was stopped": [],
+    "it replicates from another server": [witness(source_uuid=uuid(4))],
     "it has no source": [frozen(TERM, 2, receiver=None)],
     "it never queued a transaction": [witness(last_queued_at=0.0)],
     "it received less than the elected server": [witness(retrieved=gtids("1:1-99"))],
@@ -130,7 +128,7 @@ NOBODY_HEARD = {
 
 
 @pytest.mark.parametrize("why", NOBODY_HEARD)
-def test_without_a_witness_there_is_no_testimony(why: str) -> None:
+def test_state_without_a_witness_does_not_hold(why: str) -> None:
     elected = frozen(TERM, 2)
     less = [dataclasses.replace(w, executed=gtids("1:1-99")) for w in NOBODY_HEARD[why]]
     judged = judge(TERM, elected, less if "less" in why else NOBODY_HEARD[why])
@@ -142,7 +140,7 @@ def test_without_a_witness_there_is_no_testimony(why: str) -> None:
     [(0.0, True), (FRESH_WITHIN - 0.01, True), (FRESH_WITHIN + 0.01, False), (60.0, False)],
 )
 def test_freshness_by_the_primarys_clock(gap: float, holds: bool) -> None:
-    """Transactions went on for that long after the last row: the keeper had stopped."""
+    """Transactions continued for that long after the last row: the keeper had stopped."""
     row = beat(TERM, written_at=NOW - gap)
     judged = judge(
         TERM,
@@ -158,7 +156,7 @@ def test_freshness_by_the_primarys_clock(gap: float, holds: bool) -> None:
     [(0.0, True), (FRESH_WITHIN - 0.01, True), (FRESH_WITHIN + 0.01, False), (60.0, False)],
 )
 def test_freshness_by_the_replicas_clock(gap: float, holds: bool) -> None:
-    """The primary was heard for that long after the last transaction, the row: it no longer committed rows."""
+    """The replica had contact for that long after the last transaction, the row: the primary had stopped committing."""
     judged = judge(TERM, frozen(TERM, 2), [witness(last_queued_at=NOW - gap, last_heartbeat_at=NOW)])
     assert judged.holds is holds
     assert judged.gap_replica == pytest.approx(gap, abs=0.001)
@@ -170,7 +168,7 @@ def test_a_heartbeat_before_the_last_transaction_is_no_gap() -> None:
 
 
 @given(primary=st.integers(-(10**6), 10**6), replica=st.integers(-(10**6), 10**6), stale=st.booleans())
-def test_clocks_that_disagree_change_nothing(primary: int, replica: int, stale: bool) -> None:
+def test_clock_skew_has_no_effect(primary: int, replica: int, stale: bool) -> None:
     """Each gap is measured within one clock, so moving either clock as a whole moves no gap."""
     late = 10.0 if stale else 1.0
     heard = witness(
@@ -186,51 +184,51 @@ def test_clocks_that_disagree_change_nothing(primary: int, replica: int, stale: 
 
 @pytest.mark.parametrize("order", [(2, 3, 4), (4, 3, 2), (3, 4, 2)])
 def test_the_worst_witness_counts(order: tuple[int, ...]) -> None:
-    """One that heard the primary long after the row shows that the row was stale, whoever else did not."""
+    """One witness with contact long after the row shows that the row was stale, whatever the others saw."""
     late = {2: NOW, 3: NOW + 30, 4: NOW + 1}
     judged = judge(TERM, witness(), [witness(number, last_heartbeat_at=late[number]) for number in order])
     assert (judged.holds, judged.reasons, judged.heard_by) == (False, ("semi_sync_unobserved",), uuid(3))
 
 
-def test_a_witness_that_is_ahead_of_the_elected_server_is_heard() -> None:
-    """It received everything the elected one did, and heard the primary for longer."""
+def test_witness_ahead_of_the_elected_server_counts() -> None:
+    """It received everything that the elected server did, and had contact with the primary for longer."""
     ahead = witness(3, retrieved=gtids("1:1-101"), last_queued_committed_at=NOW + 30)
     assert not judge(TERM, witness(), [witness(), ahead]).holds
 
 
-def test_how_fresh_is_fresh_is_the_callers_choice() -> None:
+def test_freshness_limit_is_configurable() -> None:
     old = witness(last_heartbeat_at=NOW + 5)
     assert not judge(TERM, witness(), [old]).holds
     assert judge(TERM, witness(), [old], fresh_within=10.0).holds
 
 
-def test_every_reason_has_a_sentence_for_a_person() -> None:
+def test_every_reason_has_a_message() -> None:
     reasons = {reason for _change, reason in DEGRADED} | {"semi_sync_unobserved", "semi_sync_lost_count"}
-    assert reasons == set(proof._TESTIMONY_SENTENCES)
+    assert reasons == set(proof._SEMI_SYNC_MESSAGES)
     source = inspect.getsource(testimony)
     assert all(f'"{reason}"' in source for reason in reasons)
 
 
-# --- by word of mouth -------------------------------------------------------------------------------------------------
+# --- out-of-band heartbeats -------------------------------------------------------------------------------------------
 # Nothing could be committed for the last twenty seconds: the last row is that old.
 ROW_AGE = 20.0
 
 
-def told(number: int = 2, *, ago: float = 0.4, heard: float = 0.0, **changes: Any) -> ServerState:
-    """A frozen server that heard its source until ``heard`` seconds ago, and was told something ``ago``."""
-    word = Word(beat(TERM, **{"written_at": NOW - ago, **changes}), NOW - ago)
+def with_out_of_band(number: int = 2, *, ago: float = 0.4, heard: float = 0.0, **changes: Any) -> ServerState:
+    """Return a stopped replica with its last contact ``heard`` seconds ago, and an out-of-band heartbeat ``ago``."""
+    out_of_band = Word(beat(TERM, **{"written_at": NOW - ago, **changes}), NOW - ago)
     queued = NOW - ROW_AGE
     server = witness(number, last_queued_at=queued, last_queued_committed_at=queued, last_heartbeat_at=NOW - heard)
-    return dataclasses.replace(server, words=(word,))
+    return dataclasses.replace(server, out_of_band_heartbeats=(out_of_band,))
 
 
 OLD_ROW = frozen(TERM, 2, heartbeats=(beat(TERM, written_at=NOW - ROW_AGE),))
 
 
-def test_a_crash_in_the_middle_of_a_large_transaction_is_proven_by_what_was_said() -> None:
-    silent = dataclasses.replace(told(), words=())
+def test_crash_during_a_large_transaction_is_proven_by_out_of_band_heartbeat() -> None:
+    silent = dataclasses.replace(with_out_of_band(), out_of_band_heartbeats=())
     assert judge(TERM, OLD_ROW, [silent]).reasons == ("semi_sync_unobserved",)
-    judged = judge(TERM, OLD_ROW, [told(), told(3)])
+    judged = judge(TERM, OLD_ROW, [with_out_of_band(), with_out_of_band(3)])
     assert (judged.holds, judged.way) == (True, "word")
     assert judged.heartbeat and judged.heartbeat.written_at == NOW - 0.4
     assert judged.gap_replica == pytest.approx(0.4)
@@ -238,13 +236,15 @@ def test_a_crash_in_the_middle_of_a_large_transaction_is_proven_by_what_was_said
 
 
 @pytest.mark.parametrize(("ago", "holds"), [(FRESH_WITHIN - 0.01, True), (FRESH_WITHIN + 0.01, False)])
-def test_a_word_grows_old_like_a_row(ago: float, holds: bool) -> None:
-    assert judge(TERM, OLD_ROW, [told(ago=ago)]).holds is holds
-    assert judge(TERM, OLD_ROW, [told(ago=ago + 5, heard=5)]).holds is holds, "counted until the primary fell silent"
+def test_out_of_band_heartbeat_ages_like_a_row(ago: float, holds: bool) -> None:
+    assert judge(TERM, OLD_ROW, [with_out_of_band(ago=ago)]).holds is holds
+    assert judge(TERM, OLD_ROW, [with_out_of_band(ago=ago + 5, heard=5)]).holds is holds, (
+        "measured up to the last contact"
+    )
 
 
-def test_transactions_that_came_after_a_word_show_its_age_by_the_primarys_clock() -> None:
-    later = told(ago=10)
+def test_later_transactions_age_an_out_of_band_heartbeat_on_the_primary_clock() -> None:
+    later = with_out_of_band(ago=10)
     assert later.receiver
     at = {"last_queued_committed_at": NOW, "last_queued_at": NOW - 10, "last_heartbeat_at": NOW - 10}
     judged = judge(TERM, OLD_ROW, [dataclasses.replace(later, receiver=dataclasses.replace(later.receiver, **at))])
@@ -252,27 +252,31 @@ def test_transactions_that_came_after_a_word_show_its_age_by_the_primarys_clock(
 
 
 @pytest.mark.parametrize(("change", "reason"), [row for row in DEGRADED if "term" not in row[0]])
-def test_a_word_against_semi_sync_outweighs_an_older_row(change: dict[str, Any], reason: str) -> None:
+def test_degraded_out_of_band_heartbeat_overrides_an_older_row(change: dict[str, Any], reason: str) -> None:
     fresh = frozen(TERM, 2, heartbeats=(beat(TERM, written_at=NOW - 1),))
-    assert judge(TERM, fresh, [told(**change)]).reasons == (reason,)
+    assert judge(TERM, fresh, [with_out_of_band(**change)]).reasons == (reason,)
 
 
 @pytest.mark.parametrize("change", [{"term": 9}, {"server_uuid": uuid(4)}])
-def test_what_was_said_in_another_term_or_of_another_server_says_nothing(change: dict[str, Any]) -> None:
-    assert judge(TERM, OLD_ROW, [told(**change)]).reasons == ("semi_sync_unobserved",)
+def test_out_of_band_heartbeat_of_another_term_or_server_is_ignored(change: dict[str, Any]) -> None:
+    assert judge(TERM, OLD_ROW, [with_out_of_band(**change)]).reasons == ("semi_sync_unobserved",)
 
 
-def test_an_acknowledger_that_was_told_nothing_still_counts_by_the_row() -> None:
-    """It heard the primary for twenty seconds after the last row, and nobody told it how semi-sync was."""
-    assert not judge(TERM, OLD_ROW, [told(), dataclasses.replace(told(3), words=())]).holds
+def test_replica_without_out_of_band_heartbeat_is_judged_by_the_row() -> None:
+    """It had contact for twenty seconds after the last row, and received no semi-sync state in that time."""
+    assert not judge(
+        TERM, OLD_ROW, [with_out_of_band(), dataclasses.replace(with_out_of_band(3), out_of_band_heartbeats=())]
+    ).holds
 
 
 @given(primary=st.integers(-(10**6), 10**6), replica=st.integers(-(10**6), 10**6), ago=st.sampled_from([1.0, 9.0]))
-def test_clocks_that_disagree_change_nothing_in_what_was_said(primary: int, replica: int, ago: float) -> None:
+def test_clock_skew_has_no_effect_on_out_of_band_heartbeats(primary: int, replica: int, ago: float) -> None:
     queued = NOW - ROW_AGE
     heard = witness(
         last_queued_committed_at=queued + primary, last_queued_at=queued + replica, last_heartbeat_at=NOW + replica
     )
-    word = Word(beat(TERM, written_at=NOW - ago + primary), NOW - ago + replica)
+    out_of_band = Word(beat(TERM, written_at=NOW - ago + primary), NOW - ago + replica)
     elected = frozen(TERM, 2, heartbeats=(beat(TERM, written_at=queued + primary),))
-    assert judge(TERM, elected, [dataclasses.replace(heard, words=(word,))]).holds is (ago < FRESH_WITHIN)
+    assert judge(TERM, elected, [dataclasses.replace(heard, out_of_band_heartbeats=(out_of_band,))]).holds is (
+        ago < FRESH_WITHIN
+    )
