@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Making an account what it should be, on the database host itself, whatever the server's part is.
+"""Account convergence on the database host, for a server in any replication role.
 
-``route`` decides, pure; ``converge`` looks, and does it without giving the server a transaction of its own.
+``choose_route`` is the pure decision. ``converge`` reads the account and changes it without creating errant
+transactions.
 
-A change of accounts that waits for its acknowledgement keeps everybody from logging in: the replicas too, which could
-end the waiting. Only killing mysqld does (seen on 9.7). So on a primary that nobody acknowledges, of all situations the
-one in which the replicas' accounts have expired, the account is mended without the binary log, and marked
-(``NOT_LOGGED_YET``). A later run finds the mark, on this server or on whichever was promoted from it, and logs it all.
+An account change that waits for its semi-sync acknowledgement blocks all logins, including those of the replicas that
+could acknowledge it. Only killing mysqld ends the wait (seen on 9.7). A primary has no semi-sync replicas precisely
+when the replication accounts have expired. On such a primary the account is therefore fixed with binary logging off,
+and marked (``NOT_LOGGED_YET``). A later run finds the mark, on this server or on one promoted after it, and writes the
+whole account to the binlog.
 """
 
 from __future__ import annotations
@@ -21,21 +23,22 @@ from .accounts import EXPIRED, RIGHT, WRONG, Account, Finding
 from .session import ConnectFailed, Login, Session, StatementFailed
 
 LOGGED = "primary"
-"""Writable: the change is logged and replicates."""
+"""Writable server: the change is written to the binlog and replicates."""
 UNLOGGED = "local"
-"""Without the binary log: on a read-only server that is nobody's replica, so that it gets no transaction of its own,
-and where the change could not be acknowledged, or cannot be waited for."""
+"""Binary logging off. Used on a read-only server without a source, to avoid errant transactions, and where the change
+could not be acknowledged or cannot be waited for.
+"""
 REPLICATED = "replication"
-"""A replica: the change comes from its source."""
+"""Replica: the change arrives from its source."""
 
 _TRY_AGAIN = "unknown"
-"""Wrong passwords have locked the account: what it says of the right one is known once it is let in."""
+"""Failed logins have locked the account, so the password can be tested only after it is unlocked."""
 
 
 def route(*, super_read_only: bool, follows: bool) -> str:
-    """How an account may be changed on a server. Pure.
+    """Return how an account may be changed on a server. Pure.
 
-    A server that replicates changes only what its source changes, even if somebody made it writable.
+    A replica takes changes only from its source, even if an operator made it writable.
     """
     if follows:
         return REPLICATED
@@ -44,9 +47,9 @@ def route(*, super_read_only: bool, follows: bool) -> str:
 
 @dataclasses.dataclass(frozen=True)
 class Converged:
-    """What ``converge`` did, or in a dry run would do.
+    """The changes that ``converge`` made, or would make in a dry run.
 
-    :param pending: the replicas are still to get the account as it is here; a later run logs it.
+    :param pending: the account has not been replicated yet; a later run writes it to the binlog.
     """
 
     changed: bool
@@ -59,7 +62,7 @@ class Converged:
 
 @dataclasses.dataclass(frozen=True)
 class LoginTry:
-    """Where and how an account's password is tried; without ``host`` at the address that the server listens on."""
+    """Connection parameters for testing a password. Without ``host``, the server's listen address is used."""
 
     ca: str
     host: str = ""
@@ -70,23 +73,23 @@ def converge(
     local: Login,
     account: Account,
     password: str,
-    trial: Optional[LoginTry],
+    login_check: Optional[LoginTry],
     *,
     keep_old: bool = False,
     dry: bool,
     within: float,
 ) -> Converged:
-    """Make one account what it should be, from the database host itself.
+    """Converge one account to its desired state, from the database host.
 
-    :param local: a login through the Unix socket that may do anything.
-    :param trial: how to try the password; ``None`` leaves the password of an existing account alone.
-    :param keep_old: the password before this one works as well, so that nobody is logged out; else it is discarded.
-    :raises HaError: ``password_missing``, ``password_refused``; ``left_writable`` when super_read_only could not be set
-        again.
+    :param local: a login with all privileges through the Unix socket.
+    :param login_check: how to test the password; ``None`` leaves the password of an existing account unchanged.
+    :param keep_old: retain the previous password, so that no client is locked out; otherwise it is discarded.
+    :raises HaError: ``password_missing``, ``password_refused``; ``left_writable`` if super_read_only could not be
+        restored.
     """
     session = Session.connect("this server", "localhost", 0, local, within=within)
     try:
-        return _Change(session, local, account, password, trial, keep_old, dry, within).run()
+        return _Change(session, local, account, password, login_check, keep_old, dry, within).run()
     finally:
         session.close()
 
@@ -95,7 +98,9 @@ _SOURCES = """(SELECT COUNT(*) FROM performance_schema.replication_connection_co
     AND CHANNEL_NAME <> 'group_replication_recovery' AND NOT (CHANNEL_NAME = 'group_replication_applier'
         AND NOT @@GLOBAL.super_read_only AND CAST(@@GLOBAL.server_uuid AS BINARY) <=> (SELECT MIN(MEMBER_ID)
             FROM performance_schema.replication_group_members WHERE MEMBER_ROLE = 'PRIMARY')))"""
-"""How many a server follows. In a group all follow but one primary: the same DDL on several would collide."""
+"""The number of replication sources. In a replication group, every member except one primary counts as a replica: the
+same DDL on several members would conflict.
+"""
 
 _FACTS = (
     "SELECT @@GLOBAL.super_read_only AS super_read_only, @@GLOBAL.admin_address AS admin_address,"
@@ -110,21 +115,21 @@ _SEMI_SYNC = (
 
 
 _ACKNOWLEDGED_WITHIN = 5.0
-"""Seconds for a heartbeat; a replica may have a large transaction to receive first."""
+"""Timeout in seconds for the heartbeat commit; a replica may have to receive a large transaction first."""
 _ROW_IS_LOCKED = 1205
-"""By a heartbeat that waits."""
+"""Lock wait timeout: the row is locked by a heartbeat that is waiting for its acknowledgement."""
 
-_SHOWN = {
+_DIFF_LINES = {
     accounts.SET_PASSWORD: "password: changed",
     accounts.SET_AGAIN: "password: set again",
     accounts.NEVER_EXPIRE: "password: never expires",
-    accounts.NEVER_LOCK: "wrong passwords: do not lock it",
+    accounts.NEVER_LOCK: "failed-login locking: disabled",
 }
-"""What a diff says of these changes."""
+"""The line that the diff shows for each of these changes."""
 
 
 class _Change:
-    """One account on one server."""
+    """The convergence of one account on one server."""
 
     def __init__(
         self,
@@ -132,7 +137,7 @@ class _Change:
         local: Login,
         account: Account,
         password: str,
-        trial: Optional[LoginTry],
+        login_check: Optional[LoginTry],
         keep_old: bool,
         dry: bool,
         within: float,
@@ -141,7 +146,7 @@ class _Change:
         self._local = local
         self._account = account
         self._password = password
-        self._trial = trial
+        self._login_check = login_check
         self._keep_old = keep_old
         self._dry = dry
         self._within = within
@@ -152,35 +157,35 @@ class _Change:
         via = route(super_read_only=read_only, follows=int(self._facts["channels"]) > 0)
         finding = accounts.look(self._session, self._account, within=self._within)
         if via == REPLICATED:
-            return self._let_in(finding, read_only)
-        says = self._says(finding)
-        changes = finding.changes(says == WRONG)
+            return self._restore_login(finding, read_only)
+        password_status = self._test_password(finding)
+        changes = finding.changes(password_status == WRONG)
         discards = finding.two_passwords and bool(self._password) and not self._keep_old
         if via == LOGGED and (changes or finding.not_logged or discards) and self._would_hang():
             via = UNLOGGED
-        # A new server has no transactions, and will have this from its source again.
-        owed = via == UNLOGGED and bool(int(self._facts["used"]))
-        if owed:
-            # Others may go on using what is too much until everybody gets to know of it.
+        # A new server has no transactions, and will get the account again from its source.
+        log_later = via == UNLOGGED and bool(int(self._facts["used"]))
+        if log_later:
+            # Postpone revocations: clients may use the excess privileges until the change can replicate.
             changes = tuple(each for each in changes if not each.startswith("revoke "))
         elif finding.not_logged:
-            changes += ("log the account for the replicas",)
+            changes += ("write the account to the binlog",)
         if changes and not self._dry:
-            with self._as(via, read_only):
-                self._ensure(says == WRONG, owed)
-                if says == _TRY_AGAIN and self._says(finding) == WRONG:
-                    self._ensure(True, owed)
+            with self._logging_context(via, read_only):
+                self._ensure(password_status == WRONG, log_later)
+                if password_status == _TRY_AGAIN and self._test_password(finding) == WRONG:
+                    self._ensure(True, log_later)
                     changes += (accounts.SET_PASSWORD,)
         elif changes:
-            self._ensure(says == WRONG, owed)
+            self._ensure(password_status == WRONG, log_later)
         if discards and via == LOGGED:
             changes += (accounts.DISCARD,)
             if not self._dry:
                 accounts.discard_old(self._session, self._account, within=self._within)
-        pending = owed and bool(changes or finding.not_logged)
+        pending = log_later and bool(changes or finding.not_logged)
         return Converged(bool(changes), via, changes, self._before(finding), self._after(finding, changes), pending)
 
-    def _ensure(self, set_password: bool, owed: bool) -> None:
+    def _ensure(self, set_password: bool, log_later: bool) -> None:
         accounts.ensure(
             self._session,
             self._account,
@@ -188,31 +193,33 @@ class _Change:
             set_password=set_password,
             dry=self._dry,
             within=self._within,
-            owed=owed,
+            log_later=log_later,
             keep_old=self._keep_old,
         )
 
-    def _let_in(self, finding: Finding, read_only: bool) -> Converged:
-        """On a replica: only an account that nobody gets in with any more. Its source may be unable to send it the same
-        until somebody has got in here and has mended replication."""
+    def _restore_login(self, finding: Finding, read_only: bool) -> Converged:
+        """Restore the login of a locked-out account on a replica; change nothing else.
+
+        The source may be unable to send the same fix until a client has logged in here and repaired replication.
+        """
         before = self._before(finding)
-        kept_out = finding.exists and (finding.shut_out or finding.locks)
-        if not kept_out or self._says(finding) not in (EXPIRED, _TRY_AGAIN):
+        locked_out = finding.exists and (finding.shut_out or finding.locks)
+        if not locked_out or self._test_password(finding) not in (EXPIRED, _TRY_AGAIN):
             return Converged(False, REPLICATED, (), before, before)
-        changes = finding.upkeep()
+        changes = finding.lockout_fixes()
         if not self._dry:
-            with self._as(REPLICATED, read_only):
+            with self._logging_context(REPLICATED, read_only):
                 accounts.let_in(self._session, self._account, finding, within=self._within)
         return Converged(True, UNLOGGED, changes, before, self._after(finding, changes))
 
-    def _says(self, finding: Finding) -> str:
-        """What the server says of the password; ``RIGHT`` where there is nothing to ask about."""
-        if not finding.exists or not self._password or self._trial is None:
+    def _test_password(self, finding: Finding) -> str:
+        """Test the password by logging in. Return ``RIGHT`` if there is nothing to test."""
+        if not finding.exists or not self._password or self._login_check is None:
             return RIGHT
         facts = self._facts
-        host = self._trial.host or str(facts["admin_address"] or "127.0.0.1")
-        port = self._trial.port or int(facts["admin_port"] if facts["admin_address"] else facts["port"])
-        login = Login(self._account.user, self._password, ca=self._trial.ca)
+        host = self._login_check.host or str(facts["admin_address"] or "127.0.0.1")
+        port = self._login_check.port or int(facts["admin_port"] if facts["admin_address"] else facts["port"])
+        login = Login(self._account.user, self._password, ca=self._login_check.ca)
         try:
             return accounts.try_password(host, port, self._account, login, within=self._within)
         except ConnectFailed as error:
@@ -221,7 +228,7 @@ class _Change:
             return _TRY_AGAIN
 
     def _would_hang(self) -> bool:
-        """Whether a commit would wait for acknowledgers that are not there."""
+        """Return whether a commit would block because semi-sync replicas are missing."""
         rows = self._session.query(_SEMI_SYNC, within=self._within)
         values = {str(row["name"]): str(row["value"]) for row in rows}
         names = dialect.probe(self._session.version, values)
@@ -235,9 +242,9 @@ class _Change:
         return missing or not (self._dry or self._acknowledged())
 
     def _acknowledged(self) -> bool:
-        """Whether a commit returns that keeps nobody from logging in.
+        """Return whether a heartbeat commit, which blocks no logins, is acknowledged.
 
-        The server counts a replica that has gone until it has something to send to it (8.0: until that has failed).
+        The server counts a disconnected replica until it has something to send to it (8.0: until the send fails).
         """
         try:
             row = self._session.one(schema.SELECT_OWN_TERM, within=self._within)
@@ -247,7 +254,7 @@ class _Change:
             raise
         if not row:
             return True
-        # Who waits for ever is lost: a session of its own.
+        # Use a separate session, because a commit that times out loses its connection.
         session = Session.connect("this server", "localhost", 0, self._local, within=self._within)
         try:
             schema.write_heartbeat(session, int(row["term"]), within=min(self._within, _ACKNOWLEDGED_WITHIN))
@@ -259,24 +266,24 @@ class _Change:
             session.close()
         return True
 
-    # --- for people --------------------------------------------------------------------------------------------------
+    # --- diff output -------------------------------------------------------------------------------------------------
     def _before(self, finding: Finding) -> str:
         return self._describe(finding.shown) if finding.exists else ""
 
     def _after(self, finding: Finding, changes: Sequence[str]) -> str:
         names = self._session.dialect or dialect.probe(self._session.version, {})
         grants = accounts.grants_of(self._account.duty, names)
-        wanted = [f"GRANT {what} ON {subject} TO {self._account.sql_name}" for what, subject in grants]
-        after = self._describe(wanted) if finding.grants or not finding.exists else self._before(finding)
-        return after + "".join(f"{line}\n" for change, line in _SHOWN.items() if change in changes)
+        desired = [f"GRANT {what} ON {subject} TO {self._account.sql_name}" for what, subject in grants]
+        after = self._describe(desired) if finding.grants or not finding.exists else self._before(finding)
+        return after + "".join(f"{line}\n" for change, line in _DIFF_LINES.items() if change in changes)
 
     def _describe(self, grants: Sequence[str]) -> str:
-        """An account as short text for a diff."""
+        """Format an account as a short text for a diff."""
         lines = [f"account: {self._account.user}@{self._account.host}", f"duty: {self._account.duty}"]
         return "\n".join(lines + sorted(grants)) + "\n"
 
-    def _as(self, via: str, read_only: bool) -> contextlib.AbstractContextManager[None]:
-        """Statements are logged, or not (``past_the_log``)."""
+    def _logging_context(self, via: str, read_only: bool) -> contextlib.AbstractContextManager[None]:
+        """Return the context in which statements run, with or without binary logging (``without_binlog``)."""
         if via == LOGGED:
             return contextlib.nullcontext()
         return past_the_log(
@@ -286,13 +293,13 @@ class _Change:
 
 @contextlib.contextmanager
 def past_the_log(session: Session, local: Login, *, follows: bool, read_only: bool, within: float) -> Iterator[None]:
-    """What this session says is not logged, and a server that is read-only lets it write. Afterwards it is as before,
-    whatever happens.
+    """Disable binary logging for the session and allow it to write on a read-only server; restore both afterwards.
 
-    Only super_read_only goes off; read_only stays ON, so that nobody without CONNECTION_ADMIN gets in meanwhile.
+    Only super_read_only is turned off, and it is restored even after an error. read_only stays ON, so clients without
+    CONNECTION_ADMIN cannot write in the meantime.
 
-    :param local: to close the server again when the session was lost.
-    :param follows: it is a replica. One that is promoted meanwhile stays open.
+    :param local: the login used to restore super_read_only if the session is lost.
+    :param follows: the server is a replica. If it is promoted in the meantime, it stays writable.
     :raises HaError: ``left_writable``.
     """
     session.execute("SET SESSION sql_log_bin = 0", within=within)
@@ -306,10 +313,10 @@ def past_the_log(session: Session, local: Login, *, follows: bool, read_only: bo
         session.execute("SET GLOBAL super_read_only = OFF", within=within)
         yield
     finally:
-        _close_door(session, local, "@@GLOBAL.read_only" if follows else "ON", within)
+        _restore_read_only(session, local, "@@GLOBAL.read_only" if follows else "ON", within)
 
 
-def _close_door(session: Session, local: Login, super_read_only: str, within: float) -> None:
+def _restore_read_only(session: Session, local: Login, super_read_only: str, within: float) -> None:
     closer = session
     try:
         if not closer.usable:
@@ -320,9 +327,9 @@ def _close_door(session: Session, local: Login, super_read_only: str, within: fl
     except HaError as error:
         raise HaError(
             "left_writable",
-            f"super_read_only could not be set again: {error.message}",
+            f"cannot restore super_read_only: {error.message}",
             evidence=error.evidence,
-            next_step="Run SET GLOBAL super_read_only=ON on that server at once, or restart it: it starts read-only.",
+            next_step="Run SET GLOBAL super_read_only=ON on that server now, or restart it (it starts read-only).",
         ) from error
     finally:
         if closer is not session:

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The collection's accounts: one for each duty, with the least grants that the duty needs.
+"""The collection's MySQL accounts: one for each duty, with least privilege.
 
-Deciding is pure: ``grants_of``, ``difference``. Doing: ``ensure`` makes one account what it should be on one
-connection. How it may be changed on which server is the business of ``account_change.py``.
+``grants_of`` and ``difference`` are pure. ``ensure`` converges one account on one connection. ``account_change.py``
+decides how an account may be changed on a given server.
 """
 
 from __future__ import annotations
@@ -34,9 +34,9 @@ DUTIES = (
 METADATA = "mysql_innodb_cluster_metadata"
 
 SET_DEFINER = "{set definer}"
-"""Stands for the privilege that ``Dialect.set_definer_privilege`` names."""
+"""Placeholder for ``Dialect.set_definer_privilege``."""
 
-# What each privilege is for is documented in plugins/modules/mysql_account.py; a test keeps the two together.
+# plugins/modules/mysql_account.py documents the purpose of each privilege; a test keeps the two in sync.
 _GRANTS: dict[str, tuple[Grant, ...]] = {
     ADMIN: (
         (
@@ -122,7 +122,7 @@ _GRANTS: dict[str, tuple[Grant, ...]] = {
 
 @dataclasses.dataclass(frozen=True)
 class Account:
-    """An account to be: ``duty`` decides its grants."""
+    """The desired state of an account. ``duty`` determines its grants."""
 
     user: str
     host: str
@@ -135,17 +135,17 @@ class Account:
 
 
 def random_password() -> str:
-    """One that ``validate_password`` takes, which Oracle's packages install: it asks for each kind of character."""
+    """Generate a password with every character class, as ``validate_password`` in Oracle's packages requires."""
     return f"{secrets.token_urlsafe(21)}+aA1"
 
 
 def replication_user(prefix: str, server_id: int) -> str:
-    """The name of one replica's own account: with an account each, one replica can be locked out alone."""
+    """Return a replica's account name. Each replica has its own account, so that it can be locked out alone."""
     return f"{prefix}{server_id}"
 
 
 def grants_of(duty: str, names: dialect.Dialect) -> tuple[Grant, ...]:
-    """The grants of a duty in this server's words."""
+    """Return the grants of a duty, with the privilege names of this server version."""
     return tuple(
         (privileges.replace(SET_DEFINER, names.set_definer_privilege), subject) for privileges, subject in _GRANTS[duty]
     )
@@ -155,7 +155,7 @@ _PRIVILEGE = re.compile(r"(?P<name>[^,(]+)(?:\((?P<columns>[^)]*)\))?")
 
 
 def _privileges(grant: str) -> frozenset[str]:
-    """One for each column: the server gathers them, ``SELECT (`Host`, `User`)``."""
+    """Split a privilege list into one entry per column. The server groups columns: ``SELECT (`Host`, `User`)``."""
     found = set()
     for part in _PRIVILEGE.finditer(grant):
         name = part["name"].strip().upper()
@@ -164,27 +164,27 @@ def _privileges(grant: str) -> frozenset[str]:
     return frozenset(found)
 
 
-def _held(shown: Sequence[str]) -> dict[str, set[str]]:
-    """What the lines of SHOW GRANTS say, by object. The server prints static and dynamic privileges on separate lines.
+def _parse_grants(shown: Sequence[str]) -> dict[str, set[str]]:
+    """Parse SHOW GRANTS into privileges by object, merging the separate lines of static and dynamic privileges.
 
-    Roles and proxies are of another form and not gathered.
+    Role and proxy grants have a different form and are not collected.
     """
     held: dict[str, set[str]] = {}
     for line in shown:
         if not line.startswith("GRANT ") or " ON " not in line or " TO " not in line:
             continue
         privileges, rest = line[len("GRANT ") :].split(" ON ", 1)
-        subject, whom = rest.rsplit(" TO ", 1)
+        subject, grantee = rest.rsplit(" TO ", 1)
         have = held.setdefault(subject.replace("`", "").lower(), set())
         have.update(_privileges(privileges))
-        if "WITH GRANT OPTION" in whom:
+        if "WITH GRANT OPTION" in grantee:
             have.add("GRANT OPTION")
     return held
 
 
 @dataclasses.dataclass(frozen=True)
 class Difference:
-    """What an account lacks and what it holds beyond its duty."""
+    """The missing and the excess privileges of an account."""
 
     lacking: tuple[Grant, ...] = ()
     excess: tuple[Grant, ...] = ()
@@ -193,11 +193,11 @@ class Difference:
         return bool(self.lacking or self.excess)
 
 
-def difference(wanted: Sequence[Grant], shown: Sequence[str]) -> Difference:
+def difference(desired: Sequence[Grant], shown: Sequence[str]) -> Difference:
     """Compare the grants of a duty with the lines of SHOW GRANTS. Pure."""
-    held = _held(shown)
+    held = _parse_grants(shown)
     lacking, excess = [], []
-    for privileges, subject in wanted:
+    for privileges, subject in desired:
         have = held.pop(subject.lower(), set())
         want = set(_privileges(privileges))
         if "ALL" in want:
@@ -215,8 +215,9 @@ def difference(wanted: Sequence[Grant], shown: Sequence[str]) -> Difference:
     return Difference(tuple(lacking), tuple(excess))
 
 
-# Errors that only an account whose password was right can get: no admin port for it, locked, offline, too many
-# connections of its own. These come before the password counts: blocked after wrong ones (3955), server full (1040).
+# _AFTER_PASSWORD: errors that occur only after the password was accepted (no admin port privilege, account locked,
+# offline mode, per-account connection limits). _NOT_TRIED: errors that occur before the password is checked, such as
+# blocked after failed logins (3955) and too many connections (1040).
 _AFTER_PASSWORD = frozenset({1227, 3118, 3032, 1203, 1226})
 BLOCKED = 3955
 _NOT_TRIED = frozenset({BLOCKED, 1040, NO_PLUGIN})
@@ -225,10 +226,9 @@ RIGHT, WRONG, EXPIRED = "right", "wrong", "expired"
 
 
 def try_password(host: str, port: int, account: Account, login: Login, *, within: float) -> str:
-    """What the server says of that account and password, tried for real: ``RIGHT``, ``WRONG``, or ``EXPIRED``: it was
-    right, and nobody gets in with it.
+    """Test a password by logging in. Return ``RIGHT``, ``WRONG``, or ``EXPIRED`` (correct, but no longer usable).
 
-    :raises ConnectFailed: when the server could not be asked.
+    :raises ConnectFailed: if the server could not be queried.
     """
     try:
         Session.connect(account.user, host, port, login, within=within).close()
@@ -241,7 +241,7 @@ def try_password(host: str, port: int, account: Account, login: Login, *, within
             return WRONG
         raise
     except StatementFailed as error:
-        # Logged in, and refused something else.
+        # The login succeeded, and a later statement was rejected.
         if error.errno:
             return RIGHT
         raise
@@ -249,33 +249,36 @@ def try_password(host: str, port: int, account: Account, login: Login, *, within
 
 
 def password_works(host: str, port: int, account: Account, login: Login, *, within: float) -> bool:
-    """Whether the account can log in with that password. Errors as ``try_password``."""
+    """Return whether the account can log in with the password. Raises the same errors as ``try_password``."""
     return try_password(host, port, account, login, within=within) == RIGHT
 
 
 NOT_LOGGED_YET = 65535
-"""Days of ``password_lifetime``, the most that there is: the account was changed on this server alone, and the replicas
-are still to get it. In the account itself, so that whoever comes next knows it, on whatever server."""
+"""The maximum ``password_lifetime`` in days, used to mark an account change that has not been replicated yet.
+
+The mark is stored in the account itself, so that the next run finds it on any server.
+"""
 
 
 SET_PASSWORD = "set the password"
 DISCARD = "discard the old password"
-SET_AGAIN = "set the expired password again"
-NEVER_EXPIRE = "let the password never expire"
-NEVER_LOCK = "let wrong passwords not lock the account"
+SET_AGAIN = "reset the expired password"
+NEVER_EXPIRE = "disable password expiry"
+NEVER_LOCK = "disable failed-login locking"
 
 
 @dataclasses.dataclass(frozen=True)
 class Finding:
-    """How an account is, compared with how it should be.
+    """The current state of an account, compared with its desired state.
 
-    :param expires: its password has a lifetime, its own or the server's; nobody changes the password of a service.
-    :param shut_out: that lifetime is over, or somebody has let the password expire.
-    :param expired: the latter: it has to be set again.
-    :param locks: wrong passwords, whoever tries them, lock the account.
+    :param expires: the password has a lifetime, its own or the server's default; service passwords are not renewed.
+    :param shut_out: that lifetime has elapsed, or the password was expired manually.
+    :param expired: the password was expired manually, and must be set again.
+    :param locks: failed logins by any client lock the account.
     :param not_logged: see ``NOT_LOGGED_YET``.
-    :param two_passwords: the one before works as well, until whoever uses the account knows the new one.
-    :param plugin: how it authenticates; ``kept``: what that keeps of the password.
+    :param two_passwords: the previous password is retained until the account's clients have the new one.
+    :param plugin: the authentication plugin.
+    :param kept: the stored password hash (``authentication_string``).
     """
 
     exists: bool
@@ -292,24 +295,24 @@ class Finding:
     kept: str = dataclasses.field(repr=False, default="")
 
     def changes(self, set_password: bool) -> tuple[str, ...]:
-        """What has to be done, for people; no secret in it."""
+        """Return the required changes as display text, without secrets."""
         if not self.exists:
             return ("create the account",)
         todo = [SET_PASSWORD] if set_password else []
         todo += ["change the TLS requirement"] if self.tls_differs else []
         todo += [f"grant {privileges} on {subject}" for privileges, subject in self.grants.lacking]
         todo += [f"revoke {privileges} on {subject}" for privileges, subject in self.grants.excess]
-        return tuple(todo) + self.upkeep(set_password)
+        return tuple(todo) + self.lockout_fixes(set_password)
 
-    def upkeep(self, set_password: bool = False) -> tuple[str, ...]:
-        """What would lock a service out sooner or later, or has."""
+    def lockout_fixes(self, set_password: bool = False) -> tuple[str, ...]:
+        """Return the fixes for settings that have locked the service out, or eventually would."""
         todo = [SET_AGAIN] if self.expired and not set_password else []
         todo += [NEVER_EXPIRE] if self.expires else []
         todo += [NEVER_LOCK] if self.locks else []
         return tuple(todo)
 
 
-_LOOK = """SELECT ssl_type AS ssl_type, plugin AS plugin, authentication_string AS kept,
+_SELECT_ACCOUNT = """SELECT ssl_type AS ssl_type, plugin AS plugin, authentication_string AS kept,
     password_expired = 'Y' AS expired, password_lifetime AS lifetime,
     IFNULL(password_lifetime, @@GLOBAL.default_password_lifetime) > 0 AND password_last_changed
         + INTERVAL IFNULL(password_lifetime, @@GLOBAL.default_password_lifetime) DAY < NOW() AS outlived,
@@ -319,9 +322,9 @@ _LOOK = """SELECT ssl_type AS ssl_type, plugin AS plugin, authentication_string 
 
 
 def look(session: Session, account: Account, *, within: float) -> Finding:
-    """Read one account."""
+    """Read one account from the server."""
     names = session.dialect or dialect.probe(session.version, {})
-    row = session.one(_LOOK, (account.user, account.host), within=within)
+    row = session.one(_SELECT_ACCOUNT, (account.user, account.host), within=within)
     shown: list[str] = []
     if row:
         rows = session.query(f"SHOW GRANTS FOR {account.sql_name}", within=within)
@@ -355,38 +358,38 @@ def ensure(
     set_password: bool,
     dry: bool,
     within: float,
-    owed: bool = False,
+    log_later: bool = False,
     keep_old: bool = False,
 ) -> bool:
-    """Create the account, or mend its grants, its password, its TLS requirement and what would lock it out.
+    """Create the account, or fix its grants, password, TLS requirement and lockout settings.
 
-    Every statement can be replayed where it was already executed: an account made without a transaction (see
-    ``account_change``) may meet the same statement again through replication.
+    Every statement is safe to replay: an account created with binary logging off (see ``account_change``) may receive
+    the same statement again through replication.
 
     :param set_password: the password is known not to work (see ``try_password``).
-    :param keep_old: a password that is replaced works as well, until it is discarded.
-    :param owed: the replicas do not get this now, and are to get it later (``NOT_LOGGED_YET``).
-    :returns: whether anything was, or in a dry run would be, changed.
+    :param keep_old: a replaced password remains valid until it is discarded.
+    :param log_later: the change is not replicated now, and must be logged later (``NOT_LOGGED_YET``).
+    :returns: whether anything was changed, or would be in a dry run.
     """
     finding = look(session, account, within=within)
-    replay = finding.not_logged and not owed
+    replay = finding.not_logged and not log_later
     if not finding.changes(set_password) and not replay:
         return False
     if (not finding.exists or (finding.expired and not set_password)) and not password:
         raise HaError(
             "password_missing",
-            f"no password was given for {account.user}" + (", whose own has expired" if finding.exists else ""),
+            f"no password was given for {account.user}" + (", whose password has expired" if finding.exists else ""),
             evidence={"user": account.user, "host": account.host},
-            next_step="Set the password variable of that account, in a vault.",
+            next_step="Set the password variable of that account, in Ansible Vault.",
         )
     if dry:
         return True
     writer = _Writer(session, account, within)
-    # Said first where the replicas do not get it: whatever this comes to, they are to get it one day.
+    # Set the mark first, so that the account is replicated later even if the following statements fail.
     later = f"PASSWORD EXPIRE INTERVAL {NOT_LOGGED_YET} DAY"
     if not finding.exists:
-        writer.create(password, later if owed else _NEVER)
-    elif owed:
+        writer.create(password, later if log_later else _NEVER)
+    elif log_later:
         writer.alter(later)
     elif replay:
         writer.create_again(finding)
@@ -398,24 +401,24 @@ def ensure(
         writer.alter(writer.requirement)
     if finding.locks or replay:
         writer.alter(_NO_LOCKING)
-    if not owed:
+    if not log_later:
         for privileges, subject in finding.grants.excess:
             writer.revoke(privileges, subject)
     names = session.dialect or dialect.probe(session.version, {})
     for privileges, subject in grants_of(account.duty, names) if replay else finding.grants.lacking:
         writer.grant(privileges, subject)
-    if finding.exists and not owed and (finding.expires or replay):
+    if finding.exists and not log_later and (finding.expires or replay):
         writer.alter(_NEVER)
     return True
 
 
 def discard_old(session: Session, account: Account, *, within: float) -> None:
-    """Only the new password works from now on."""
+    """Discard the retained password, so that only the new one works."""
     _Writer(session, account, within).alter("DISCARD OLD PASSWORD")
 
 
 def let_in(session: Session, account: Account, finding: Finding, *, within: float) -> None:
-    """Nothing but what keeps an account with the right password out."""
+    """Remove only the settings that lock out an account despite a correct password."""
     writer = _Writer(session, account, within)
     if finding.expired:
         writer.set_password_again(finding)
@@ -438,11 +441,11 @@ class _Writer:
         self._within = within
         self.requirement = "REQUIRE SSL" if account.require_tls else "REQUIRE NONE"
 
-    def _say(self, sql: str) -> None:
+    def _execute(self, sql: str) -> None:
         self._session.execute(sql, within=self._within)
 
-    def _say_secret(self, sql: str, secret: str) -> None:
-        # Beside a bound value a percent sign, as in the host '%', is written twice.
+    def _execute_secret(self, sql: str, secret: str) -> None:
+        # In a statement with a bound value, a literal percent sign (as in the host '%') must be doubled.
         name = self._name.replace("%", "%%")
         try:
             self._session.execute(sql.format(name), (secret,), within=self._within, secret=True)
@@ -451,56 +454,55 @@ class _Writer:
                 raise
             raise HaError(
                 "password_refused",
-                f"the server does not take the password that was given for {self._name}:"
-                f" {_REFUSED_PASSWORDS[error.errno]}",
+                f"the server rejected the password for {self._name}: {_REFUSED_PASSWORDS[error.errno]}",
                 evidence={"account": self._name, "errno": error.errno},
-                next_step="Choose another one, in a vault, or change that rule on the server.",
+                next_step="Set a different password in Ansible Vault, or change the password policy on the server.",
             ) from None
 
     def create(self, password: str, lifetime: str) -> None:
-        self._say_secret(f"CREATE USER IF NOT EXISTS {{}} IDENTIFIED BY %s {self.requirement} {lifetime}", password)
+        self._execute_secret(f"CREATE USER IF NOT EXISTS {{}} IDENTIFIED BY %s {self.requirement} {lifetime}", password)
 
     def create_again(self, known: Finding) -> None:
-        """For replicas that lack it: what else is said about an account that is not there would stop their appliers."""
+        """Create the account on replicas that lack it. Other statements on a missing account would stop the applier."""
         how = f"IDENTIFIED WITH {identifier(known.plugin)} AS %s {self.requirement}"
-        self._say_secret(f"CREATE USER IF NOT EXISTS {{}} {how}", known.kept)
+        self._execute_secret(f"CREATE USER IF NOT EXISTS {{}} {how}", known.kept)
 
     def set_password(self, password: str, keep_old: bool) -> None:
         if keep_old:
             try:
-                self._say_secret("ALTER USER {} IDENTIFIED BY %s RETAIN CURRENT PASSWORD", password)
+                self._execute_secret("ALTER USER {} IDENTIFIED BY %s RETAIN CURRENT PASSWORD", password)
                 return
             except StatementFailed as error:
                 if error.errno not in _NOT_RETAINED:
                     raise
-        self._say_secret("ALTER USER {} IDENTIFIED BY %s", password)
+        self._execute_secret("ALTER USER {} IDENTIFIED BY %s", password)
 
     def set_password_again(self, known: Finding) -> None:
-        """By what the server keeps of it: no rule about weak or old passwords stands in the way."""
-        self._say_secret(f"ALTER USER {{}} IDENTIFIED WITH {identifier(known.plugin)} AS %s", known.kept)
+        """Set the password from its stored hash, which bypasses the password strength and reuse policies."""
+        self._execute_secret(f"ALTER USER {{}} IDENTIFIED WITH {identifier(known.plugin)} AS %s", known.kept)
 
     def alter(self, what: str) -> None:
-        self._say(f"ALTER USER {self._name} {what}")
+        self._execute(f"ALTER USER {self._name} {what}")
 
     def revoke(self, privileges: str, subject: str) -> None:
-        self._say(f"REVOKE {privileges} ON {_quoted(subject)} FROM {self._name}")
+        self._execute(f"REVOKE {privileges} ON {_quoted(subject)} FROM {self._name}")
 
     def grant(self, privileges: str, subject: str) -> None:
         if subject.endswith(".*") or subject.startswith("performance_schema."):
-            self._say(f"GRANT {privileges} ON {_quoted(subject)} TO {self._name}")
+            self._execute(f"GRANT {privileges} ON {_quoted(subject)} TO {self._name}")
             return
-        # The server grants on a table that is not there yet only together with CREATE, which goes again. If this
-        # stops in between, the next run finds CREATE in excess.
-        self._say(f"GRANT {privileges}, CREATE ON {_quoted(subject)} TO {self._name}")
-        self._say(f"REVOKE CREATE ON {_quoted(subject)} FROM {self._name}")
+        # A grant on a table that does not exist yet must include CREATE, which is then revoked. If the run stops in
+        # between, the next run finds CREATE as an excess privilege.
+        self._execute(f"GRANT {privileges}, CREATE ON {_quoted(subject)} TO {self._name}")
+        self._execute(f"REVOKE CREATE ON {_quoted(subject)} FROM {self._name}")
 
 
 _NOT_RETAINED = frozenset({3878, 3894, 3895})
-"""There was none, or the way of authentication is another one now."""
+"""Errors of RETAIN CURRENT PASSWORD: there was no password, or the authentication plugin has changed."""
 
 _REFUSED_PASSWORDS = {
     1819: "it is too weak for validate_password (1819)",
-    3638: "it was used before, and password_history or password_reuse_interval rules that out (3638)",
+    3638: "it was used before, which password_history or password_reuse_interval forbids (3638)",
 }
 
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Looking at a replica's applier: what its threads do, and who has what they wait for.
+"""Queries for a replica's applier: the activity of its threads, and the sessions that block them.
 
-What it means: ``applier_progress.py``.
+``applier_progress.py`` interprets the results.
 """
 
 from __future__ import annotations
@@ -14,9 +14,9 @@ from .applier_progress import ApplierThread, Holder, Work, blocks
 from .deadline import Deadline
 from .session import Session
 
-# Both names: the threads kept the old ones longer than the statements did.
+# Match both spellings: the thread names kept "slave" longer than the statements did.
 _APPLIER = "('thread/sql/replica_sql', 'thread/sql/replica_worker', 'thread/sql/slave_sql', 'thread/sql/slave_worker')"
-_OURS = f"(SELECT THREAD_ID FROM performance_schema.threads WHERE NAME IN {_APPLIER})"
+_APPLIER_THREAD_IDS = f"(SELECT THREAD_ID FROM performance_schema.threads WHERE NAME IN {_APPLIER})"
 
 _THREADS = f"""SELECT t.PROCESSLIST_STATE AS state, w.APPLYING_TRANSACTION AS gtid, {{state}} AS trx,
     {{modified}} + IFNULL((SELECT SUM(e.COUNT_STAR)
@@ -36,27 +36,29 @@ _BY_LOCKS = _THREADS.format(
     join="",
 )
 
-# The threads first: a summary of thousands of clients is not read.
+# Join from the threads, to avoid reading the summary rows of thousands of clients.
 _IO = f"""SELECT SUM(e.COUNT_STAR) AS io FROM performance_schema.threads t
     STRAIGHT_JOIN performance_schema.events_waits_summary_by_thread_by_event_name e ON e.THREAD_ID = t.THREAD_ID
     WHERE (t.PROCESSLIST_ID IS NULL OR t.NAME IN {_APPLIER}) AND e.EVENT_NAME LIKE 'wait/io/file/%%'"""
 
-_WHO = "h.PROCESSLIST_ID AS id, h.PROCESSLIST_USER AS user, h.PROCESSLIST_HOST AS host, h.PROCESSLIST_TIME AS seconds"
+_HOLDER_COLUMNS = (
+    "h.PROCESSLIST_ID AS id, h.PROCESSLIST_USER AS user, h.PROCESSLIST_HOST AS host, h.PROCESSLIST_TIME AS seconds"
+)
 
-_METADATA = f"""SELECT {_WHO}, p.LOCK_TYPE AS wanted, g.LOCK_TYPE AS held
+_METADATA = f"""SELECT {_HOLDER_COLUMNS}, p.LOCK_TYPE AS wanted, g.LOCK_TYPE AS held
     FROM performance_schema.metadata_locks p
     JOIN performance_schema.metadata_locks g ON g.OBJECT_TYPE = p.OBJECT_TYPE AND g.OBJECT_SCHEMA <=> p.OBJECT_SCHEMA
         AND g.OBJECT_NAME <=> p.OBJECT_NAME AND g.LOCK_STATUS = 'GRANTED'
     JOIN performance_schema.threads h ON h.THREAD_ID = g.OWNER_THREAD_ID
-    WHERE p.LOCK_STATUS = 'PENDING' AND p.OWNER_THREAD_ID IN {_OURS} AND h.NAME NOT IN {_APPLIER}"""
+    WHERE p.LOCK_STATUS = 'PENDING' AND p.OWNER_THREAD_ID IN {_APPLIER_THREAD_IDS} AND h.NAME NOT IN {_APPLIER}"""
 
-_ROWS = f"""SELECT {_WHO}, h.NAME IN {_APPLIER} AS ours FROM performance_schema.data_lock_waits l
+_ROWS = f"""SELECT {_HOLDER_COLUMNS}, h.NAME IN {_APPLIER} AS ours FROM performance_schema.data_lock_waits l
     JOIN performance_schema.threads h ON h.THREAD_ID = l.BLOCKING_THREAD_ID
-    WHERE l.REQUESTING_THREAD_ID IN {_OURS}"""
+    WHERE l.REQUESTING_THREAD_ID IN {_APPLIER_THREAD_IDS}"""
 
 
 def look(session: Session, *, within: float) -> Work:
-    """What the applier of the default channel does now."""
+    """Return the current activity of the default channel's applier."""
     deadline = Deadline(within)
 
     def query(sql: str) -> list[dict[str, Optional[str]]]:
@@ -68,7 +70,7 @@ def look(session: Session, *, within: float) -> Work:
     if row_locks:
         waits = query(_ROWS)
         holders = [_holder(row) for row in waits if not int(row["ours"] or 0)]
-        # Workers that wait for each other settle it among themselves.
+        # Lock waits between applier workers resolve on their own.
         row_locks = bool(holders) or not waits
     threads = tuple(
         ApplierThread(

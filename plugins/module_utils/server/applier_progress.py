@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Whether a replica's applier gets on: it may take hours over one ALTER or one large transaction, and is not stuck.
+"""Stall detection for a replica's applier, which can take hours for one ALTER or large transaction without stalling.
 
-``gtid_executed`` alone does not tell: it stands still as long as one transaction is applied. What tells besides is what
-the threads do that apply it: rows that they read and change, and the files that InnoDB reads and writes for them (an
-index is built by threads of InnoDB's own, while the applier's own counters stand still). A thread that waits for
-something that somebody else has, a lock or room on the disk, does no work, whatever else goes on in that server.
+``gtid_executed`` is not enough, because it does not change while one transaction is being applied. Two more signals
+show progress: the rows that the applier threads read and change, and InnoDB's file I/O (InnoDB's own threads build an
+index, while the applier's counters do not change). A thread that waits for an external resource, such as a lock or disk
+space, makes no progress, regardless of other activity on the server.
 
-Pure; ``applier.py`` reads it.
+Pure; ``applier.py`` runs the queries.
 """
 
 from __future__ import annotations
@@ -27,13 +27,13 @@ _EACH_OTHER = (
     "Waiting for Slave Worker",
     "Waiting for Binlog Group Commit",
 )
-"""Beginnings of what a thread says when it waits for another one of the applier's: that one's work counts."""
+"""State prefixes of a thread that waits for another applier thread. The other thread's progress counts."""
 _ROW_LOCK = "Waiting for a row lock"
 
 
 @dataclasses.dataclass(frozen=True)
 class Holder:
-    """A client's session that has what the applier waits for. What it ran is not said: that may hold anybody's data."""
+    """A client session that blocks the applier. Its statement is omitted, because it may contain application data."""
 
     id: int
     user: str
@@ -47,8 +47,10 @@ class Holder:
 
 @dataclasses.dataclass(frozen=True)
 class ApplierThread:
-    """One thread of the applier. ``steps``: grows with each row that it reads or changes. ``row_lock``: it waits for
-    one, says InnoDB."""
+    """One applier thread.
+
+    ``steps``: increases with each row read or changed. ``row_lock``: InnoDB reports that it waits for a row lock.
+    """
 
     state: str
     gtid: str = ""
@@ -57,7 +59,7 @@ class ApplierThread:
 
     @property
     def waits(self) -> str:
-        """For what it waits that is nobody's of the applier; the empty text when it does not."""
+        """Return what the thread waits for outside the applier, or an empty string."""
         if self.row_lock:
             return _ROW_LOCK
         outside = self.state.startswith("Waiting ") and not self.state.startswith(_EACH_OTHER + _IDLE)
@@ -70,10 +72,10 @@ class ApplierThread:
 
 @dataclasses.dataclass(frozen=True)
 class Work:
-    """One look at the applier.
+    """One sample of the applier's activity.
 
-    ``io``: how often files were read and written by all threads but those of clients and the receiver; 0 where the
-    server does not count it. ``holders``: who has what it waits for, as far as that can be seen.
+    ``io``: the number of file reads and writes by all threads except clients and the receiver; 0 if the server does not
+    count them. ``holders``: the sessions that block the applier, as far as they can be identified.
     """
 
     executed: GtidSet
@@ -85,8 +87,8 @@ class Work:
     def waits(self) -> str:
         return next((thread.waits for thread in self.threads if thread.waits), "")
 
-    def beyond(self, before: Work) -> bool:
-        """Whether anything was done since that look."""
+    def progressed_since(self, before: Work) -> bool:
+        """Return whether the applier made progress since the sample ``before``."""
         if before.executed != self.executed:
             return True
         if self.waits:
@@ -96,59 +98,62 @@ class Work:
         return (self.io != before.io or not self.io) and any(thread.works for thread in self.threads)
 
     def __str__(self) -> str:
-        """What it does, for a person."""
+        """Describe the applier's activity for an operator."""
         if self.waits:
             who = ", held by " + " and ".join(map(str, self.holders)) if self.holders else ""
             return f"it is {self.waits[:1].lower()}{self.waits[1:]}{who}"
         busy = [thread for thread in self.threads if thread.gtid]
         if not busy:
-            return "it has nothing that it could apply"
-        return f"it is at {busy[0].gtid} ({busy[0].state or 'no state'})"
+            return "it has no transaction to apply"
+        return f"it is applying {busy[0].gtid} ({busy[0].state or 'no state'})"
 
     def as_evidence(self) -> dict[str, Any]:
         return {"applier": str(self), "holders": [dataclasses.asdict(holder) for holder in self.holders]}
 
 
-def blocks(held: str, wanted: str) -> bool:
-    """Whether a metadata lock that was granted keeps another one on the same object from being granted.
+def blocks(held: str, requested: str) -> bool:
+    """Return whether a granted metadata lock blocks a requested lock on the same object.
 
-    As far as a replica needs it, where clients read, and a backup holds locks: see "Metadata Locking" in the manual.
+    This covers the cases on a replica, where clients read and backups hold locks. See "Metadata Locking" in the manual.
     """
-    if held == _INTENTION or wanted == _INTENTION:
-        return {held, wanted} & {"SHARED", "EXCLUSIVE"} != set()
-    if wanted == "EXCLUSIVE":
+    if held == _INTENTION or requested == _INTENTION:
+        return {held, requested} & {"SHARED", "EXCLUSIVE"} != set()
+    if requested == "EXCLUSIVE":
         return True
-    if wanted == "SHARED_NO_READ_WRITE":
+    if requested == "SHARED_NO_READ_WRITE":
         return held not in ("SHARED", "SHARED_HIGH_PRIO")
     if held in ("SHARED", "SHARED_HIGH_PRIO", "SHARED_READ"):
         return False
     if held in ("SHARED_WRITE", "SHARED_WRITE_LOW_PRIO", "SHARED_UPGRADABLE"):
-        return wanted in ("SHARED_NO_WRITE", "SHARED_READ_ONLY")
-    return wanted not in ("SHARED", "SHARED_HIGH_PRIO", "SHARED_READ") or held in ("SHARED_NO_READ_WRITE", "EXCLUSIVE")
+        return requested in ("SHARED_NO_WRITE", "SHARED_READ_ONLY")
+    return requested not in ("SHARED", "SHARED_HIGH_PRIO", "SHARED_READ") or held in (
+        "SHARED_NO_READ_WRITE",
+        "EXCLUSIVE",
+    )
 
 
 _INTENTION = "INTENTION_EXCLUSIVE"
 
 
 class Pace:
-    """How long an applier has done nothing. Time is given to it; ``patience``: the seconds that are too many."""
+    """Timer for how long an applier has made no progress. The caller supplies the time; ``timeout`` is in seconds."""
 
-    def __init__(self, patience: float, now: float) -> None:
-        self.patience = patience
+    def __init__(self, timeout: float, now: float) -> None:
+        self.timeout = timeout
         self.last: Optional[Work] = None
         self._moved_at = now
 
     def note(self, work: Work, now: float) -> None:
-        if self.last is None or work.beyond(self.last):
+        if self.last is None or work.progressed_since(self.last):
             self._moved_at = now
         self.last = work
 
     def still(self, now: float) -> float:
-        """Seconds without any work."""
+        """Return the number of seconds without progress."""
         return now - self._moved_at
 
     def stuck(self, now: float) -> str:
-        """Why it is given up; the empty text as long as it is not."""
-        if self.still(now) < self.patience:
+        """Return why the applier is considered stalled, or an empty string if it is not."""
+        if self.still(now) < self.timeout:
             return ""
-        return f"nothing was done for {self.patience:g} s: {self.last or 'it was not seen'}"
+        return f"no progress for {self.timeout:g} s: {self.last or 'its state is unknown'}"

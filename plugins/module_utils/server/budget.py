@@ -1,15 +1,15 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""One statement that is interrupted when it takes longer than a budget; and nothing but that statement.
+"""Execution of one statement with a time limit, without interrupting any other statement.
 
-KILL QUERY names a connection, not a statement. Sent a moment too late, it ends whatever that connection does next. So:
+KILL QUERY targets a connection, not a statement. If it arrives late, it interrupts the connection's next statement.
+Therefore:
 
-* it is sent, and its answer awaited, under a mutex that the end of the statement needs as well. Once the end is known
-  no kill is sent, and the connection is not used again while one is on its way;
-* it is sent again until the end is known: the first one may come before the statement has reached the server;
-* a kill that reached the server in the very moment in which the statement ended may have left its mark there; an empty
-  statement takes that;
-* a kill whose answer did not come may still arrive: the connection is closed, so that it finds nobody;
-* a statement whose answer did not come may still take effect: its connection is ended on the server.
+* The kill is sent, and its response awaited, under a mutex that the end of the statement also takes. No kill is sent
+  after the statement has ended, and the connection is not reused while a kill is in flight.
+* The kill is repeated until the statement ends, because the first one may reach the server before the statement.
+* A kill that arrives just as the statement ends may leave the kill flag set. An empty statement consumes it.
+* A kill that got no response may still arrive. The connection is closed, so that the kill has no target.
+* A statement that got no response may still take effect. Its connection is killed on the server.
 """
 
 from __future__ import annotations
@@ -20,19 +20,19 @@ from typing import Callable
 from .session import Session, StatementFailed
 
 INTERRUPTED = 1317
-"""The server's number for a statement that was killed."""
+"""MySQL's error number for a killed statement."""
 
 NO_SUCH_THREAD = 1094
 
 AGAIN_EVERY = 0.05
-"""Seconds between two kills. The first one may come before the statement has reached the server, and finds nobody."""
+"""Interval in seconds between kills. The first kill may arrive before the statement, and have no effect."""
 
 
-class _Watch:
-    """Interrupts connection ``thread`` when the budget is over, unless ``end`` came first.
+class _Watchdog:
+    """A thread that interrupts connection ``thread`` when the time limit expires, unless ``end`` is called first.
 
-    ``sent``: whether a kill was sent. ``answered``: whether the server said that it was delivered, or that there is no
-    such connection any more.
+    ``sent``: a kill was sent. ``answered``: the server confirmed the kill, or reported that the connection no longer
+    exists.
     """
 
     def __init__(self, thread: int, budget: float, killer: Session, within: float) -> None:
@@ -55,7 +55,7 @@ class _Watch:
             pause = AGAIN_EVERY
 
     def _interrupt(self) -> bool:
-        """Send one kill. False when no other is to follow."""
+        """Send one kill. Return False if no further kill should be sent."""
         with self._mutex:
             if self._ended.is_set():
                 return False
@@ -69,26 +69,26 @@ class _Watch:
         return True
 
     def end(self) -> None:
-        """The statement has ended. Returns when no kill is on its way any more, or is known to have no answer."""
+        """Record the end of the statement, and wait until any kill in flight has completed or timed out."""
         with self._mutex:
             self._ended.set()
         self._thread.join()
 
 
 def execute(session: Session, sql: str, *, budget: float, within: float, connect: Callable[[], Session]) -> None:
-    """Run a statement whose rows do not matter, for ``budget`` seconds at most.
+    """Execute a statement for at most ``budget`` seconds, discarding its rows.
 
-    :param within: seconds for each of the rest: for the kill, and for the statement to end after it.
-    :param connect: opens another connection to the same server, to interrupt from. It is opened before the statement
-        is sent: without it there is no budget.
-    :raises ConnectFailed: by ``connect``; nothing was sent.
-    :raises StatementFailed: as ``Session.query``; with ``errno`` ``INTERRUPTED`` when the budget was over. A statement
-        that ended in the same moment has ended well.
+    :param within: timeout in seconds for each other step: the kill, and the end of the statement after the kill.
+    :param connect: opens a second connection to the same server, for the kill. It is opened before the statement is
+        sent, because the time limit cannot be enforced without it.
+    :raises ConnectFailed: from ``connect``; the statement was not sent.
+    :raises StatementFailed: like ``Session.query``, with ``errno`` ``INTERRUPTED`` if the time limit expired. A
+        statement that completes just as the limit expires counts as successful.
     """
     killer = connect()
     try:
         thread = session.thread_id
-        watch = _Watch(thread, budget, killer, within)
+        watch = _Watchdog(thread, budget, killer, within)
         try:
             session.execute(sql, within=budget + within)
         finally:
@@ -96,13 +96,13 @@ def execute(session: Session, sql: str, *, budget: float, within: float, connect
             if not session.usable:
                 _end_connection(killer, thread, within)
             elif watch.sent:
-                _settle(session, watch.answered, within)
+                _clear_pending_kill(session, watch.answered, within)
     finally:
         killer.close()
 
 
-def _settle(session: Session, answered: bool, within: float) -> None:
-    """After a kill was sent: what is done next on this connection is not hit by it."""
+def _clear_pending_kill(session: Session, answered: bool, within: float) -> None:
+    """Ensure that a kill that was sent cannot interrupt the next statement on this connection."""
     if not answered:
         session.close()
         return
@@ -114,7 +114,7 @@ def _settle(session: Session, answered: bool, within: float) -> None:
 
 
 def _end_connection(killer: Session, thread: int, within: float) -> None:
-    """Its statement has no answer: it must not take effect later. Fails when the server does not answer here either."""
+    """Kill the connection of an unanswered statement, so that it cannot take effect later, if the server responds."""
     if not killer.usable:
         return
     try:

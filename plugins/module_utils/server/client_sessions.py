@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The sessions of clients on one server: who is there, and how one of them is ended."""
+"""Listing and killing the client sessions of one server."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from . import running
 from .session import Row, Session, StatementFailed
 
 ENDED, GONE, REFUSED = "ended", "gone", "refused"
-"""What became of an attempt to end a session: it was killed, it was not there any more, or this account may not."""
+"""Results of killing a session: it was killed, it no longer existed, or this account lacks the privilege."""
 
 _NO_SUCH_THREAD = 1094
 _MAY_NOT_KILL = 1095
@@ -18,8 +18,8 @@ SERVERS_OWN = frozenset(
     {"system user", "event_scheduler", "unauthenticated user", "mysql.session", "mysql.sys", "mysql.infoschema"}
 )
 
-# Not the dump threads: with one of them an acknowledgement may still come. That a session was killed is in the old
-# process list alone: performance_schema says Query for as long as its commit waits (seen in 9.7.4).
+# Dump threads are excluded, because they may still deliver an acknowledgement. Only the old process list shows that a
+# session was killed: performance_schema reports Query for as long as its commit waits (seen on 9.7.4).
 _CLIENTS = """SELECT t.PROCESSLIST_ID AS id, t.PROCESSLIST_USER AS user, {killed} AS killed
     FROM performance_schema.threads t {join}
     WHERE t.TYPE = 'FOREGROUND' AND t.PROCESSLIST_ID IS NOT NULL AND t.PROCESSLIST_ID <> CONNECTION_ID()
@@ -42,8 +42,11 @@ _LONG_BY_EVENTS = f"""SELECT p.ID AS thread, p.USER AS user, p.HOST AS host, e.T
 
 @dataclasses.dataclass(frozen=True)
 class Client:
-    """``killed``: its connection is shut already, and the statement that it ran has not ended yet: a commit that waits
-    for its acknowledgement goes on waiting, and nobody will be told how it ended. False where that cannot be seen."""
+    """A client session.
+
+    ``killed``: its connection is closed but its statement has not ended. A commit that waits for its acknowledgement
+    keeps waiting, and the client never learns the outcome. False if this cannot be determined.
+    """
 
     id: int
     user: str
@@ -51,19 +54,19 @@ class Client:
 
 
 def clients(session: Session, *, within: float) -> list[Client]:
-    """Every session but this one, those of the server itself, and those that send a binary log."""
+    """Return all sessions except this one, the server's internal sessions, and binlog dump threads."""
     rows = running.query(session, _WITH_KILLED, _CLIENTS.format(killed=0, join=""), within=within)
     found = [Client(int(row["id"]), str(row["user"]), bool(row["killed"])) for row in rows]
     return [client for client in found if client.user not in SERVERS_OWN]
 
 
 def long_transactions(session: Session, seconds: int, *, within: float) -> list[Row]:
-    """Those of clients that have been open for longer, the oldest first."""
+    """Return the client transactions that have been open for more than ``seconds``, oldest first."""
     return running.query(session, _LONG, _LONG_BY_EVENTS, (seconds,), within=within)
 
 
 def end(session: Session, client: int, *, within: float) -> str:
-    """Shut a session's connection, and end what it does where that can be ended.
+    """Kill a session's connection, and its statement if that can be interrupted.
 
     :returns: ``ENDED``, ``GONE`` or ``REFUSED``.
     """

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""One deadline for several statements, so that an error names it, and not the rest of it that the last one had."""
+"""A deadline shared by several statements. Errors report the total timeout, not the last statement's remainder."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Callable
 
 
 class Left(float):
-    """Seconds that a statement may take: the rest of ``whole``."""
+    """A statement's timeout in seconds: the remainder of the total timeout ``whole``."""
 
     whole: float
 
@@ -19,12 +19,12 @@ class Left(float):
 
 
 def whole(within: float) -> float:
-    """The seconds that were given for a statement and those before it."""
+    """Return the total timeout in seconds that ``within`` is part of."""
     return within.whole if isinstance(within, Left) else within
 
 
 class Deadline:
-    """Seconds that are left of ``within``, which may itself be the rest of another deadline."""
+    """A countdown of ``within`` seconds, which may itself be the remainder of another deadline."""
 
     def __init__(self, within: float, clock: Callable[[], float] = time.monotonic) -> None:
         self._clock = clock
@@ -38,8 +38,11 @@ class Deadline:
 
     @property
     def for_a_look(self) -> Left:
-        """As ``left``, and a third of it all at least: a look that is cut short gives up the connection to a server
-        that is well and busy, and fails instead of saying what was seen."""
+        """Return ``left``, but at least a third of the timeout.
+
+        A poll with too little time would drop the connection to a healthy but busy server, and fail instead of
+        reporting the server's state.
+        """
         return Left(max(self.left, self._seconds / 3), self.within)
 
     @property

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What this version of MySQL calls things. Every difference between versions lives here. Pure.
+"""All differences between MySQL versions in names and behaviour. Pure.
 
-The collection begins at 8.0.26, the first version with source/replica names for system variables, semi-sync plugins
-and statements, so little is left that differs. What is left is probed, not looked up in a table of versions, where it
-can be; ``tests/unit/server/answers`` holds what each series says.
+The collection requires 8.0.26, the first version with source/replica names for system variables, semi-sync plugins and
+statements, so few differences remain. Where possible they are probed, not looked up by version.
+``tests/unit/server/answers`` holds recorded responses of each series.
 
 Sources: MySQL reference manuals 8.0, 8.4, 9.x (replication statements, server variables, CLONE, utf8mb3).
 """
@@ -17,79 +17,81 @@ from typing import Mapping, Optional
 OLDEST = (8, 0, 26)
 
 SUPER_READ_ONLY = "(@@GLOBAL.super_read_only AND @@GLOBAL.read_only)"
-"""Whether ``super_read_only`` is in force. While ``SET GLOBAL super_read_only = ON`` waits for commits the variable
-says ON already, and read_only alone still tells the truth (seen on 9.7.4)."""
+"""SQL expression for whether ``super_read_only`` is in effect. While ``SET GLOBAL super_read_only = ON`` waits for
+commits, the variable already reads ON, and only read_only shows the true state (seen on 9.7.4).
+"""
 
 SHOW_GENERATED_KEYS = "show_gipk_in_create_table_and_information_schema"
-"""The session's variable (from 8.0.30) without which a server hides the primary keys that it has made by itself."""
+"""Session variable (8.0.30 and later) without which the server hides generated invisible primary keys."""
 
 
 RETRY_FOREVER = 4294967295
-"""SOURCE_RETRY_COUNT of a receiver that never gives up. 0 says so from 9.7 on only: before, it means that the receiver
-ends at the second failure in a row."""
+"""SOURCE_RETRY_COUNT for a receiver that retries forever. 0 means that only from 9.7; in earlier versions it stops the
+receiver at the second consecutive failure.
+"""
 
 
 def version_tuple(version: str) -> tuple[int, ...]:
-    """``"8.0.36-28-log"`` as ``(8, 0, 36)``; the empty tuple when there is no number."""
+    """Parse ``"8.0.36-28-log"`` as ``(8, 0, 36)``. Return an empty tuple if there is no version number."""
     match = re.match(r"(\d+)\.(\d+)\.(\d+)", version)
     return tuple(int(part) for part in match.groups()) if match else ()
 
 
 def unsupported(version: str, comment: str) -> Optional[str]:
-    """Why this server cannot be served, or ``None``."""
+    """Return why this server is not supported, or ``None``."""
     if "mariadb" in version.lower() or "mariadb" in comment.lower():
-        return f"this is MariaDB ({version}), which replicates in its own way; the collection serves MySQL only"
+        return f"this is MariaDB ({version}), whose replication is incompatible; the collection supports only MySQL"
     numbers = version_tuple(version)
     if not numbers:
-        return f"the version {version!r} was not understood"
+        return f"cannot parse the server version {version!r}"
     if numbers < OLDEST:
-        return f"this is MySQL {version}; the collection serves 8.0.26 and later"
+        return f"this is MySQL {version}; the collection supports 8.0.26 and later"
     return None
 
 
 def receiver_gives_up(version: str, retry_count: int) -> bool:
-    """Whether a receiver with that SOURCE_RETRY_COUNT ends one day, if its source is away for long."""
+    """Return whether a receiver with this SOURCE_RETRY_COUNT eventually stops during a long outage of its source."""
     if retry_count == 0:
         return version_tuple(version) < (9, 7, 0)
     return retry_count < RETRY_FOREVER
 
 
 MOST_LOGS = 999_999
-"""The last binary log whose name has six digits."""
+"""The highest binlog number with six digits."""
 
 
 def log_number(binary_log: str) -> int:
-    """That of ``binlog.000007``; 0 for what has none."""
+    """Return the number of a binlog name such as ``binlog.000007``, or 0 if it has none."""
     number = binary_log.rpartition(".")[2]
     return int(number) if number.isdigit() else 0
 
 
 def loses_count(version: str) -> bool:
-    """Whether semi-sync of this version stops waiting when the binary log goes beyond ``MOST_LOGS``.
+    """Return whether semi-sync in this version stops waiting once the binlog number exceeds 999999.
 
-    It compares the names as text: ``binlog.1000000`` is before ``binlog.999999``, so all that is written there counts
-    as acknowledged, and its status says that all is well: seen on 8.0.33, 8.4.2, 9.0.1 and 9.3.0. Since 8.4.8 and 9.5.0
-    the length is compared first; of 9.4 nothing is known.
+    Affected versions compare file names as strings. ``binlog.1000000`` sorts before ``binlog.999999``, so everything
+    written to it counts as acknowledged, while the semi-sync status looks healthy (seen on 8.0.33, 8.4.2, 9.0.1 and
+    9.3.0). From 8.4.8 and 9.5.0 the length is compared first. The behaviour of 9.4 is unknown.
     """
     numbers = version_tuple(version)
     return not ((8, 4, 8) <= numbers < (8, 5) or numbers >= (9, 5))
 
 
 def charset_name(name: str) -> str:
-    """A character set's or a collation's name in information_schema, as the newer versions have it.
+    """Normalise a character set or collation name from information_schema to the name in newer versions.
 
-    Up to 8.0.28 the character set is ``utf8`` there, up to 8.0.29 a collation is ``utf8_bin``; later these are
-    ``utf8mb3`` and ``utf8mb3_bin``. In statements every version knows the newer names, the older ones as aliases.
+    The character set is ``utf8`` up to 8.0.28, and a collation is ``utf8_bin`` up to 8.0.29; later versions report
+    ``utf8mb3`` and ``utf8mb3_bin``. In statements, every version accepts the new names, and the old ones as aliases.
     """
     return f"utf8mb3{name[4:]}" if name == "utf8" or name.startswith("utf8_") else name
 
 
 @dataclasses.dataclass(frozen=True)
 class Dialect:
-    """Names and statements of one server.
+    """The version-specific names and statements of one server.
 
-    ``semi_sync_generation``: ``source`` for rpl_semi_sync_source/replica, ``master`` for the old plugins, the empty
-    string when no plugin is installed.
+    ``semi_sync_generation``: ``source`` for rpl_semi_sync_source/replica, ``master`` for the old plugins, or an empty
+    string if no plugin is installed.
     """
 
     version: tuple[int, ...]
@@ -109,11 +111,11 @@ class Dialect:
 
     @property
     def set_definer_privilege(self) -> str:
-        """What it takes to keep another account as definer, as ALTER EVENT does (SET_USER_ID went with 8.4)."""
+        """Return the privilege for keeping another definer, as in ALTER EVENT (8.4 removed SET_USER_ID)."""
         return "SET_ANY_DEFINER" if self.version >= (8, 2, 0) else "SET_USER_ID"
 
     def semi_sync_variable(self, name: str) -> str:
-        """The server's name for one of the new names, for example ``rpl_semi_sync_source_enabled``."""
+        """Translate a new-style name, such as ``rpl_semi_sync_source_enabled``, to the name on this server."""
         if self.semi_sync_generation != "master":
             return name
         return (
@@ -124,10 +126,10 @@ class Dialect:
         )
 
     def clone_compatible(self, donor: tuple[int, ...]) -> bool:
-        """Whether CLONE from a donor of that version to a server of this one is documented to work.
+        """Return whether the manual supports CLONE from a donor of the given version to this version.
 
-        Reference manual, "Remote Cloning Prerequisites": same series from 8.4; within 8.0 from 8.0.37 on, before that
-        the very same version.
+        Reference manual, "Remote Cloning Prerequisites": the same series from 8.4, and within 8.0 from 8.0.37. Earlier
+        versions must be identical.
         """
         if self.version[:2] != donor[:2]:
             return False
@@ -137,7 +139,7 @@ class Dialect:
 
 
 def probe(version: str, variables: Mapping[str, str]) -> Dialect:
-    """The dialect of a server, from its version and the names among its variables."""
+    """Determine a server's dialect from its version and its variable names."""
     names = variables.keys()
     generation = ""
     if any(name.startswith(("rpl_semi_sync_source_", "rpl_semi_sync_replica_")) for name in names):

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Whether a primary's binary log waits for disk space: then every commit does, and clients read and wait.
+"""Detection of a primary whose binlog waits for disk space. All commits then block, while reads continue.
 
-mysqld says so in its error log alone, once for ten minutes, and writes again only up to a minute after there is room.
+mysqld reports this only in its error log, once every ten minutes, and resumes writing up to a minute after space is
+freed.
 """
 
 from __future__ import annotations
@@ -10,22 +11,23 @@ from .schema import SCHEMA
 from .session import Session
 
 OLD_BEAT = "h.written_at < NOW(6) - INTERVAL 1500000 MICROSECOND"
-"""The heartbeat row ``h`` should have been written again: it is, twice a second."""
+"""SQL condition: the heartbeat row ``h``, normally written twice a second, is overdue."""
 
 SINCE_BEAT = (
     "(SELECT COUNT(*) > 0 FROM performance_schema.error_log WHERE ERROR_CODE = 'MY-000035' AND LOGGED > h.written_at"
     " AND LOCATE(CONCAT(SUBSTRING_INDEX(@@GLOBAL.log_bin_basename, '/', -1), '.'), DATA))"
 )
-"""Said after the heartbeat row ``h`` was written last, of the binary log and of no other file."""
+"""SQL condition: a disk-full error for the binlog (no other file) was logged after heartbeat row ``h`` was written."""
 
-_ASK = (
+_QUERY = (
     f"SELECT {SINCE_BEAT} AS waits FROM {SCHEMA}.heartbeat AS h WHERE h.server_uuid = @@GLOBAL.server_uuid"
     f" AND {OLD_BEAT}"
 )
 
 
 def log_waits(session: Session, *, within: float) -> bool:
-    """
+    """Return whether the binlog is waiting for disk space.
+
     :raises StatementFailed: see ``Session.query``.
     """
-    return bool(session.one(_ASK, within=within).get("waits"))
+    return bool(session.one(_QUERY, within=within).get("waits"))

@@ -1,28 +1,28 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What a server has executed, and waiting until it has."""
+"""Reading and waiting for a server's executed GTID set."""
 
 from __future__ import annotations
 
 from .session import Session
 
-_LONGEST = 4_294_967_295
-"""Milliseconds that a statement may be limited to."""
+_MAX_EXECUTION_TIME_MS = 4_294_967_295
+"""The largest statement time limit that the server accepts, in milliseconds."""
 
 
 def executed(session: Session, *, within: float) -> str:
-    """What a server has executed by now, as it writes it."""
+    """Return the server's current ``gtid_executed``, as the server formats it."""
     return str(session.one("SELECT @@GLOBAL.gtid_executed AS gtids", within=within)["gtids"])
 
 
 def wait_executed(session: Session, gtids: str, *, patience: float, statement: float) -> bool:
-    """Whether the server has executed all of these within ``patience`` seconds.
+    """Wait up to ``patience`` seconds for the server to execute ``gtids``, and return whether it did.
 
-    ``statement``: seconds that an answer may take beyond that.
+    ``statement``: additional seconds allowed for the response.
     """
     within = patience + statement
-    # A session's limit, or a server's (max_execution_time), is for statements that read, and may be shorter than the
-    # patience. 0 would not lift it: it stands for the session's (seen on 9.7).
-    limit = min(max(int(within * 1000), 1), _LONGEST)
+    # The session's or server's max_execution_time applies to SELECT, and may be shorter than the timeout. A hint of 0
+    # would not lift it: 0 means the session's value (seen on 9.7).
+    limit = min(max(int(within * 1000), 1), _MAX_EXECUTION_TIME_MS)
     late = session.one(
         f"SELECT /*+ MAX_EXECUTION_TIME({limit}) */ WAIT_FOR_EXECUTED_GTID_SET(%s, %s) AS late",
         (gtids, round(max(patience, 0.001), 3)),

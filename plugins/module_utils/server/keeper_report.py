@@ -2,7 +2,7 @@
 """Publish and read the keeper's report on client routing, through the keeper's own session on the local server.
 
 The report is a user variable, so it needs no commit and no further port, and it disappears with the keeper. As with
-the out-of-band heartbeat, only the accounts that may write the heartbeat row are believed.
+the out-of-band heartbeat, only the accounts that may write the heartbeat row are trusted.
 """
 
 from __future__ import annotations

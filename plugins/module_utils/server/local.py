@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What ``roles/server`` asks of the server on its own host, through its socket: ``python3 -m ...local COMMAND``.
+"""Commands that ``roles/server`` runs on the local server through its socket: ``python3 -m ...local COMMAND``.
 
-* ``adopt``: the host's root can log in from now on, also where the server's root has a password (``local_account.py``).
-* ``status``: what the server is at this moment, whether its configuration file says something that only a restart
-  brings, and how it differs from what every server must carry. Changes nothing.
-* ``resume``: after the restart of a replica, replication again, and wait until it is back.
-* ``online``: after the restart of a member of a group, wait until it is back.
-* ``reload-tls``: use the certificate files as they are now, without a restart.
+* ``adopt``: ensure that the host's root user can log in, even if MySQL's root has a password (``local_account.py``).
+* ``status``: report the server's state, whether its option file has changes that need a restart, and its drift from the
+  required settings. Read-only.
+* ``resume``: after a replica restarts, start replication and wait until it runs.
+* ``online``: after a group member restarts, wait until it is ONLINE.
+* ``reload-tls``: reload the certificate files without a restart.
 
-Every command prints one JSON object. Deciding (``pending``, ``describe``) is pure.
+Every command prints one JSON object. ``pending`` and ``describe`` are pure.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ from .state import ON, ServerState
 
 PRIMARY, REPLICA, STANDALONE = "primary", "replica", "standalone"
 
-# Given at run time, to the server whose turn it is; the file holds their harmless values.
+# Set at run time according to the server's role; the option file holds safe defaults.
 RUNTIME = frozenset(
     {
         "read_only",
@@ -41,20 +41,20 @@ RUNTIME = frozenset(
         "rpl_semi_sync_source_wait_for_replica_count",
     }
 )
-# The variable of that name says something else than the option does.
+# The system variable with this name has a different meaning or format than the option.
 _NOT_COMPARABLE = frozenset({"log_bin", "relay_log", "plugin_load_add", "user", "datadir"})
 
 PLUGINS = ("rpl_semi_sync_source", "rpl_semi_sync_replica", "clone", "auth_socket")
 
 _UNITS = {"K": 2**10, "M": 2**20, "G": 2**30, "T": 2**40}
-_WORDS = {"ON": "1", "TRUE": "1", "YES": "1", "OFF": "0", "FALSE": "0", "NO": "0"}
+_BOOLEANS = {"ON": "1", "TRUE": "1", "YES": "1", "OFF": "0", "FALSE": "0", "NO": "0"}
 
 
 def normal(value: str) -> str:
-    """A value in the one form in which the file's and the server's way of writing it are equal."""
+    """Normalise a value, so that its spellings in the option file and on the server compare equal."""
     text = value.strip().upper()
-    if text in _WORDS:
-        return _WORDS[text]
+    if text in _BOOLEANS:
+        return _BOOLEANS[text]
     if text[-1:] in _UNITS and text[:-1].isdigit():
         return str(int(text[:-1]) * _UNITS[text[-1]])
     try:
@@ -65,9 +65,9 @@ def normal(value: str) -> str:
 
 
 def pending(options: Mapping[str, str], running: Mapping[str, str]) -> dict[str, dict[str, str]]:
-    """Which options of the file the running server does not have. Pure.
+    """Return the options in the file whose values differ on the running server. Pure.
 
-    Options that are no variables, and variables that are given at run time, do not count.
+    Options that are not system variables, and variables that are set at run time, are ignored.
     """
     found = {}
     for name, value in options.items():
@@ -90,10 +90,10 @@ def describe(
     started_at: float,
     acknowledgement: str,
 ) -> dict[str, Any]:
-    """The answer of ``status``. Pure.
+    """Build the output of ``status``. Pure.
 
-    A restart is asked for only when the file is younger than the server: values that the server rounds would differ
-    for ever.
+    A restart is requested only if the file changed after the server started. Otherwise values that the server rounds
+    would request a restart forever.
     """
     differs = pending(options, running)
     missing = [name for name in PLUGINS if name not in plugins]
@@ -117,7 +117,7 @@ def describe(
         "drift": [
             {"name": d.name, "expected": d.expected, "actual": d.actual, "why": d.why, "safety": d.safety}
             for d in drift(state.settings, acknowledgement)
-            # No file of ours mends a filter: convergence refuses it.
+            # The role's option file cannot fix a replication filter; convergence refuses it instead.
             if d not in filters(state.settings)
         ],
     }
@@ -138,7 +138,7 @@ _PLUGINS = "SELECT PLUGIN_NAME AS name FROM information_schema.PLUGINS WHERE PLU
 
 
 def status(session: Session, config: str, acknowledgement: str, *, within: float) -> dict[str, Any]:
-    """Read the server and its file."""
+    """Read the server's state and its option file."""
     state = read_state(session, within=within)
     running = {
         str(row["name"]).lower(): str(row["value"])
@@ -172,7 +172,7 @@ def resume(session: Session, *, acknowledge: bool, within: float) -> dict[str, A
     :raises HaError: ``replication_not_back``.
     """
     if acknowledge:
-        # Before the receiver connects: the source counts it as an acknowledger from the handshake on.
+        # Enable it before the receiver connects: the source registers a semi-sync replica in the handshake.
         name = names_of(session, within=within).semi_sync_variable("rpl_semi_sync_replica_enabled")
         session.execute(f"SET GLOBAL {name} = ON", within=within)
     session.execute("START REPLICA", within=within)
@@ -185,20 +185,20 @@ def resume(session: Session, *, acknowledge: bool, within: float) -> dict[str, A
         if time.monotonic() > ends:
             raise HaError(
                 "replication_not_back",
-                f"replication did not come back within {within:g} s",
+                f"replication did not resume within {within:g} s",
                 evidence={
                     "receiver": receiver.state if receiver else "none",
                     "receiver_error": receiver.error if receiver else "",
                     "applier": applier.state if applier else "none",
                     "applier_error": applier.error if applier else "",
                 },
-                next_step="Mend that first. No other server was restarted.",
+                next_step="Check SHOW REPLICA STATUS on this server and fix it first. No other server was restarted.",
             )
         time.sleep(0.2)
 
 
 def online(session: Session, *, within: float) -> dict[str, Any]:
-    """Wait until it is back in its group.
+    """Wait until the server is ONLINE in its replication group.
 
     :raises HaError: ``replication_not_back``.
     """
@@ -207,23 +207,23 @@ def online(session: Session, *, within: float) -> dict[str, Any]:
         if time.monotonic() > ends:
             raise HaError(
                 "replication_not_back",
-                f"it was not back in its group within {within:g} s",
-                next_step="See journalctl -u lossless-mysql-ha-group there. No other server was restarted.",
+                f"the server did not rejoin its replication group within {within:g} s",
+                next_step="Run journalctl -u lossless-mysql-ha-group on that host. No other server was restarted.",
             )
         time.sleep(0.2)
     return {"online": True}
 
 
 def reload_tls(session: Session, *, within: float) -> dict[str, Any]:
-    """New connections get the certificate that lies there now; open ones stay as they are."""
+    """Reload the certificate files for new connections. Open connections are not affected."""
     session.execute("ALTER INSTANCE RELOAD TLS", within=within)
     session.execute("ALTER INSTANCE RELOAD TLS FOR CHANNEL mysql_admin", within=within)
     return {"reloaded": True}
 
 
-def _connect(login: Login, patience: float) -> Session:
-    """The server, waiting for it while it starts."""
-    ends = time.monotonic() + patience
+def _connect(login: Login, timeout: float) -> Session:
+    """Connect to the server, retrying while it starts."""
+    ends = time.monotonic() + timeout
     while True:
         try:
             return Session.connect("this server", "localhost", 0, login, within=5.0)
@@ -234,60 +234,62 @@ def _connect(login: Login, patience: float) -> Session:
 
 
 def main(arguments: Optional[Sequence[str]] = None) -> int:
-    parser = argparse.ArgumentParser(description="The server on this host.")
+    parser = argparse.ArgumentParser(description="Inspect or manage the MySQL server on this host.")
     parser.add_argument("command", choices=["adopt", "status", "resume", "online", "reload-tls"])
     parser.add_argument("--socket", default="/run/mysqld/mysqld.sock")
     parser.add_argument("--user", default="root")
     parser.add_argument("--config", default="")
     parser.add_argument("--acknowledgement", choices=["disk", "memory"], default="disk")
-    parser.add_argument("--check", action="store_true", help="adopt nothing: only say whether it could be")
+    parser.add_argument("--check", action="store_true", help="dry run of adopt: only report whether it would work")
     parser.add_argument("--acknowledge", action="store_true")
     parser.add_argument("--within", type=float, default=30.0)
-    given = parser.parse_args(arguments)
-    login = Login(given.user, unix_socket=given.socket)
-    if given.command == "adopt":
-        # The password of the server's root, if any: an argument would be in the list of processes.
-        _say(
+    args = parser.parse_args(arguments)
+    login = Login(args.user, unix_socket=args.socket)
+    if args.command == "adopt":
+        # Read the MySQL root password, if any, from stdin: an argument would be visible in the process list.
+        _print_json(
             local_account.adopt(
-                login, sys.stdin.readline().rstrip("\n"), _option_files(), dry=given.check, within=given.within
+                login, sys.stdin.readline().rstrip("\n"), _option_files(), dry=args.check, within=args.within
             )
         )
         return 0
     try:
-        session = _connect(login, 0.0 if given.command == "status" else given.within)
+        session = _connect(login, 0.0 if args.command == "status" else args.within)
     except ConnectFailed as error:
-        _say(dict(error.as_result(), answers=False, kind=error.kind))
-        return 0 if given.command == "status" else 1
+        _print_json(dict(error.as_result(), answers=False, kind=error.kind))
+        return 0 if args.command == "status" else 1
     try:
-        if given.command == "status":
-            answer = status(session, given.config, given.acknowledgement, within=given.within)
-        elif given.command == "resume":
-            answer = resume(session, acknowledge=given.acknowledge, within=given.within)
-        elif given.command == "online":
-            answer = online(session, within=given.within)
+        if args.command == "status":
+            answer = status(session, args.config, args.acknowledgement, within=args.within)
+        elif args.command == "resume":
+            answer = resume(session, acknowledge=args.acknowledge, within=args.within)
+        elif args.command == "online":
+            answer = online(session, within=args.within)
         else:
-            answer = reload_tls(session, within=given.within)
+            answer = reload_tls(session, within=args.within)
     except HaError as error:
-        _say(error.as_result())
+        _print_json(error.as_result())
         return 1
     finally:
         session.close()
-    _say(answer)
+    _print_json(answer)
     return 0
 
 
 def _option_files() -> dict[str, dict[str, str]]:
-    """How people let the host's root in without a prompt, and how Debian's packages do."""
+    """Read the client credentials in root's ``~/.my.cnf`` and in the option file of Debian's packages."""
     found = {}
     for path in (os.path.expanduser("~/.my.cnf"), local_account.DEBIAN_CNF):
         text = "\n".join(piece for _file, piece in pieces(path, {}))
         if text:
-            for_all = parse_option_file(text, ("client",))
-            found[path] = for_all if "password" in for_all else parse_option_file(text, ("client", "mysql"))
+            client_options = parse_option_file(text, ("client",))
+            found[path] = (
+                client_options if "password" in client_options else parse_option_file(text, ("client", "mysql"))
+            )
     return found
 
 
-def _say(answer: Mapping[str, Any]) -> None:
+def _print_json(answer: Mapping[str, Any]) -> None:
     sys.stdout.write(json.dumps(answer) + "\n")
 
 

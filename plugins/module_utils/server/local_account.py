@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""How the services of this collection get in on the server's own host, whatever password the server's root has.
+"""Local socket login for the collection's services, independent of the MySQL root password.
 
-They run as the host's root and log in through the socket, without a password. A server that was there before mostly has
-a root with one. It is left alone: an account of the collection's own lets the host's root in beside it.
+The services run as the host's root user and log in through the socket without a password. On an existing server,
+MySQL's root usually has a password. That account is left unchanged, and a separate account admits the host's root user.
 
-Debian's packages have such an account, too, and wait for ever at an upgrade where it is missing: whoever made the data
-directory in another way lacks it.
+Debian's packages use a similar account, and hang during an upgrade if it is missing, as it is in a data directory that
+the package did not initialize.
 """
 
 from __future__ import annotations
@@ -31,39 +31,39 @@ _FACTS = (
 def adopt(
     login: Login, password: str, option_files: Mapping[str, Mapping[str, str]], *, dry: bool, within: float
 ) -> dict[str, Any]:
-    """Make sure that the host's root gets in. Nothing is changed where it does.
+    """Ensure that the host's root user can log in. Change nothing if it already can.
 
-    :param login: as the services log in.
-    :param password: of the server's root; empty: not known.
-    :param option_files: what option files say for clients, by their path.
-    :returns: ``answers``, ``runs``, ``made``: the accounts that were, or in a dry run would be, made; and what the
-        server said where nobody gets in.
+    :param login: the login that the services use.
+    :param password: the MySQL root password; empty if unknown.
+    :param option_files: client options by option file path.
+    :returns: ``answers``, ``runs``, and ``made``: the accounts that were created, or would be in a dry run. If every
+        login fails, also the server's error messages.
     """
-    ways = [("", login)]
+    candidates = [("", login)]
     if password:
-        ways.append(("the password that was given", dataclasses.replace(login, password=password)))
+        candidates.append(("the given password", dataclasses.replace(login, password=password)))
     for path, options in option_files.items():
         if "user" in options or "password" in options:
             user = options.get("user", login.user)
-            ways.append((path, dataclasses.replace(login, user=user, password=options.get("password", ""))))
+            candidates.append((path, dataclasses.replace(login, user=user, password=options.get("password", ""))))
     refused = []
-    for by, way in ways:
+    for origin, candidate in candidates:
         try:
-            session = Session.connect("this server", "localhost", 0, way, within=within)
+            session = Session.connect("this server", "localhost", 0, candidate, within=within)
         except ConnectFailed as error:
             if error.kind != LOGIN_FAILED:
                 return dict(error.as_result(), answers=False, runs=False, made=[])
-            refused.append(f"{by or 'the socket'}: {error.message}")
+            refused.append(f"{origin or 'the socket'}: {error.message}")
             continue
         try:
-            wanted = ([LOCAL_USER] if by else []) + ([DEBIAN_USER] if DEBIAN_CNF in option_files else [])
+            required = ([LOCAL_USER] if origin else []) + ([DEBIAN_USER] if DEBIAN_CNF in option_files else [])
             rows = session.query("SELECT User AS user FROM mysql.user WHERE Host = 'localhost'", within=within)
-            missing = [user for user in wanted if user not in {str(row["user"]) for row in rows}]
+            missing = [user for user in required if user not in {str(row["user"]) for row in rows}]
             if missing and not dry:
-                _make(session, way, missing, within=within)
+                _create_accounts(session, candidate, missing, within=within)
         except HaError as error:
-            # An account that may not do that, of a backup say.
-            refused.append(f"{by or 'the socket'}: {error.message}")
+            # The account lacks the privileges, for example a backup account.
+            refused.append(f"{origin or 'the socket'}: {error.message}")
             continue
         finally:
             session.close()
@@ -71,8 +71,8 @@ def adopt(
     return {"answers": False, "runs": True, "made": [], "msg": "; ".join(refused)}
 
 
-def _make(session: Session, login: Login, users: Sequence[str], *, within: float) -> None:
-    """Without the binary log: on a replica the server must get no transaction of its own."""
+def _create_accounts(session: Session, login: Login, users: Sequence[str], *, within: float) -> None:
+    """Create the accounts with binary logging off, so that a replica gets no errant transaction."""
     facts = session.one(_FACTS, within=within)
     read_only, follows = bool(int(facts["super_read_only"])), int(facts["channels"]) > 0
     with past_the_log(session, login, follows=follows, read_only=read_only, within=within):

@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The cluster's advisory lock: it keeps runs in order. Safety does not rest on it.
+"""The cluster's advisory lock. It serializes runs; safety does not depend on it.
 
-One name for every kind of run, so that a convergence and a failover exclude each other; this is its only
-implementation. A lock lives as long as its connection, so that connection is pinned in its pool (never replaced), and
-gets a short ``wait_timeout``: the server lets go of a dead holder's lock after ``LOCK_SECONDS``. A live holder keeps it
-alive from a thread of its own, whatever the run is waiting for. A connection on which a statement of the run is at work
-is left out there: the server counts no idle time meanwhile.
+All kinds of run use the same lock name and this implementation, so a convergence and a failover exclude each other. A
+lock lasts as long as its connection. That connection is therefore pinned in its pool (never replaced) and gets a short
+``wait_timeout``, so the server releases a dead holder's lock after ``LOCK_SECONDS``. A live holder sends keep-alives
+from a separate thread, whatever the run is waiting for. The keep-alive skips a connection that is executing a
+statement, because the server does not count that as idle time.
 """
 
 from __future__ import annotations
@@ -20,11 +20,12 @@ from .session import Session
 from .session_variables import WAIT_TIMEOUT
 
 LOCK_SECONDS = 8
-"""``wait_timeout`` of a connection that holds a lock: a dead holder's lock is free after that."""
+"""``wait_timeout`` of a connection that holds a lock. A dead holder's lock is released after this time."""
 
 KEEP_EVERY = LOCK_SECONDS / 4
-"""Seconds between two rounds of keeping alive. A round waits as long at most for its slowest member, so a connection is
-never idle for more than half of ``LOCK_SECONDS``."""
+"""Interval in seconds between keep-alive rounds. A round waits at most this long for its slowest member, so a
+connection is never idle for more than half of ``LOCK_SECONDS``.
+"""
 
 
 def lock_name(cluster: str) -> str:
@@ -32,9 +33,10 @@ def lock_name(cluster: str) -> str:
 
 
 class Locks:
-    """One run's lock on several members, on the connections of ``pool``. ``within``: seconds for one statement.
+    """One run's lock on several members, held on the connections of ``pool``.
 
-    ``take``, ``check`` before each step, ``release`` at the end, also after an error.
+    ``within`` is the statement timeout in seconds. Call ``take`` first, ``check`` before each step, and ``release`` at
+    the end, including after an error.
     """
 
     def __init__(self, pool: Pool, cluster: str, *, within: float) -> None:
@@ -49,54 +51,54 @@ class Locks:
 
     @property
     def held(self) -> tuple[str, ...]:
-        """The members whose lock was taken and not let go; ``check`` says whether it is still there."""
+        """Return the members on which the lock was taken and not released. ``check`` verifies that it is still held."""
         with self._mutex:
             return tuple(sorted(self._held))
 
-    # --- taking ------------------------------------------------------------------------------------------------------
+    # --- acquiring ---------------------------------------------------------------------------------------------------
     def take(self, names: Sequence[str], required: int, *, wait: int = 0) -> list[str]:
-        """Take the lock on these members. Those that are held already count.
+        """Take the lock on these members. Locks that are already held count towards ``required``.
 
-        The first of them by name that answers decides: of two runs that begin at once one gets it there, and the other
-        one stops before it is in the way elsewhere. The rest is taken in parallel.
+        The first reachable member in name order is the tie-breaker: of two runs that start together, one gets the lock
+        there, and the other stops before it locks any other member. The remaining members are locked in parallel.
 
-        :param required: how many of them it takes.
-        :param wait: whole seconds to wait for each; 0 tries once.
-        :returns: those that are held now.
-        :raises HaError: ``locked`` with who holds it where; those that were taken are released.
+        :param required: the minimum number of members to lock.
+        :param wait: whole seconds to wait for each lock; 0 tries once.
+        :returns: the members that are now locked.
+        :raises HaError: ``locked``, with the holder on each member. The locks that this call took are released.
         """
         before = self.held
-        wanted = [name for name in names if name not in before]
-        over = threading.Event()
+        missing = [name for name in names if name not in before]
+        expired = threading.Event()
         self._keep_alive()
         outcome: dict[str, Union[str, HaError, None]] = {}
-        left = sorted(wanted)
+        left = sorted(missing)
         while left:
             first = left.pop(0)
-            outcome.update(self._get_on([first], wait, over))
+            outcome.update(self._acquire_on([first], wait, expired))
             if isinstance(outcome[first], str):
-                outcome.update({} if outcome[first] else self._get_on(left, wait, over))
+                outcome.update({} if outcome[first] else self._acquire_on(left, wait, expired))
                 break
         with self._mutex:
-            # Whoever gets it later than this lets it go again.
-            over.set()
-            taken = [name for name in wanted if name in self._held]
+            # A thread that acquires its lock after this point releases it again.
+            expired.set()
+            taken = [name for name in missing if name in self._held]
         held = [name for name in names if name in before or name in taken]
         if len(held) >= required:
             return held
-        self._let_go(taken)
+        self._release_on(taken)
         holders = {name: by for name, by in outcome.items() if isinstance(by, str) and by}
         errors = {
-            name: error.message if isinstance(error, HaError) else "no answer in time"
+            name: error.message if isinstance(error, HaError) else "timed out"
             for name, error in outcome.items()
             if not isinstance(error, str)
         }
         raise HaError(
             "locked",
-            f"another run is at work on this cluster: {_listed(holders)}"
+            f"another run holds the cluster lock: {_format_by_member(holders)}"
             if holders
-            else f"{len(held)} members could be locked, {required} have to be"
-            + (f": {_listed(errors)}" if errors else ", and no more answer"),
+            else f"cannot take the cluster lock: {len(held)} members locked, {required} required"
+            + (f": {_format_by_member(errors)}" if errors else ", and no other member is reachable"),
             evidence={
                 "lock": self._name,
                 "required": required,
@@ -104,14 +106,18 @@ class Locks:
                 "holders": holders,
                 "errors": errors,
             },
-            next_step=f"Wait for the other run to end (its lock falls {LOCK_SECONDS} s after it dies), then run again.",
+            next_step=f"Wait for the other run to end (its lock expires {LOCK_SECONDS} s after it dies), then retry.",
         )
 
-    def _get_on(self, names: Sequence[str], wait: int, over: threading.Event) -> dict[str, Union[str, HaError, None]]:
-        return self._pool.on_each(names, functools.partial(self._get, wait, over), within=wait + 2 * self._within)
+    def _acquire_on(
+        self, names: Sequence[str], wait: int, expired: threading.Event
+    ) -> dict[str, Union[str, HaError, None]]:
+        return self._pool.on_each(
+            names, functools.partial(self._acquire, wait, expired), within=wait + 2 * self._within
+        )
 
-    def _get(self, wait: int, over: threading.Event, session: Session) -> str:
-        """The empty text when the lock was taken, otherwise who holds it."""
+    def _acquire(self, wait: int, expired: threading.Event, session: Session) -> str:
+        """Take the lock. Return an empty string on success, otherwise a description of the holder."""
         session.execute("SET SESSION wait_timeout = %s", (LOCK_SECONDS,), within=self._within)
         row = session.one("SELECT GET_LOCK(%s, %s) AS got", (self._name, wait), within=wait + self._within)
         if int(row.get("got") or 0) != 1:
@@ -119,12 +125,12 @@ class Locks:
             session.execute("SET SESSION wait_timeout = %s", (WAIT_TIMEOUT,), within=self._within)
             return holder
         with self._mutex:
-            if not over.is_set():
+            if not expired.is_set():
                 self._pool.pin(session.name)
                 self._held[session.name] = session
                 return ""
         self._drop(session)
-        return "free, but it could not be taken in time"
+        return "the lock was free, but acquiring it timed out"
 
     def _holder(self, session: Session) -> str:
         row = session.one(
@@ -136,10 +142,10 @@ class Locks:
             within=self._within,
         )
         if not row:
-            return "released meanwhile"
+            return "released in the meantime"
         return f"{row['program'] or 'unknown program'} as {row['user']} from {row['host']} (thread {row['thread']})"
 
-    # --- keeping -----------------------------------------------------------------------------------------------------
+    # --- keep-alive --------------------------------------------------------------------------------------------------
     def _keep_alive(self) -> None:
         if self._thread is None:
             self._end = threading.Event()
@@ -151,61 +157,64 @@ class Locks:
             self.keep()
 
     def keep(self) -> None:
-        """One round of keeping alive. What is busy, or late, is not known to be lost."""
+        """Run one keep-alive round. A busy or slow connection does not count as a lost lock."""
         with self._mutex:
             held = {name: session for name, session in self._held.items() if name not in self._lost}
 
-        def look(session: Session) -> Optional[bool]:
-            # Patient: giving up would close the connection, and the lock of a server that was only slow would be gone.
-            rows = session.when_idle(*self._mine, within=LOCK_SECONDS)
+        def is_held(session: Session) -> Optional[bool]:
+            # Use a long timeout: a timeout closes the connection, which would lose the lock on a server that is only
+            # slow.
+            rows = session.when_idle(*self._ownership_query, within=LOCK_SECONDS)
             return None if rows is None else bool(rows and rows[0].get("mine"))
 
-        outcome = in_parallel({n: functools.partial(look, s) for n, s in held.items()}, within=KEEP_EVERY)
+        outcome = in_parallel({n: functools.partial(is_held, s) for n, s in held.items()}, within=KEEP_EVERY)
         for name, session in held.items():
             seen = outcome[name]
             if isinstance(seen, HaError):
-                self._lose(name, session, seen.message)
+                self._mark_lost(name, session, seen.message)
             elif seen is False:
-                self._lose(name, session, "its connection does not hold it any more")
+                self._mark_lost(name, session, "the connection no longer holds the lock")
 
     @property
-    def _mine(self) -> tuple[str, tuple[str]]:
+    def _ownership_query(self) -> tuple[str, tuple[str]]:
         return "SELECT IS_USED_LOCK(%s) = CONNECTION_ID() AS mine", (self._name,)
 
-    def _lose(self, name: str, session: Session, why: str) -> None:
+    def _mark_lost(self, name: str, session: Session, why: str) -> None:
         with self._mutex:
             if self._held.get(name) is session:
                 self._lost.setdefault(name, why)
 
     def check(self) -> None:
-        """Ask every member now whether this run still holds its lock. What cannot be seen in time counts as lost.
+        """Verify on every member that this run still holds its lock. A check that times out counts as a lost lock.
 
-        :raises HaError: ``lock_lost``; it stays so.
+        :raises HaError: ``lock_lost``, now and on every later call.
         """
         with self._mutex:
             held = {name: session for name, session in self._held.items() if name not in self._lost}
 
-        def look(session: Session) -> bool:
-            return bool(session.one(*self._mine, within=self._within).get("mine"))
+        def is_held(session: Session) -> bool:
+            return bool(session.one(*self._ownership_query, within=self._within).get("mine"))
 
-        outcome = in_parallel({n: functools.partial(look, s) for n, s in held.items()}, within=self._within)
+        outcome = in_parallel({n: functools.partial(is_held, s) for n, s in held.items()}, within=self._within)
         for name, session in held.items():
             seen = outcome[name]
             if seen is not True:
-                self._lose(name, session, seen.message if isinstance(seen, HaError) else "not seen in time")
+                self._mark_lost(
+                    name, session, seen.message if isinstance(seen, HaError) else "the lock check timed out"
+                )
         with self._mutex:
             lost = dict(self._lost)
         if lost:
             raise HaError(
                 "lock_lost",
-                f"the cluster's lock is gone: {_listed(lost)}",
+                f"the cluster lock was lost: {_format_by_member(lost)}",
                 evidence={"lock": self._name, "members": sorted(lost), "why": lost},
-                next_step="Run again: what was begun is taken up, unless another run has acted meanwhile.",
+                next_step="Run again. The interrupted work is resumed, unless another run has acted in the meantime.",
             )
 
-    # --- letting go --------------------------------------------------------------------------------------------------
+    # --- releasing ---------------------------------------------------------------------------------------------------
     def forgo(self, name: str) -> None:
-        """Give up the lock on a member whose server is about to restart. ``take`` it again when it is back."""
+        """Drop the lock on a member that is about to restart. Call ``take`` again after the restart."""
         with self._mutex:
             session = self._held.pop(name, None)
             self._lost.pop(name, None)
@@ -214,14 +223,14 @@ class Locks:
             session.close()
 
     def release(self) -> None:
-        """Let every lock go. The connections stay open, and may be replaced again."""
+        """Release all locks. The connections stay open and are unpinned."""
         self._end.set()
         if self._thread is not None:
             self._thread.join(KEEP_EVERY + 1)
             self._thread = None
-        self._let_go(self.held)
+        self._release_on(self.held)
 
-    def _let_go(self, names: Sequence[str]) -> None:
+    def _release_on(self, names: Sequence[str]) -> None:
         with self._mutex:
             sessions = {name: self._held.pop(name) for name in names}
             for name in names:
@@ -235,7 +244,7 @@ class Locks:
             self._pool.unpin(name)
 
     def _drop(self, session: Session) -> bool:
-        """Release the lock. A connection that does not answer is closed: its lock goes with it."""
+        """Release the lock. Close the connection if it does not respond, which also releases the lock."""
         try:
             session.execute("DO RELEASE_LOCK(%s)", (self._name,), within=self._within)
             session.execute("SET SESSION wait_timeout = %s", (WAIT_TIMEOUT,), within=self._within)
@@ -244,5 +253,5 @@ class Locks:
         return True
 
 
-def _listed(why: Mapping[str, str]) -> str:
+def _format_by_member(why: Mapping[str, str]) -> str:
     return "; ".join(f"{name}: {text}" for name, text in sorted(why.items()))

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What a new option file would do to the server on this host, and ``mysqld --validate-config`` does not see.
+"""Pre-check of a new option file for problems that ``mysqld --validate-config`` does not detect.
 
-``python3 -m ...obstacles`` prints a JSON list of sentences, and changes nothing. A server that is told another place
-starts without its data or its logs, and says nothing; with some values it does not start at all.
+``python3 -m ...config_precheck`` prints a JSON list of messages and changes nothing. With a changed path, mysqld starts
+without its data or logs and reports no error. With some values it does not start at all.
 
-``look`` asks the host, ``obstacles`` decides by its answers alone.
+``inspect_host`` collects the facts, and ``describe_problems`` builds the messages from those facts alone.
 """
 
 from __future__ import annotations
@@ -30,32 +30,32 @@ DATADIR = "/var/lib/mysql"
 
 _SECTIONS = ("server", *SECTIONS)
 _NO_DATA = re.compile(r"(mysql|sys|performance_schema|lost\+found|[#.].*)$")
-# The data dictionary notes it among its own properties, which lie in the first megabytes of its file.
-_MADE_WITH = re.compile(rb"LCTN=([012]);")
+# The data dictionary stores lower_case_table_names in its properties, in the first megabytes of its file.
+_LOWER_CASE_PROPERTY = re.compile(rb"LCTN=([012]);")
 _DICTIONARY_HEAD = 32 * 2**20
 _FLAGS_AT = 54
-"""In the first page of a tablespace: four bytes, of which the bits 6 to 9 say how large its pages are."""
-_USUAL_PAGE = "16384"
-_WRITTEN = ("log_error", "pid_file")
-_FOUND_IN = {
+"""Offset of the four-byte flags in a tablespace's first page. Bits 6 to 9 encode the page size."""
+_DEFAULT_PAGE_SIZE = "16384"
+_OUTPUT_FILE_OPTIONS = ("log_error", "pid_file")
+_INNODB_DIRECTORY_MARKERS = {
     "innodb_log_group_home_dir": ("#innodb_redo", "ib_logfile0"),
     "innodb_undo_directory": ("undo_001",),
 }
-"""Options that name a directory of InnoDB's, and what shows that its files are there."""
+"""Options that name an InnoDB directory, and the files that show that the directory is in use."""
 _WITHIN = 30.0
 
 
 @dataclasses.dataclass(frozen=True)
 class Change:
-    """What the server has, and what it would be told."""
+    """The current and the proposed value of a setting."""
 
-    has: str
-    told: str
+    current: str
+    proposed: str
 
 
 @dataclasses.dataclass(frozen=True)
 class Found:
-    """Each is empty where nothing is in the way."""
+    """The problems that the pre-check found. A field is empty if its check passed."""
 
     unread: str = ""
     data: Optional[Change] = None
@@ -70,7 +70,7 @@ class Found:
 
 
 def obstacles(found: Found) -> Iterator[str]:
-    """Each with its remedy."""
+    """Yield a message for each problem, with its fix."""
     if found.unread:
         yield (
             f"No option file includes {found.unread}, so mysqld would start without this collection's settings. Add the"
@@ -83,67 +83,70 @@ def obstacles(found: Found) -> Iterator[str]:
     ):
         if change:
             yield (
-                f"Its {what} are at {change.has}; told {change.told}, it would start without them. Set {variable} to"
-                f" {change.has} for this host, or stop mysqld and move them first."
+                f"The server's {what} are at {change.current}, but would be configured as {change.proposed}, so"
+                f" mysqld would start without them. Set {variable} to {change.current} for this host, or stop"
+                " mysqld and move them first."
             )
     if found.socket:
         yield (
-            f"It listens at {found.socket.has}, not at {found.socket.told}. Set server_socket to {found.socket.has} for"
-            " this host, or stop mysqld first."
+            f"mysqld listens on {found.socket.current}, not on {found.socket.proposed}. Set server_socket to"
+            f" {found.socket.current} for this host, or stop mysqld first."
         )
     for change, option in ((found.table_names, "lower_case_table_names"), (found.page_size, "innodb_page_size")):
         if change:
             yield (
-                f"Its data directory was made with {option}={change.has}, and mysqld does not start on it with"
-                f" {change.told} (server_settings). Where it holds nothing of yours, as when a package has just made"
-                " it: stop mysqld and empty it."
+                f"The data directory was initialized with {option}={change.current}, and mysqld cannot start on it with"
+                f" {change.proposed} (server_settings). If it contains none of your data, for example right after"
+                " package installation, stop mysqld and empty it."
             )
     for option, change in found.not_moved.items():
         yield (
-            f"Its files of {option} are in {change.has}, not in {change.told} (server_settings): it would not start, or"
-            " without them. Stop mysqld and move them first."
+            f"The files for {option} are in {change.current}, not in {change.proposed} (server_settings): mysqld"
+            " would fail to start, or start without them. Stop mysqld and move them first."
         )
     for option, path in found.unwritable.items():
-        yield f"The user mysql cannot write {path} ({option} in server_settings): it would not start."
+        yield f"The user mysql cannot write {path} ({option} in server_settings): mysqld would not start."
     if found.unknown_zone:
         yield (
-            f"It does not know the time zone {found.unknown_zone} (default_time_zone in server_settings), and would not"
-            " start. Give an offset, such as '+01:00', until its time zone tables are loaded (mysql_tzinfo_to_sql)."
+            f"mysqld does not know the time zone {found.unknown_zone} (default_time_zone in server_settings), and would"
+            " not start. Use an offset, such as '+01:00', until the time zone tables are loaded (mysql_tzinfo_to_sql)."
         )
 
 
 def look(config: str, draft: str, first_files: Sequence[str], *, included: bool) -> Found:
-    """The option files as they are, against what they are with ``draft`` in the place of ``config``.
+    """Compare the current options with those that result when ``draft`` replaces ``config``.
 
-    :param included: ``config`` is going to be read, whatever the files say now.
+    :param included: assume that ``config`` will be read, even if no option file includes it yet.
     """
     real, text = os.path.realpath(config), read(draft)
     before = [piece for path in first_files for piece in pieces(path, {})]
     after = [piece for path in first_files for piece in pieces(path, {real: text})]
     is_read = real in dict(after)
-    has, ours = _options(before), parse_option_file(text)
-    told = _options(after if is_read else [*after, (real, text)])
-    changed = {name: value for name, value in ours.items() if has.get(name) != value}
+    current, ours = _options(before), parse_option_file(text)
+    proposed = _options(after if is_read else [*after, (real, text)])
+    changed = {name: value for name, value in ours.items() if current.get(name) != value}
 
-    datadir = has.get("datadir", DATADIR)
+    datadir = current.get("datadir", DATADIR)
     holds_data, moves = _holds_data(datadir), not _same(datadir, ours["datadir"])
     stays = holds_data and not moves
-    listens = has.get("socket", ours["socket"])
-    made_with, names = _made_with(ours["datadir"]), told.get("lower_case_table_names", "0")
-    pages, told_pages = _page_size(ours["datadir"]), _in_bytes(told.get("innodb_page_size", _USUAL_PAGE))
+    listens = current.get("socket", ours["socket"])
+    made_with, names = _initial_lower_case_table_names(ours["datadir"]), proposed.get("lower_case_table_names", "0")
+    pages, proposed_pages = _page_size(ours["datadir"]), _in_bytes(proposed.get("innodb_page_size", _DEFAULT_PAGE_SIZE))
     zone = changed.get("default_time_zone", "")
     return Found(
         unread="" if included or is_read else config,
         data=Change(datadir, ours["datadir"]) if holds_data and moves else None,
-        binary_log=_renamed(datadir, has.get("log_bin", "binlog"), "*-bin", ours["log_bin"]) if stays else None,
-        relay_log=_renamed(datadir, has.get("relay_log", ""), "*-relay-bin", ours["relay_log"]) if stays else None,
+        binary_log=_renamed(datadir, current.get("log_bin", "binlog"), "*-bin", ours["log_bin"]) if stays else None,
+        relay_log=_renamed(datadir, current.get("relay_log", ""), "*-relay-bin", ours["relay_log"]) if stays else None,
         socket=Change(listens, ours["socket"]) if not _same(listens, ours["socket"]) and _listens(listens) else None,
-        # 2 is 0 where the file system tells upper from lower case.
+        # On a case-sensitive file system, 2 behaves like 0.
         table_names=Change(made_with, names) if {made_with, names} == {"0", "1"} else None,
-        page_size=Change(pages, told_pages) if pages and pages != told_pages else None,
-        not_moved=dict(_not_moved(datadir, has, told)) if _initialized(datadir) and not moves else {},
-        unwritable={name: changed[name] for name in _WRITTEN if _unwritable(changed.get(name, ""), ours["datadir"])},
-        unknown_zone=zone if _unknown(zone, ours["datadir"], ours["socket"]) else "",
+        page_size=Change(pages, proposed_pages) if pages and pages != proposed_pages else None,
+        not_moved=dict(_not_moved(datadir, current, proposed)) if _initialized(datadir) and not moves else {},
+        unwritable={
+            name: changed[name] for name in _OUTPUT_FILE_OPTIONS if _unwritable(changed.get(name, ""), ours["datadir"])
+        },
+        unknown_zone=zone if _is_unknown_time_zone(zone, ours["datadir"], ours["socket"]) else "",
     )
 
 
@@ -160,23 +163,26 @@ def _initialized(datadir: str) -> bool:
 
 
 def _holds_data(datadir: str) -> bool:
-    """More than a package makes: a schema."""
+    """Return whether the data directory contains a user schema, beyond what the package creates."""
     return _initialized(datadir) and any(
         os.path.isdir(os.path.join(datadir, name)) and not _NO_DATA.match(name) for name in os.listdir(datadir)
     )
 
 
-def _renamed(datadir: str, has: str, unnamed: str, told: str) -> Optional[Change]:
-    """:param unnamed: what a log that has no name is called, after its host."""
+def _renamed(datadir: str, current: str, unnamed: str, proposed: str) -> Optional[Change]:
+    """Return the change if the new base name would orphan existing log files.
+
+    :param unnamed: glob for the default base name, which is derived from the host name.
+    """
     # mysqld drops an extension: mysql-bin.log means mysql-bin.000001.
-    has, told = os.path.splitext(has)[0], os.path.splitext(told)[0]
-    pattern = os.path.join(glob.escape(datadir), f"{glob.escape(has) or unnamed}.[0-9]*")
+    current, proposed = os.path.splitext(current)[0], os.path.splitext(proposed)[0]
+    pattern = os.path.join(glob.escape(datadir), f"{glob.escape(current) or unnamed}.[0-9]*")
     names = {os.path.splitext(path)[0] for path in glob.glob(pattern)}
-    if not has and "relay" not in unnamed:
+    if not current and "relay" not in unnamed:
         names = {name for name in names if not name.endswith("-relay-bin")}
-    if not names or any(_same(name, os.path.join(datadir, told)) for name in names):
+    if not names or any(_same(name, os.path.join(datadir, proposed)) for name in names):
         return None
-    return Change(has or os.path.basename(min(names)), told)
+    return Change(current or os.path.basename(min(names)), proposed)
 
 
 def _listens(path: str) -> bool:
@@ -185,20 +191,20 @@ def _listens(path: str) -> bool:
         return probe.connect_ex(path) == 0
 
 
-def _made_with(datadir: str) -> str:
-    """Empty where that cannot be told: there is no dictionary yet, or it is encrypted."""
+def _initial_lower_case_table_names(datadir: str) -> str:
+    """Return the data directory's lower_case_table_names; empty if the data dictionary is missing or encrypted."""
     with contextlib.suppress(OSError), open(os.path.join(datadir, "mysql.ibd"), "rb") as file:
-        found = _MADE_WITH.search(file.read(_DICTIONARY_HEAD))
+        found = _LOWER_CASE_PROPERTY.search(file.read(_DICTIONARY_HEAD))
         return found[1].decode() if found else ""
     return ""
 
 
 def _page_size(datadir: str) -> str:
-    """In bytes. Empty where there is no dictionary yet."""
+    """Return the InnoDB page size in bytes; empty if there is no data dictionary yet."""
     with contextlib.suppress(FileNotFoundError), open(os.path.join(datadir, "mysql.ibd"), "rb") as file:
         file.seek(_FLAGS_AT)
         shift = int.from_bytes(file.read(4), "big") >> 6 & 15
-        return str(512 << shift) if shift else _USUAL_PAGE
+        return str(512 << shift) if shift else _DEFAULT_PAGE_SIZE
     return ""
 
 
@@ -207,25 +213,25 @@ def _in_bytes(size: str) -> str:
     return str(int(kilobytes[1]) << 10) if kilobytes else size
 
 
-def _not_moved(datadir: str, has: Mapping[str, str], told: Mapping[str, str]) -> Iterator[tuple[str, Change]]:
-    system = re.split("[:;]", told.get("innodb_data_file_path", "ibdata1"))[0]
-    for option, signs in {"innodb_data_home_dir": (system,), **_FOUND_IN}.items():
-        was, then = (os.path.normpath(os.path.join(datadir, each.get(option, ""))) for each in (has, told))
-        there = [any(os.path.exists(os.path.join(place, sign)) for sign in signs) for place in (was, then)]
+def _not_moved(datadir: str, current: Mapping[str, str], proposed: Mapping[str, str]) -> Iterator[tuple[str, Change]]:
+    system = re.split("[:;]", proposed.get("innodb_data_file_path", "ibdata1"))[0]
+    for option, markers in {"innodb_data_home_dir": (system,), **_INNODB_DIRECTORY_MARKERS}.items():
+        was, then = (os.path.normpath(os.path.join(datadir, each.get(option, ""))) for each in (current, proposed))
+        there = [any(os.path.exists(os.path.join(place, marker)) for marker in markers) for place in (was, then)]
         if there == [True, False]:
             yield option, Change(was, then)
 
 
 def _unwritable(path: str, datadir: str) -> bool:
-    # The unit makes /run/mysqld when it starts.
+    # The systemd unit creates /run/mysqld at start.
     if not os.path.isabs(path) or any(_same(os.path.dirname(path), made) for made in (datadir, "/run/mysqld")):
         return False
     command = ["runuser", "-u", "mysql", "--", "test", "-w", path if os.path.exists(path) else os.path.dirname(path)]
     return subprocess.run(command, cwd="/", capture_output=True, check=False, timeout=_WITHIN).returncode != 0
 
 
-def _unknown(zone: str, datadir: str, unix_socket: str) -> bool:
-    """A new server knows no zone by its name. Of one that does not answer it cannot be told."""
+def _is_unknown_time_zone(zone: str, datadir: str, unix_socket: str) -> bool:
+    """Return whether mysqld would reject the zone. A new server knows no named zones; an unreachable one passes."""
     if zone.upper() in ("", "SYSTEM") or zone[0] in "+-":
         return False
     if not _initialized(datadir):
@@ -238,12 +244,12 @@ def _unknown(zone: str, datadir: str, unix_socket: str) -> bool:
 
 
 def main(arguments: Optional[Sequence[str]] = None) -> int:
-    parser = argparse.ArgumentParser(description="What a new option file would do to the server on this host.")
+    parser = argparse.ArgumentParser(description="Check a new option file against the MySQL server on this host.")
     parser.add_argument("--config", required=True)
     parser.add_argument("--draft", required=True)
-    parser.add_argument("--included", action="store_true", help="the file is going to be read in any case")
-    given = parser.parse_args(arguments)
-    found = look(given.config, given.draft, FIRST_FILES, included=given.included)
+    parser.add_argument("--included", action="store_true", help="assume that an option file includes the file")
+    args = parser.parse_args(arguments)
+    found = look(args.config, args.draft, FIRST_FILES, included=args.included)
     sys.stdout.write(json.dumps(list(obstacles(found))) + "\n")
     return 0
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""MySQL's option files, read as its own programs read them: comments, quotes, escapes, and what they include."""
+"""Parser for MySQL option files that handles comments, quotes, escapes and includes as MySQL's programs do."""
 
 from __future__ import annotations
 
@@ -9,16 +9,16 @@ import re
 from typing import Container, Iterator, Mapping
 
 SECTIONS = ("mysqld", "mysqld_lossless")
-"""The second one is read by a server that its unit starts (roles/server/templates/lossless.conf.j2)."""
+"""The second section is read by a server started by its systemd unit (roles/server/templates/lossless.conf.j2)."""
 
-_DEEPEST = 10
+_MAX_INCLUDE_DEPTH = 10
 _BEFORE_COMMENT = re.compile(r"""(?:"(?:\\.|[^"])*"?|'(?:\\.|[^'])*'?|[^#])*""")
 _INCLUDE = re.compile(r"\s*!\s*include(dir)?\s+(.*\S)")
 _ESCAPED = {"n": "\n", "t": "\t", "r": "\r", "b": "\b", "s": " ", '"': '"', "'": "'", "\\": "\\"}
 
 
 def parse_option_file(text: str, sections: Container[str] = SECTIONS) -> dict[str, str]:
-    """The options of these sections, names with underscores and without ``loose_``; the last one counts."""
+    """Return the options of these sections, named with underscores and without ``loose_``. The last value wins."""
     options: dict[str, str] = {}
     section = ""
     for line in text.split("\n"):
@@ -29,26 +29,26 @@ def parse_option_file(text: str, sections: Container[str] = SECTIONS) -> dict[st
             section = line[1:].partition("]")[0].strip().lower()
         elif section in sections:
             name, _equals, value = _BEFORE_COMMENT.findall(line)[0].partition("=")
-            options[name.strip().replace("-", "_").lower().removeprefix("loose_")] = _meant(value.strip())
+            options[name.strip().replace("-", "_").lower().removeprefix("loose_")] = _unquote(value.strip())
     return options
 
 
-def _meant(value: str) -> str:
+def _unquote(value: str) -> str:
     if len(value) > 1 and value[0] in "'\"" and value[-1] == value[0]:
         value = value[1:-1]
     return re.sub(r"\\(.)", lambda found: _ESCAPED.get(found[1], found[0]), value)
 
 
-def pieces(path: str, instead: Mapping[str, str], depth: int = 0) -> Iterator[tuple[str, str]]:
-    """The text of a file and of all that it includes, in the order in which it counts, each piece with its real path.
+def pieces(path: str, overrides: Mapping[str, str], depth: int = 0) -> Iterator[tuple[str, str]]:
+    """Yield the text of a file and of its includes in reading order, as pairs of real path and text.
 
-    A piece begins with its section. What cannot be read is left out.
+    Each piece starts with its section header. Unreadable files are skipped.
 
-    :param instead: by real path, the text that a file is going to have; it need not be there yet.
+    :param overrides: replacement text by real path; the file need not exist yet.
     """
     real = os.path.realpath(path)
     try:
-        text = instead[real] if real in instead else read(path)
+        text = overrides[real] if real in overrides else read(path)
     except OSError:
         return
     section, piece = "[]", ["[]"]
@@ -58,18 +58,18 @@ def pieces(path: str, instead: Mapping[str, str], depth: int = 0) -> Iterator[tu
             section = line
         if not included:
             piece.append(line)
-        elif depth < _DEEPEST:
+        elif depth < _MAX_INCLUDE_DEPTH:
             yield real, "\n".join(piece)
             piece = [section]
-            for other in _within(included[2], instead) if included[1] else [included[2]]:
-                yield from pieces(other, instead, depth + 1)
+            for other in _files_in(included[2], overrides) if included[1] else [included[2]]:
+                yield from pieces(other, overrides, depth + 1)
     yield real, "\n".join(piece)
 
 
-def _within(directory: str, coming: Mapping[str, str]) -> list[str]:
+def _files_in(directory: str, overrides: Mapping[str, str]) -> list[str]:
     directory = os.path.realpath(directory)
-    there = glob.glob(os.path.join(glob.escape(directory), "*.cnf"))
-    return sorted({*there, *(path for path in coming if os.path.dirname(path) == directory)})
+    existing = glob.glob(os.path.join(glob.escape(directory), "*.cnf"))
+    return sorted({*existing, *(path for path in overrides if os.path.dirname(path) == directory)})
 
 
 def read(path: str) -> str:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Connections to the members of one cluster, and work on all of them at once."""
+"""Connection pool for the members of one cluster, and parallel execution on them."""
 
 from __future__ import annotations
 
@@ -18,16 +18,16 @@ Result = TypeVar("Result")
 
 
 def in_parallel(work: Mapping[str, Callable[[], Result]], *, within: float) -> dict[str, Result | HaError | None]:
-    """Run one function for each name, in threads of their own.
+    """Run one function for each name, each in its own thread.
 
-    :returns: for each name its result, the ``HaError`` it raised, or ``None`` when it had not ended by the deadline.
-        Any other exception is a defect and is raised here.
+    :returns: for each name its result, the ``HaError`` that it raised, or ``None`` if it missed the deadline. Any other
+        exception is a bug and is re-raised.
     """
     futures: dict[str, concurrent.futures.Future[Result]] = {}
     for name, function in work.items():
         future: concurrent.futures.Future[Result] = concurrent.futures.Future()
-        # Daemon threads, not an executor: leaving must not wait for a thread that is stuck in a dead connection.
-        threading.Thread(target=_settle, args=(future, function), name=f"member-{name}", daemon=True).start()
+        # Daemon threads, not an executor: process exit must not wait for a thread stuck on a dead connection.
+        threading.Thread(target=_run_into_future, args=(future, function), name=f"member-{name}", daemon=True).start()
         futures[name] = future
     concurrent.futures.wait(futures.values(), timeout=within)
     outcome: dict[str, Result | HaError | None] = {}
@@ -45,19 +45,18 @@ def in_parallel(work: Mapping[str, Callable[[], Result]], *, within: float) -> d
     return outcome
 
 
-def _settle(future: concurrent.futures.Future[Any], function: Callable[[], Any]) -> None:
+def _run_into_future(future: concurrent.futures.Future[Any], function: Callable[[], Any]) -> None:
     try:
         future.set_result(function())
-    except BaseException as error:  # noqa: BLE001 - handed on to whoever asks the future
+    except BaseException as error:  # noqa: BLE001 - passed to the caller through the future
         future.set_exception(error)
 
 
 class Pool:
     """The members of one cluster and the open connections to them.
 
-    A connection is opened when it is first needed and kept. It is replaced after it broke, unless it is pinned: one
-    that holds a lock is never replaced, not by a look at that member either, or what follows would run without the
-    lock.
+    A connection is opened on first use and kept. A broken connection is replaced unless it is pinned. A connection that
+    holds a lock is never replaced, not even for a status read, because later statements would run without the lock.
     """
 
     def __init__(
@@ -70,7 +69,7 @@ class Pool:
         program: str = PROGRAM,
         logins: Optional[Mapping[str, Login]] = None,
     ) -> None:
-        """:param logins: of members that are reached in another way than the others, by name."""
+        """:param logins: logins by member name, for members that do not use ``login``."""
         self.members = tuple(members)
         self.login = login
         self._logins = dict(logins or {})
@@ -88,11 +87,11 @@ class Pool:
             "unknown_member",
             f"there is no member {name!r}",
             evidence={"members": [m.name for m in self.members]},
-            next_step="Name one of the members.",
+            next_step="Use a name from the list of members.",
         )
 
     def add(self, members: Iterable[Member]) -> bool:
-        """Ask these from now on, too, but for those whose address is known. Whether there was one to add."""
+        """Add the members whose address is not in the pool yet, and return whether any was added."""
         known = {(m.host, m.port) for m in self.members}
         names = {m.name for m in self.members}
         fresh = [
@@ -104,10 +103,10 @@ class Pool:
         return bool(fresh)
 
     def session(self, name: str) -> Session:
-        """The connection to a member.
+        """Return the connection to a member, opening it if necessary.
 
-        :raises ConnectFailed: when there is none and none can be opened.
-        :raises StatementFailed: ``lock_lost`` when it broke and is pinned.
+        :raises ConnectFailed: if no connection can be opened.
+        :raises StatementFailed: ``lock_lost`` if a pinned connection is broken.
         """
         current = self._sessions.get(name)
         if current is not None and current.usable:
@@ -115,9 +114,9 @@ class Pool:
         if name in self._pinned:
             raise StatementFailed(
                 "lock_lost",
-                f"{name}: the connection that held the lock is gone",
+                f"{name}: the connection that held the cluster lock was lost",
                 evidence={"member": name},
-                next_step="Run again: another run may have acted meanwhile.",
+                next_step="Run again: another run may have acted in the meantime.",
             )
         member = self.member(name)
         opened = Session.connect(
@@ -133,17 +132,17 @@ class Pool:
         return opened
 
     def pin(self, name: str) -> None:
-        """The connection holds a lock now."""
+        """Mark the connection as holding a lock, so that it is never replaced."""
         self._pinned.add(name)
 
     def unpin(self, name: str) -> None:
-        """The lock was let go, or given up."""
+        """Allow the connection to be replaced again, after its lock was released or dropped."""
         self._pinned.discard(name)
 
     def on_each(
         self, names: Sequence[str], work: Callable[[Session], Result], *, within: float
     ) -> dict[str, Result | HaError | None]:
-        """Run ``work`` with each named member's connection, in parallel. Results as ``in_parallel``."""
+        """Run ``work`` on each named member's connection in parallel. Return results like ``in_parallel``."""
 
         def run(name: str) -> Result:
             return work(self.session(name))
@@ -157,7 +156,7 @@ class Pool:
 
 
 def no_answer(name: str, error: ConnectFailed | StatementFailed, asked_at: float) -> NoAnswer:
-    """What a failed attempt says about a member."""
+    """Convert a connection or statement error into a member's ``NoAnswer``."""
     if isinstance(error, ConnectFailed):
         kind = error.kind
     else:

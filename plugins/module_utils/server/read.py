@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Reading one server's state: six statements on one connection, none of which changes anything.
+"""Reading one server's state, with six read-only statements on one connection.
 
-What MySQL says of its binary log in one place only takes a seventh: ``read_log``.
+The binlog name and filters need a seventh statement: see ``read_log``.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ IN_QUORUM = (
     " AND 2 * SUM(MEMBER_STATE IN ('ONLINE', 'RECOVERING')) > COUNT(*)"
     " FROM performance_schema.replication_group_members"
 )
-"""1 where the server is online in a replication group, and reaches its majority."""
+"""SQL that returns 1 if the server is ONLINE in a replication group and has quorum."""
 
 _VARIABLES = (
     "SELECT LOWER(VARIABLE_NAME) AS name, VARIABLE_VALUE AS value FROM performance_schema.global_variables"
@@ -41,7 +41,7 @@ _VARIABLES = (
     " UNION ALL SELECT LOWER(VARIABLE_NAME), VARIABLE_VALUE FROM performance_schema.global_status"
     " WHERE VARIABLE_NAME LIKE 'Rpl\\_semi\\_sync\\_%%' OR VARIABLE_NAME IN ('Uptime', 'Innodb_redo_log_enabled')"
     " UNION ALL SELECT '@clock', UNIX_TIMESTAMP(NOW(6))"
-    # global_variables cuts them after 1024 characters: some 25 servers, or gaps.
+    # global_variables truncates values at 1024 characters, which about 25 server UUIDs, or gaps, exceed.
     " UNION ALL SELECT 'gtid_executed', @@GLOBAL.gtid_executed"
     " UNION ALL SELECT 'gtid_purged', @@GLOBAL.gtid_purged"
     " UNION ALL SELECT CONCAT('@persisted.', LOWER(VARIABLE_NAME)), VARIABLE_VALUE"
@@ -50,7 +50,7 @@ _VARIABLES = (
     " FROM performance_schema.replication_applier_filters"
     f" UNION ALL SELECT CONCAT('{settings.FILTER}global.', LOWER(FILTER_NAME)), FILTER_RULE"
     " FROM performance_schema.replication_applier_global_filters"
-    # SHOW REPLICA STATUS leaves this channel out.
+    # SHOW REPLICA STATUS omits this channel.
     f" UNION ALL SELECT '@group', ({IN_QUORUM}) FROM performance_schema.replication_applier_configuration"
     " WHERE CHANNEL_NAME = 'group_replication_applier'"
 )
@@ -63,13 +63,13 @@ _CONNECTION = """SELECT SERVICE_STATE AS state, RECEIVED_TRANSACTION_SET AS retr
     JOIN performance_schema.replication_connection_configuration c USING (CHANNEL_NAME)
     WHERE CHANNEL_NAME = ''"""
 
-_NO_SUCH_THING = frozenset({1049, 1146})
+_MISSING_TABLE_ERRORS = frozenset({1049, 1146})
 
 
 def read_state(session: Session, *, within: float) -> ServerState:
-    """Everything the deciders need to know about one server.
+    """Read everything that the planners need to know about one server.
 
-    :param within: seconds for all statements together.
+    :param within: timeout in seconds for all statements together.
     :raises StatementFailed: see ``Session.query``.
     """
     started = time.monotonic()
@@ -82,7 +82,7 @@ def read_state(session: Session, *, within: float) -> ServerState:
     session.dialect = dialect.probe(session.version, values)
     channels = session.query("SHOW REPLICA STATUS", within=deadline.left)
     connection = session.one(_CONNECTION, within=deadline.left) if channels else {}
-    term, heartbeats = _own_rows(session, deadline)
+    term, heartbeats = _read_cluster_rows(session, deadline)
     status = next((row for row in channels if row.get("Channel_Name", "") == ""), None)
     return ServerState(
         name=session.name,
@@ -103,8 +103,8 @@ def read_state(session: Session, *, within: float) -> ServerState:
         semi_sync=_semi_sync(values, session.dialect),
         term=term,
         heartbeats=heartbeats,
-        # Only a server that follows another one is told anything.
-        words=spoken_heartbeat.hear(session, within=deadline.left) if status else (),
+        # Only replicas receive out-of-band heartbeats.
+        out_of_band_heartbeats=spoken_heartbeat.hear(session, within=deadline.left) if status else (),
         settings={name: value for name, value in values.items() if name not in (*_IDENTITY, *_GTIDS)},
         asked_at=started,
         answered_at=time.monotonic(),
@@ -112,11 +112,11 @@ def read_state(session: Session, *, within: float) -> ServerState:
 
 
 def read_log(session: Session, *, within: float) -> tuple[str, Mapping[str, str]]:
-    """The name of the binary log that is being written, and its filters as ``settings.FILTER`` names them.
+    """Return the name of the current binlog and the binlog filters, keyed as described at ``settings.FILTER``.
 
-    Filters stand in the configuration file, and a restart ends the connection: once for each connection is enough.
+    Filters change only with a restart, which ends the connection, so one call per connection is enough.
 
-    :raises StatementFailed: also where a log is being closed that a commit still waits in: this waits for it, too.
+    :raises StatementFailed: also on a timeout while a binlog rotation waits for a commit, which blocks this statement.
     """
     names = session.dialect or dialect.probe(session.version, {})
     row = session.one(names.binary_log_status, within=within)
@@ -125,13 +125,13 @@ def read_log(session: Session, *, within: float) -> tuple[str, Mapping[str, str]
     return str(row.get("File") or ""), filters
 
 
-def _own_rows(session: Session, deadline: Deadline) -> tuple[Optional[TermRow], tuple[Heartbeat, ...]]:
-    """The rows of our own schema; a server that has none yet is no error."""
+def _read_cluster_rows(session: Session, deadline: Deadline) -> tuple[Optional[TermRow], tuple[Heartbeat, ...]]:
+    """Read the membership record and the heartbeat rows. A missing schema is not an error."""
     try:
         term = session.one(schema.SELECT_TERM, within=deadline.left)
         beats = session.query(schema.SELECT_HEARTBEATS, within=deadline.left)
     except StatementFailed as error:
-        if error.errno in _NO_SUCH_THING:
+        if error.errno in _MISSING_TABLE_ERRORS:
             return None, ()
         raise
     return (

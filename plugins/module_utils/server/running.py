@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Asking ``PROCESSLIST`` and ``INNODB_TRX`` of ``information_schema``, whatever the clients are saying.
+"""Queries of ``information_schema.PROCESSLIST`` and ``INNODB_TRX``, with a fallback for unconvertible statement text.
 
-Both have the text of each running statement in a column of utf8mb3. While one holds an emoji or a binary value, MySQL
-9.7 fails every query of these tables, whichever columns it asks for. A commit that waits keeps that up for as long.
+Both tables hold the text of each running statement in a utf8mb3 column. While a statement contains an emoji or a binary
+value, MySQL 9.7 fails every query of these tables, whichever columns it selects. A commit that waits for its
+acknowledgement prolongs this for the whole wait.
 """
 
 from __future__ import annotations
@@ -15,12 +16,12 @@ from .session import Row, Session, StatementFailed
 CANNOT_CONVERT = 3854
 
 
-def query(session: Session, sql: str, instead: str, values: Sequence[Any] = (), *, within: float) -> list[Row]:
-    """:param instead: as much of the answer as ``performance_schema`` has."""
+def query(session: Session, sql: str, fallback: str, values: Sequence[Any] = (), *, within: float) -> list[Row]:
+    """Run ``sql``. On a conversion error run ``fallback``, its closest equivalent in ``performance_schema``."""
     deadline = Deadline(within)
     try:
         return session.query(sql, values, within=within)
     except StatementFailed as error:
         if error.errno != CANNOT_CONVERT:
             raise
-    return session.query(instead, values, within=deadline.left)
+    return session.query(fallback, values, within=deadline.left)

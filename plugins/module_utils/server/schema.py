@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The collection's own schema on the servers: its tables, and reading and writing their rows.
+"""The collection's schema ``lossless_ha``: its tables, and functions to read and write their rows.
 
-``term`` is append-only: the row with the highest revision is in force, the others are its history. ``heartbeat`` holds
-one row for each server that ever was primary. ``rejoin`` holds one row for each return of a deposed server in a term:
-what it had alone, where that is archived, and whether it was compared with the primary afterwards.
+``term`` holds the membership records and is append-only: the row with the highest revision is current, and the others
+are history. ``heartbeat`` has one row for each server that has ever been primary. ``rejoin`` has one row for each
+rejoin of an old primary in a term: its unacknowledged transactions, where they are archived, and whether the server was
+compared with the primary afterwards.
 """
 
 from __future__ import annotations
@@ -66,7 +67,7 @@ SELECT_TERM = f"""SELECT revision, term, primary_uuid, members, k, wait_point, a
 
 SELECT_OWN_TERM = f"""SELECT term FROM (SELECT term, primary_uuid FROM {SCHEMA}.term ORDER BY revision DESC LIMIT 1)
     AS in_force WHERE primary_uuid = @@GLOBAL.server_uuid"""
-"""The term in force, on its primary alone."""
+"""Select the current term; returns a row only on that term's primary."""
 
 SELECT_HEARTBEATS = f"""SELECT server_uuid, term, sequence, UNIX_TIMESTAMP(written_at) AS written_at, source_active,
     no_tx, wait_count, wait_point, timeout_ms, clients, wait_no_replica FROM {SCHEMA}.heartbeat"""
@@ -81,16 +82,16 @@ SEMI_SYNC_NOW = """SELECT @@GLOBAL.server_uuid, %s, 1, NOW(6),
     FROM performance_schema.global_status
     WHERE VARIABLE_NAME IN
         ('Rpl_semi_sync_source_status', 'Rpl_semi_sync_source_no_tx', 'Rpl_semi_sync_source_clients')"""
-"""The columns of ``heartbeat``, in order, as this server would write them now. Takes the term."""
+"""Select the columns of ``heartbeat``, in order, as this server would write them now. Its parameter is the term."""
 
 
 def in_words_of(session: Session, statement: str, *, within: float) -> str:
-    """A statement that holds ``SEMI_SYNC_NOW``, with the names that this server's plugins have."""
+    """Adapt a statement that contains ``SEMI_SYNC_NOW`` to the variable names of this server's semi-sync plugins."""
     own = names_of(session, within=within).semi_sync_variable(SEMI_SYNC_NOW)
     return statement.replace(SEMI_SYNC_NOW, own)
 
 
-# One statement reads the semi-sync state and commits it, so a row cannot testify to an older moment than its commit.
+# One statement reads the semi-sync state and commits it, so the row cannot report a state older than its commit.
 WRITE_HEARTBEAT = f"""INSERT INTO {SCHEMA}.heartbeat
     (server_uuid, term, sequence, written_at, source_active, no_tx, wait_count, wait_point, timeout_ms, clients,
         wait_no_replica)
@@ -119,7 +120,7 @@ def member_as_dict(member: Member) -> dict[str, Any]:
 
 
 def members_as_json(row: TermRow) -> str:
-    """The column ``members``."""
+    """Serialize the ``members`` column."""
     entries = [member_as_dict(m) for m in row.members]
     for entry in entries:
         if row.inherited and entry["server_uuid"] == row.primary_uuid:
@@ -128,7 +129,7 @@ def members_as_json(row: TermRow) -> str:
 
 
 def term_from_row(row: Mapping[str, Any]) -> TermRow:
-    """A row of ``SELECT_TERM``."""
+    """Parse a row of ``SELECT_TERM``."""
     entries = json.loads(row["members"])
     known = (*_MEMBER_FIELDS, *_OPTIONAL_MEMBER_FIELDS)
     members = tuple(Member(**{field: entry[field] for field in known if field in entry}) for entry in entries)
@@ -150,7 +151,7 @@ def term_from_row(row: Mapping[str, Any]) -> TermRow:
 
 
 def heartbeat_from_row(row: Mapping[str, Any]) -> Heartbeat:
-    """A row of ``SELECT_HEARTBEATS``."""
+    """Parse a row of ``SELECT_HEARTBEATS``."""
     return Heartbeat(
         server_uuid=row["server_uuid"],
         term=int(row["term"]),
@@ -167,16 +168,16 @@ def heartbeat_from_row(row: Mapping[str, Any]) -> Heartbeat:
 
 
 def create(session: Session, *, within: float) -> None:
-    """Create what is missing. On the primary only: it replicates from there."""
+    """Create the schema and any missing table. Call this on the primary only; the DDL replicates."""
     for statement in CREATE:
         session.execute(statement, within=within)
 
 
 def write_term(session: Session, row: TermRow, *, within: float) -> None:
-    """Append a revision, and in the same transaction the primary's first testimony under it.
+    """Append a membership record and, in the same transaction, the primary's first heartbeat for it.
 
-    Its commit waits for k acknowledgements like any other: that it returns proves progress. Two writers of one
-    revision collide on the primary key: the second is refused by the server.
+    The commit waits for k acknowledgements like any other, so its return proves that writes progress. If two writers
+    use the same revision, the primary key makes the server reject the second.
     """
     members = members_as_json(row)
     heartbeat = in_words_of(session, WRITE_HEARTBEAT, within=within)
@@ -208,7 +209,7 @@ def write_term(session: Session, row: TermRow, *, within: float) -> None:
 
 
 def write_heartbeat(session: Session, term: int, *, within: float) -> None:
-    """Commit this server's heartbeat row. Returns when k acknowledgers have it."""
+    """Commit this server's heartbeat row. The call returns when k semi-sync replicas have acknowledged it."""
     session.execute(in_words_of(session, WRITE_HEARTBEAT, within=within), (term,), within=within)
 
 
@@ -216,14 +217,14 @@ _WRITE_REJOIN = f"""INSERT INTO {SCHEMA}.rejoin (server_uuid, term, state, gtids
     VALUES (%s, %s, %s, %s, %s, %s) ON DUPLICATE KEY UPDATE state = VALUES(state), gtids = VALUES(gtids),
         archive = VALUES(archive), detail = VALUES(detail)"""
 
-_SELECT_RETURNS = f"SELECT server_uuid, state FROM {SCHEMA}.rejoin ORDER BY term"
+_SELECT_REJOIN_STATES = f"SELECT server_uuid, state FROM {SCHEMA}.rejoin ORDER BY term"
 NO_SUCH_THING = frozenset({1049, 1146})
 
 
 def read_returns(session: Session, *, within: float) -> dict[str, str]:
-    """How each server's last return ended, by server_uuid; nothing where the table is not there yet."""
+    """Return the state of each server's last rejoin by server_uuid; empty if the table does not exist yet."""
     try:
-        rows = session.query(_SELECT_RETURNS, within=within)
+        rows = session.query(_SELECT_REJOIN_STATES, within=within)
     except StatementFailed as error:
         if error.errno in NO_SUCH_THING:
             return {}
@@ -237,7 +238,7 @@ _SELECT_PROMOTIONS = SELECT_TERM.replace(
 
 
 def read_promotions(session: Session, *, within: float) -> tuple[TermRow, ...]:
-    """The rows that record what their primary inherited, oldest first; none where the table is not there yet."""
+    """Return the membership records with an inherited GTID set, oldest first; empty if the table does not exist."""
     try:
         rows = session.query(_SELECT_PROMOTIONS, within=within)
     except StatementFailed as error:
@@ -248,7 +249,7 @@ def read_promotions(session: Session, *, within: float) -> tuple[TermRow, ...]:
 
 
 def was_cloned(session: Session, server_uuid: str, donor: str, *, within: float) -> None:
-    """Whatever its return had come to: its data are a donor's now. On the primary."""
+    """Mark all rejoins of a server as verified, because its data now comes from a clone. Call this on the primary."""
     session.execute(
         f"UPDATE {SCHEMA}.rejoin SET state = %s, detail = %s WHERE server_uuid = %s AND state <> %s",
         (VERIFIED, f"cloned from {donor}", server_uuid, VERIFIED),
@@ -257,11 +258,11 @@ def was_cloned(session: Session, server_uuid: str, donor: str, *, within: float)
 
 
 def write_rejoin(session: Session, row: Rejoin, *, within: float) -> None:
-    """On the primary only: it replicates from there."""
+    """Insert or update a rejoin row. Call this on the primary only; the row replicates."""
     values = (row.server_uuid, row.term, row.state, row.gtids, row.archive[:1024], row.detail[:1024])
     session.execute(_WRITE_REJOIN, values, within=within)
 
 
 def revised(row: TermRow, **changes: Any) -> TermRow:
-    """The next revision of a term row."""
+    """Return the next revision of a membership record."""
     return dataclasses.replace(row, revision=row.revision + 1, written_at=0.0, **changes)

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""One connection to one MySQL server, every statement with a deadline.
+"""A connection to one MySQL server, with a deadline for every statement.
 
-The only file that imports PyMySQL. Values are always bound; identifiers go through ``identifier``. A statement that
-outlives its deadline closes the connection: its outcome is unknown, and nothing that follows may pretend otherwise.
+This is the only file that imports PyMySQL. Values are always bound, and identifiers are quoted with ``identifier``. A
+statement that exceeds its deadline closes the connection: its outcome is unknown, and no later statement may run as if
+it were known.
 """
 
 from __future__ import annotations
@@ -36,23 +37,24 @@ except ImportError:
 Row = dict[str, Any]
 
 PROGRAM = "lossless.mysql_ha"
-"""What the server shows as this connection's program name."""
+"""The ``program_name`` connection attribute that the server shows."""
 
 EXPIRED = frozenset({1820, 1862})
-"""The password was right and has expired. The server says 1862 at the login or, with ``disconnect_on_expired_password``
-off, 1820 to the first statement."""
+"""Errors for a correct but expired password: 1862 at login or, with ``disconnect_on_expired_password`` off, 1820 on the
+first statement.
+"""
 NO_PLUGIN = 1524
-"""The account authenticates in a way that the server has not loaded, as 8.4 does with ``mysql_native_password``."""
+"""Error for an authentication plugin that is not loaded, such as ``mysql_native_password`` on 8.4."""
 _LOGIN_ERRORS = frozenset({1044, 1045, 1130, 1131, 1698, 3118, 3159, 3955, NO_PLUGIN}) | EXPIRED
 _LOST = frozenset({2006, 2013, 2014, 2055})
 
 LOCAL_USER = "lossless_local"
-"""Lets the host's root in through the socket where the server's own root has a password (``local_account.py``)."""
+"""Socket account for the host's root user, used if MySQL's root has a password (``local_account.py``)."""
 
 
 @dataclasses.dataclass(frozen=True)
 class Login:
-    """How the collection logs in: one account and, with ``ca``, verified TLS (the server's name or address included).
+    """Login credentials. With ``ca``, TLS is used and the server certificate is verified, including the host name.
 
     ``password`` is a secret and hidden from ``repr``.
     """
@@ -67,12 +69,12 @@ class Login:
 
 @dataclasses.dataclass(frozen=True)
 class Exact:
-    """An answer with nothing made plain: what two servers say can be compared by it.
+    """A result set with unconverted values, suitable for comparing two servers.
 
-    :param columns: their names, in order. The same name may be there twice.
-    :param rows: int, Decimal, float, str, bytes, date, datetime, timedelta and None; a date that Python does not know
-        (``0000-00-00``) as text.
-    :param more: there were more rows than asked for; they were read and thrown away.
+    :param columns: the column names in order; names may repeat.
+    :param rows: int, Decimal, float, str, bytes, date, datetime, timedelta and None. A date that Python cannot
+        represent (``0000-00-00``) is a string.
+    :param more: there were more rows than requested; they were read and discarded.
     """
 
     columns: tuple[str, ...]
@@ -81,7 +83,7 @@ class Exact:
 
 
 class StatementFailed(HaError):
-    """The server answered a statement with an error. ``errno`` is MySQL's number, 0 when there was none."""
+    """A failed statement. ``errno`` is MySQL's error number, or 0 if there was none."""
 
     def __init__(self, code: str, message: str, *, errno: int = 0, **details: Any) -> None:
         super().__init__(code, message, **details)
@@ -89,7 +91,7 @@ class StatementFailed(HaError):
 
 
 class ConnectFailed(HaError):
-    """No usable connection. ``kind`` is one of the kinds of ``NoAnswer``."""
+    """A failed connection attempt. ``kind`` is one of the kinds of ``NoAnswer``."""
 
     def __init__(self, kind: str, message: str, *, errno: int = 0, **details: Any) -> None:
         super().__init__(f"connect_{kind}", message, **details)
@@ -102,8 +104,8 @@ def identifier(name: str) -> str:
     return "`" + name.replace("`", "``") + "`"
 
 
-def _plain(value: Any) -> Any:
-    """A column's value as something JSON knows: Decimal to int or text, times to text or seconds, bytes to text."""
+def _to_json_value(value: Any) -> Any:
+    """Convert a column value to a JSON type: Decimal to int or str, times to str or seconds, bytes to str."""
     if isinstance(value, decimal.Decimal):
         return int(value) if value == value.to_integral_value() else str(value)
     if isinstance(value, datetime.timedelta):
@@ -119,9 +121,9 @@ def _plain(value: Any) -> Any:
 
 
 def _kind_of(error: BaseException) -> str:
-    """What a failed connection attempt says, by its root cause."""
+    """Classify a failed connection attempt by its root cause."""
     if isinstance(error, (FileNotFoundError, PermissionError, IsADirectoryError)):
-        # PyMySQL wraps what the network says; bare, it is about a file: the CA, the certificate or the key.
+        # PyMySQL wraps network errors. An unwrapped error concerns a file: the CA, the certificate or the key.
         return TLS_FAILED
     seen: Optional[BaseException] = error
     chain = []
@@ -142,26 +144,26 @@ def _kind_of(error: BaseException) -> str:
         return LOGIN_FAILED
     if number == 2026:
         return TLS_FAILED
-    # A connection that is closed before the login is done: a server that goes down or comes up.
+    # A connection closed before the login completes indicates a server that is stopping or starting.
     broke = number in _LOST or any(isinstance(cause, ConnectionError) for cause in chain)
     return REFUSED if broke else FAILED
 
 
 def _dial(host: str, port: int, within: float) -> socket.socket:
-    """A TCP connection to a server that listens, never one to itself.
+    """Open a TCP connection, rejecting a self-connection.
 
-    Where nobody listens on a port of this host, and the kernel picks that very port as the caller's own (33062 lies
-    in the range it picks from), TCP connects the socket to itself. Kept, or closed as usual (TIME_WAIT), it would keep
-    mysqld from listening there for a minute: so it is reset at once, and nobody has answered.
+    If nothing listens on a local port and the kernel picks that same port as the source port (33062 is in the ephemeral
+    range), TCP connects the socket to itself. Whether kept open or closed normally (TIME_WAIT), that socket would stop
+    mysqld from binding the port for a minute. It is therefore reset at once and reported as a refused connection.
 
-    :raises pymysql.err.OperationalError: as PyMySQL itself raises it.
+    :raises pymysql.err.OperationalError: in the form that PyMySQL raises it.
     """
     try:
         dialled = socket.create_connection((host, port), within)
         if dialled.getsockname()[:2] == dialled.getpeername()[:2]:
             dialled.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
             dialled.close()
-            raise ConnectionRefusedError(errno.ECONNREFUSED, "nobody listens there")
+            raise ConnectionRefusedError(errno.ECONNREFUSED, "nothing is listening on that port")
     except OSError as error:
         failed = pymysql.err.OperationalError(2003, f"Can't connect to MySQL server on {host!r} ({error})")
         failed.original_exception = error  # type: ignore[attr-defined]
@@ -172,15 +174,15 @@ def _dial(host: str, port: int, within: float) -> socket.socket:
 
 
 class Session:
-    """A connection: ``Session.connect``, then ``query``/``execute``, then ``close``.
+    """A MySQL connection: call ``Session.connect``, then ``query`` or ``execute``, then ``close``.
 
-    Several threads may use it, one statement at a time: PyMySQL would mix up the answers of two. A statement waits for
-    its turn; ``when_idle`` does without it.
+    Several threads may share it. Statements are serialized, because PyMySQL would mix up concurrent responses. A
+    statement waits for the connection to be free; ``when_idle`` skips the statement instead.
     """
 
     def __init__(self, connection: Any, name: str, version: str) -> None:
         self._connection = connection
-        self._turn = threading.Lock()
+        self._statement_lock = threading.Lock()
         self.name = name
         self.version = version
         self.dialect: Optional[dialect.Dialect] = None
@@ -199,30 +201,30 @@ class Session:
         sock: Optional[socket.socket] = None,
         context: Optional[ssl.SSLContext] = None,
     ) -> Session:
-        """Open a connection and say what its statements rest on (``session_variables``).
+        """Open a connection and set the session variables that all statements rely on (``session_variables``).
 
-        :param within: seconds for connecting and logging in.
-        :param settings: session variables besides those, or instead of them, for example ``{"wait_timeout": 4}``.
-        :param program: how the connection names itself to whoever looks at the server.
-        :param sock: a socket that is connected to the server already; it is closed when this fails.
-        :param context: what TLS is spoken with, instead of one of the login's own; for whoever opens many connections.
-        :raises ConnectFailed: with ``kind``; a server that the collection does not serve is ``not_supported``.
+        :param within: timeout in seconds for connecting and logging in.
+        :param settings: additional or overriding session variables, for example ``{"wait_timeout": 4}``.
+        :param program: the ``program_name`` connection attribute.
+        :param sock: a socket that is already connected to the server; it is closed on failure.
+        :param context: a TLS context to use instead of building one from the login; for callers with many connections.
+        :raises ConnectFailed: with ``kind``, which is ``not_supported`` for an unsupported server.
         """
         if PYMYSQL_IMPORT_ERROR:
             raise HaError(
                 "pymysql_missing",
-                "the Python that runs this has no PyMySQL",
+                "PyMySQL is not installed for this Python interpreter",
                 next_step="Install python3-pymysql (and python3-cryptography) on that host.",
             )
         arguments: dict[str, Any] = {
             "user": login.user,
-            # PyMySQL would send text as latin1, and the server has made its hash of UTF-8.
+            # PyMySQL would encode a str as latin1, but the server hashed the password as UTF-8.
             "password": login.password.encode("utf-8"),
             "connect_timeout": max(within, 0.001),
             "read_timeout": max(within, 0.001),
             "write_timeout": max(within, 0.001),
             "charset": "utf8mb4",
-            # PyMySQL would believe the greeting, which says ON whatever the session is going to inherit.
+            # PyMySQL would trust the handshake, which reports ON whatever value the session inherits.
             "autocommit": None,
             "cursorclass": pymysql.cursors.DictCursor,
             "program_name": program,
@@ -252,15 +254,15 @@ class Session:
             kind, text = _kind_of(error), _text(error)
             number = error.args[0] if error.args and isinstance(error.args[0], int) else 0
             if number in (1045, 1698) and login.unix_socket and login.user == "root" and not login.password:
-                beside = dataclasses.replace(login, user=LOCAL_USER)
-                # Where that one is not let in either, what was said of root is what a person can mend.
+                local_login = dataclasses.replace(login, user=LOCAL_USER)
+                # If this login fails too, report root's error: that is the one an operator can fix.
                 with suppress(ConnectFailed):
-                    return cls.connect(name, host, port, beside, within=within, settings=settings, program=program)
-            # A server that is none of ours mostly fails at the login or at TLS, and has said before what it is.
-            greeted = str(getattr(connection, "server_version", ""))
-            problem = dialect.unsupported(greeted, "") if greeted else None
+                    return cls.connect(name, host, port, local_login, within=within, settings=settings, program=program)
+            # An unsupported server usually fails at login or TLS, after its handshake has revealed its version.
+            greeting_version = str(getattr(connection, "server_version", ""))
+            problem = dialect.unsupported(greeting_version, "") if greeting_version else None
             if problem:
-                kind, text, evidence["version"] = NOT_SUPPORTED, problem, greeted
+                kind, text, evidence["version"] = NOT_SUPPORTED, problem, greeting_version
             raise ConnectFailed(
                 kind,
                 f"{name} ({host}:{port}): {text}",
@@ -298,27 +300,27 @@ class Session:
 
     @property
     def thread_id(self) -> int:
-        """The server's number for this connection, for ``KILL QUERY`` from another one."""
+        """Return the server's ID of this connection, for ``KILL QUERY`` from another connection."""
         return int(self._connection.thread_id())
 
     def query(self, sql: str, values: Sequence[Any] = (), *, within: float, secret: bool = False) -> list[Row]:
-        """Run one statement and return its rows, columns as plain values.
+        """Run one statement and return its rows, with JSON-compatible values.
 
-        :param within: seconds until the connection is given up, from when the statement is sent; it waits as long at
-            most for the end of another thread's statement.
-        :param secret: the bound values hold a secret: the server's message, which may quote the statement, is not
-            passed on.
-        :raises StatementFailed: ``sql_error`` with ``errno``; ``deadline_exceeded`` or ``connection_lost`` when there
-            is no answer, and the outcome is unknown. When its turn did not come: ``deadline_exceeded``, the connection
-            is still ``usable``, and nothing was sent.
+        :param within: seconds from sending the statement until the connection is closed. The same limit applies to the
+            wait for another thread's statement.
+        :param secret: the bound values contain a secret, so the server's error message, which may quote the statement,
+            is suppressed.
+        :raises StatementFailed: ``sql_error`` with ``errno``; ``deadline_exceeded`` or ``connection_lost`` if there is
+            no response, in which case the outcome is unknown. If the wait for another thread times out, the code is
+            ``deadline_exceeded``, nothing was sent, and the connection is still ``usable``.
         """
-        with self._my_turn(sql, within):
+        with self._exclusive(sql, within):
             return self._query(sql, values, within, secret)
 
     def query_exact(self, sql: str, *, within: float, most: int) -> Exact:
-        """As ``query``, for comparing: raw values, and at most ``most`` rows are held in memory.
+        """Run a query like ``query``, but return raw values for comparison, and keep at most ``most`` rows in memory.
 
-        :param within: seconds for all of it, the rows that are not wanted included.
+        :param within: timeout in seconds for the whole result, including the discarded rows.
         """
         rows: list[tuple[Any, ...]] = []
 
@@ -330,50 +332,50 @@ class Session:
         return Exact(columns, tuple(rows[:most]), len(rows) > most)
 
     def each_row(self, sql: str, take: Callable[[tuple[Any, ...]], None], *, within: float) -> tuple[str, ...]:
-        """As ``query``, for any number of rows: their raw values are handed over one by one.
+        """Run a query like ``query``, and stream its rows, with raw values, to ``take``.
 
-        :param take: if it raises, the session has to be closed.
-        :param within: seconds for all of it.
-        :returns: the names of the columns.
+        :param take: called for each row. If it raises, the caller must close the session.
+        :param within: timeout in seconds for the whole result.
+        :returns: the column names.
         """
-        with self._my_turn(sql, within):
+        with self._exclusive(sql, within):
             return self._each_row(sql, take, within)
 
     @contextmanager
-    def _my_turn(self, sql: str, within: float) -> Iterator[None]:
-        if not self._turn.acquire(timeout=max(within, 0.001)):
+    def _exclusive(self, sql: str, within: float) -> Iterator[None]:
+        if not self._statement_lock.acquire(timeout=max(within, 0.001)):
             raise StatementFailed(
                 "deadline_exceeded",
-                f"{self.name}: another statement of this run was not done within {within:g} s; nothing was sent",
+                f"{self.name}: waited {within:g} s for another statement of this run; nothing was sent",
                 evidence={"member": self.name, "statement": sql},
-                next_step="Observe the server again.",
+                next_step="Check the server's status again.",
             )
         try:
             yield
         finally:
-            self._turn.release()
+            self._statement_lock.release()
 
     def when_idle(self, sql: str, values: Sequence[Any] = (), *, within: float) -> Optional[list[Row]]:
-        """As ``query``; ``None`` at once, and nothing is sent, while another thread's statement runs."""
-        if not self._turn.acquire(blocking=False):
+        """Run a query like ``query``; if another thread is using the connection, send nothing and return ``None``."""
+        if not self._statement_lock.acquire(blocking=False):
             return None
         try:
             return self._query(sql, values, within, False)
         finally:
-            self._turn.release()
+            self._statement_lock.release()
 
     def _ready(self, within: float) -> Any:
-        """The connection, which gives up after ``within`` seconds."""
-        # Another thread may close the session meanwhile: what was looked at is what is used.
+        """Return the connection with its read and write timeouts set to ``within`` seconds."""
+        # Another thread may close the session concurrently, so check and use the same reference.
         connection = self._connection
         if connection is None or not connection.open:
             raise StatementFailed(
                 "connection_lost",
-                f"{self.name}: the connection is gone",
+                f"{self.name}: the connection is closed",
                 evidence={"member": self.name},
-                next_step="Observe the server again before doing anything.",
+                next_step="Check the server's status again before making any change.",
             )
-        # PyMySQL fixes its time-outs when it connects; these are the attributes that it reads before every packet.
+        # PyMySQL accepts timeouts only at connect time, but reads these attributes before every packet.
         connection._read_timeout = max(within, 0.001)
         connection._write_timeout = max(within, 0.001)
         return connection
@@ -387,7 +389,7 @@ class Session:
                 rows = cursor.fetchall()
         except (pymysql.err.MySQLError, OSError) as error:
             raise self._failure(error, sql, time.monotonic() - started, within, secret) from (None if secret else error)
-        return [{key: _plain(value) for key, value in row.items()} for row in rows]
+        return [{key: _to_json_value(value) for key, value in row.items()} for row in rows]
 
     def _each_row(self, sql: str, take: Callable[[tuple[Any, ...]], None], within: float) -> tuple[str, ...]:
         connection = self._ready(within)
@@ -401,26 +403,26 @@ class Session:
                 if row is None:
                     break
                 take(row)
-                # Each packet may take as long as it likes by itself; together they may not.
+                # The read timeout applies to each packet, so enforce the overall deadline here.
                 left = within - (time.monotonic() - started)
                 if left <= 0:
-                    raise TimeoutError("the rows did not end")
+                    raise TimeoutError("timed out reading the result set")
                 connection._read_timeout = left
             cursor.close()
         except (pymysql.err.MySQLError, OSError) as error:
             raise self._failure(error, sql, time.monotonic() - started, within, False) from error
         finally:
-            # A cursor that is thrown away reads what is left of its answer, from a connection that is gone.
+            # Otherwise the discarded cursor would try to read its remaining rows from a closed connection.
             if cursor._result is not None:
                 cursor._result.unbuffered_active = False
         return columns
 
     def execute(self, sql: str, values: Sequence[Any] = (), *, within: float, secret: bool = False) -> None:
-        """Run one statement whose rows do not matter. Errors as ``query``."""
+        """Run one statement and discard its rows. Raises the same errors as ``query``."""
         self.query(sql, values, within=within, secret=secret)
 
     def one(self, sql: str, values: Sequence[Any] = (), *, within: float) -> Row:
-        """The first row, or an empty dict."""
+        """Return the first row, or an empty dict."""
         rows = self.query(sql, values, within=within)
         return rows[0] if rows else {}
 
@@ -441,33 +443,33 @@ class Session:
         if took >= within * 0.9:
             return StatementFailed(
                 "deadline_exceeded",
-                f"{self.name}: no answer within {whole(within):g} s",
+                f"{self.name}: no response within {whole(within):g} s",
                 evidence=evidence,
-                next_step="The outcome is unknown: observe the server again.",
+                next_step="The statement's outcome is unknown: check the server's status again.",
             )
         return StatementFailed(
             "connection_lost",
-            f"{self.name}: the connection broke",
+            f"{self.name}: the connection was lost",
             errno=number,
             evidence=evidence,
-            next_step="The outcome is unknown: observe the server again.",
+            next_step="The statement's outcome is unknown: check the server's status again.",
         )
 
     def take_socket(self) -> socket.socket:
-        """The connection's socket, for whoever speaks the protocol on it from now on. This session is closed by that.
+        """Detach and return the socket, for a caller that speaks the MySQL protocol itself. This closes the session.
 
         :raises StatementFailed: ``connection_lost``.
         """
         connection, self._connection = self._connection, None
         if connection is None or not connection.open:
-            raise StatementFailed("connection_lost", f"{self.name}: the connection is gone")
-        # PyMySQL closes at its end what these attributes hold.
+            raise StatementFailed("connection_lost", f"{self.name}: the connection is closed")
+        # PyMySQL closes whatever these attributes hold when its connection is finalized.
         taken: socket.socket = connection._sock
         connection._sock = connection._rfile = None
         return taken
 
     def close(self) -> None:
-        """Drop the connection at once, without a farewell that could block."""
+        """Close the connection immediately, without sending COM_QUIT, which could block."""
         connection, self._connection = self._connection, None
         if connection is not None and connection.open:
             connection._force_close()
@@ -480,9 +482,9 @@ def _text(error: Exception) -> str:
 
 
 def names_of(session: Session, *, within: float) -> dialect.Dialect:
-    """What this server calls things.
+    """Return the server's dialect.
 
-    A session that nobody has observed through yet, one that replaced a broken one, does not know it: it asks.
+    It is queried if no state has been read through this session yet, for example after a reconnect.
     """
     if session.dialect is None:
         rows = session.query(

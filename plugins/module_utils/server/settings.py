@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What every server carries, why, and how it differs from that: drift. Pure.
+"""The settings required on every server, their reasons, and drift detection. Pure.
 
-Three kinds: settings of the configuration file, the same on every member; settings that are right until somebody
-changes them, and filters, which make a server lack what it acknowledged. What depends on who is primary (writability,
-semi-sync sides) is judged by ``topology/diagnose.py``. The file that ``roles/server`` writes is checked against
-``SETTINGS`` by a unit test, so neither can change alone.
+There are three kinds: option file settings, which are the same on every member; defaults that must not be changed; and
+filters, which make a server omit data that it acknowledged. ``topology/diagnose.py`` checks the settings that depend on
+the server's role (writability, semi-sync source and replica). A unit test compares the option file of ``roles/server``
+with ``SETTINGS``, so that neither can change alone.
 """
 
 from __future__ import annotations
@@ -15,16 +15,20 @@ from typing import Mapping, Optional
 MAXIMUM_TIMEOUT_MS = 4294967295
 
 ACKNOWLEDGED, DATA, LATER = "acknowledged", "data", "later"
-"""What a difference spoils. ``acknowledged``: what a server says it received proves nothing. ``data``: that is true,
-and its tables or its binary log may lack some of it. Others are proven by such a server; it is not promoted itself.
-``later``: nothing until it starts again."""
+"""What a drift affects (``spoils``).
+
+``acknowledged``: the server's received GTID set proves nothing. ``data``: that set is correct, but the tables or the
+binlog may lack part of it; the server can support the proof for another server, but is not promoted. ``later``: nothing
+until the next restart.
+"""
 
 
 @dataclasses.dataclass(frozen=True)
 class Setting:
-    """``safety``: a difference turns a proof into ``unproven`` for the reason given in ``why``; see ``spoils``.
+    """A required setting.
 
-    ``never``: any value holds that has none of these words in it. ``optional``: some versions do not have it.
+    ``safety``: a drift makes a failover ``unproven``, for the reason in ``why``; see ``spoils``. ``never``: any value
+    without these keywords is valid. ``optional``: some versions do not have the variable.
     """
 
     name: str
@@ -49,37 +53,37 @@ class Setting:
 
 
 def _same(actual: str, expected: str) -> bool:
-    words = {"1": "ON", "0": "OFF", "YES": "ON", "NO": "OFF"}
+    aliases = {"1": "ON", "0": "OFF", "YES": "ON", "NO": "OFF"}
     left, right = actual.strip().upper(), expected.strip().upper()
-    return left == right or words.get(left, left) == words.get(right, right)
+    return left == right or aliases.get(left, left) == aliases.get(right, right)
 
 
 SETTINGS: tuple[Setting, ...] = (
-    Setting("gtid_mode", "ON", "every comparison of servers rests on GTIDs"),
-    Setting("enforce_gtid_consistency", "ON", "statements that cannot carry a GTID must not run"),
-    Setting("log_bin", "ON", "without a binary log there is nothing to replicate"),
+    Setting("gtid_mode", "ON", "servers are compared by their GTID sets"),
+    Setting("enforce_gtid_consistency", "ON", "statements that are unsafe with GTIDs must be rejected"),
+    Setting("log_bin", "ON", "replication requires the binlog"),
     Setting("log_replica_updates", "ON", "a promoted replica must be able to serve what it received", spoils=DATA),
-    Setting("binlog_format", "ROW", "statements can have another effect on a replica", optional=True, spoils=DATA),
-    Setting("binlog_row_image", "FULL", "comparing and undoing rows needs whole images", safety=False),
-    Setting("binlog_row_metadata", "FULL", "reading rows from the binary log needs column names", safety=False),
-    Setting("sync_binlog", "1", "a commit must survive the power loss of its server"),
-    Setting("innodb_flush_log_at_trx_commit", "1", "two-phase commit is only as good as its fsyncs"),
-    Setting("relay_log_recovery", "OFF", "what was acknowledged must not be thrown away at a restart"),
-    Setting("replica_preserve_commit_order", "ON", "a replica must pass through the states of its source", spoils=DATA),
-    Setting("skip_replica_start", "ON", "a server that starts, starts harmless"),
-    Setting("binlog_checksum", "CRC32", "damage on the way must be seen", spoils=DATA),
-    Setting("replica_net_timeout", "4", "a hung source must be noticed", safety=False, at_least=2, at_most=8),
+    Setting("binlog_format", "ROW", "a statement can give different results on a replica", optional=True, spoils=DATA),
+    Setting("binlog_row_image", "FULL", "comparing and undoing rows requires full row images", safety=False),
+    Setting("binlog_row_metadata", "FULL", "reading rows from the binlog requires column names", safety=False),
+    Setting("sync_binlog", "1", "a commit must survive a power loss of its server"),
+    Setting("innodb_flush_log_at_trx_commit", "1", "two-phase commit is durable only with an fsync at each commit"),
+    Setting("relay_log_recovery", "OFF", "a restart must not discard acknowledged transactions"),
+    Setting("replica_preserve_commit_order", "ON", "a replica must commit in the order of its source", spoils=DATA),
+    Setting("skip_replica_start", "ON", "a restarted server must not start replicating on its own"),
+    Setting("binlog_checksum", "CRC32", "corruption in transit must be detected", spoils=DATA),
+    Setting("replica_net_timeout", "4", "a hung source must be detected", safety=False, at_least=2, at_most=8),
     Setting("rpl_stop_replica_timeout", "2", "STOP REPLICA must not hang", safety=False, at_least=2, at_most=10),
 )
 
-# Right unless somebody changed them, so the file does not say them.
+# The defaults are correct, so the option file does not set these.
 LEFT_ALONE: tuple[Setting, ...] = (
-    Setting("replica_skip_errors", "OFF", "what cannot be applied would be left out", optional=True, spoils=DATA),
-    Setting("replica_exec_mode", "STRICT", "rows that are missing would not be noticed", optional=True, spoils=DATA),
+    Setting("replica_skip_errors", "OFF", "events that fail to apply would be skipped", optional=True, spoils=DATA),
+    Setting("replica_exec_mode", "STRICT", "missing rows would go undetected", optional=True, spoils=DATA),
     Setting(
         "replica_type_conversions",
         "without ALL_LOSSY",
-        "values would be cut to fit another column",
+        "values would be truncated to fit a different column type",
         optional=True,
         spoils=DATA,
         never=("ALL_LOSSY",),
@@ -87,47 +91,47 @@ LEFT_ALONE: tuple[Setting, ...] = (
     Setting(
         "default_storage_engine",
         "InnoDB",
-        "a table made without ENGINE= gets this server's own, which may keep nothing",
+        "a table created without ENGINE= gets this server's default engine, which may not store data",
         optional=True,
         spoils=DATA,
     ),
     Setting(
         "binlog_error_action",
         "ABORT_SERVER",
-        "after an error it would go on without its binary log: nothing is replicated, and clients read OK",
+        "after a binlog error the server would continue without its binlog: commits succeed but are not replicated",
         optional=True,
     ),
     Setting(
         "innodb_flush_method",
-        "one that flushes",
-        "what is committed would not be on disk",
+        "a method that flushes",
+        "committed data would not be flushed to disk",
         optional=True,
         never=("NOSYNC", "LITTLESYNC"),
     ),
     Setting(
         "innodb_redo_log_enabled",
         "ON",
-        "a crash now would cost all of its data: ALTER INSTANCE ENABLE INNODB REDO_LOG",
+        "a crash would lose all data on this server; run ALTER INSTANCE ENABLE INNODB REDO_LOG",
         optional=True,
     ),
     Setting(
         "replica_sql_verify_checksum",
         "ON",
-        "damage in the relay log would be applied unseen",
+        "a corrupt relay log would be applied undetected",
         safety=False,
         optional=True,
     ),
     Setting(
         "transaction_read_only",
         "OFF",
-        "its receiver could write nothing down, and would end with error 13122 at its next start",
+        "the receiver could not save its metadata, and would stop with error 13122 at its next start",
         safety=False,
         optional=True,
     ),
     Setting(
         "replica_max_allowed_packet",
         "1073741824",
-        "a larger transaction would end its receiver for good; when it ends them all, nobody can write",
+        "a larger transaction would stop the receiver permanently; if it stops all receivers, writes block",
         safety=False,
         at_least=1073741824,
         optional=True,
@@ -135,14 +139,18 @@ LEFT_ALONE: tuple[Setting, ...] = (
 )
 
 FILTER = "@filter."
-"""Begins the names under which ``server/read.py`` gives filters: ``@filter.WHERE.RULE``, where WHERE is ``binlog``,
-``global`` or ``channel:`` and the channel's name."""
+"""Prefix of the keys under which ``server/read.py`` returns filters: ``@filter.WHERE.RULE``, where WHERE is ``binlog``,
+``global``, or ``channel:`` followed by the channel name.
+"""
 
-LEAVES_OUT = "it acknowledges what it leaves out; taking the filter away does not bring that back: clone it, or compare"
+LEAVES_OUT = (
+    "the server acknowledges transactions that it filters out, and removing the filter does not restore them: clone"
+    " the server, or run a consistency check"
+)
 
-SYNC_RELAY_LOG = Setting("sync_relay_log", "1", "an acknowledgement must survive the power loss of its replica")
+SYNC_RELAY_LOG = Setting("sync_relay_log", "1", "an acknowledgement must survive a power loss of its replica")
 
-# In mysqld-auto.cnf these override the file at the next start: a server would come up writable, or asynchronous.
+# In mysqld-auto.cnf these override the option file at the next start: the server would be writable or asynchronous.
 MUST_NOT_PERSIST = (
     "read_only",
     "super_read_only",
@@ -155,7 +163,7 @@ MUST_NOT_PERSIST = (
     "rpl_semi_sync_source_wait_for_replica_count",
     "rpl_semi_sync_source_wait_no_replica",
     "rpl_semi_sync_source_wait_point",
-    # Of the old plugins.
+    # The old plugins' names.
     "rpl_semi_sync_master_enabled",
     "rpl_semi_sync_slave_enabled",
     "rpl_semi_sync_master_timeout",
@@ -164,7 +172,7 @@ MUST_NOT_PERSIST = (
     "rpl_semi_sync_master_wait_point",
 )
 PERSISTED_BY_SHELL = ("super_read_only", "skip_replica_start")
-"""MySQL Shell persists these as ON on members of a group, which is what the option file says."""
+"""MySQL Shell persists these as ON on group members, which matches the option file."""
 
 NAMES: tuple[str, ...] = tuple(s.name for s in SETTINGS + LEFT_ALONE) + (
     SYNC_RELAY_LOG.name,
@@ -179,7 +187,7 @@ NAMES: tuple[str, ...] = tuple(s.name for s in SETTINGS + LEFT_ALONE) + (
 
 @dataclasses.dataclass(frozen=True)
 class Drift:
-    """One difference between what a server carries and what it should. ``safety`` and ``spoils`` as in ``Setting``."""
+    """One setting that differs from its required value. ``safety`` and ``spoils`` are as in ``Setting``."""
 
     name: str
     expected: str
@@ -190,13 +198,13 @@ class Drift:
 
 
 def drift(values: Mapping[str, str], acknowledgement: str = "disk") -> tuple[Drift, ...]:
-    """Compare a server's ``settings`` with what is expected. Pure.
+    """Compare a server's ``settings`` with the required values. Pure.
 
-    :param acknowledgement: ``disk`` asks for sync_relay_log=1; ``memory`` leaves it free.
+    :param acknowledgement: ``disk`` requires sync_relay_log=1; ``memory`` allows any value.
     """
-    wanted = SETTINGS + LEFT_ALONE + ((SYNC_RELAY_LOG,) if acknowledgement == "disk" else ())
+    required = SETTINGS + LEFT_ALONE + ((SYNC_RELAY_LOG,) if acknowledgement == "disk" else ())
     found = []
-    for setting in wanted:
+    for setting in required:
         actual = values.get(setting.name)
         if actual is None:
             if not setting.optional:
@@ -207,25 +215,25 @@ def drift(values: Mapping[str, str], acknowledgement: str = "disk") -> tuple[Dri
         persisted = values.get(f"@persisted.{name}")
         if persisted is not None and not ("@group" in values and name in PERSISTED_BY_SHELL and _same(persisted, "ON")):
             why = "a persisted value overrides the configuration file at the next start"
-            # One that follows by itself as soon as it starts could acknowledge to a primary that has been replaced.
-            follows = name == "skip_replica_start" and not _same(persisted, "ON")
-            spoils = ACKNOWLEDGED if follows else LATER
+            # A server that replicates as soon as it starts could acknowledge commits of a demoted primary.
+            starts_replicating = name == "skip_replica_start" and not _same(persisted, "ON")
+            spoils = ACKNOWLEDGED if starts_replicating else LATER
             found.append(Drift(f"persisted {name}", "(not persisted)", persisted, why, True, spoils))
     return (*found, *filters(values))
 
 
 def unfit_to_serve(values: Mapping[str, str]) -> tuple[Drift, ...]:
-    """Why a server with these ``settings`` is not to be promoted, though it says truly what it has received.
+    """Return the drift that prevents a server's promotion although its received GTID set is correct.
 
-    Filters, skipped errors and the like take effect where transactions are applied, behind the relay log.
+    Filters, skipped errors and similar settings take effect in the applier, after the relay log.
     """
     return tuple(d for d in drift(values) if d.safety and d.spoils == DATA)
 
 
 def left_out(values: Mapping[str, str]) -> tuple[Drift, ...]:
-    """Those among them that make its tables lack something; the others are about its binary log alone."""
-    about_the_log = {s.name for s in SETTINGS}
-    return tuple(d for d in unfit_to_serve(values) if d.name not in about_the_log)
+    """Return the promotion blockers that leave tables incomplete. The others affect only the binlog."""
+    binlog_settings = {s.name for s in SETTINGS}
+    return tuple(d for d in unfit_to_serve(values) if d.name not in binlog_settings)
 
 
 def _drift(setting: Setting, actual: str) -> Drift:
@@ -233,14 +241,14 @@ def _drift(setting: Setting, actual: str) -> Drift:
 
 
 def filters(values: Mapping[str, str]) -> tuple[Drift, ...]:
-    """The filters among a server's ``settings``. One that no channel has taken over yet does no harm so far."""
+    """Return the filters in a server's ``settings``. A global filter is harmless until a channel inherits it."""
     found: dict[tuple[str, str], Drift] = {}
     for key in sorted(key for key in values if key.startswith(FILTER)):
         where, _dot, rule = key[len(FILTER) :].rpartition(".")
-        # "channel:" sorts before "global": each rule is said once, with the harm that it does.
+        # "channel:" sorts before "global", so each rule is reported once, with its actual effect.
         known = found.get((rule, values[key]))
         if values[key] and known is None:
             safety = where != "global"
-            why = LEAVES_OUT if safety else "it would apply to the next channel that is made here"
+            why = LEAVES_OUT if safety else "it would apply to the next replication channel created on this server"
             found[rule, values[key]] = Drift(rule, "(no filter)", values[key], why, safety, DATA)
     return tuple(found.values())

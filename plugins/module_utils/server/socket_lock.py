@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The lock beside mysqld's Unix socket, after a crash or a power cut.
+"""Removal of the stale lock file of mysqld's Unix socket after a crash or power loss.
 
-mysqld writes its process number there, and does not start while a process or a thread of its user has that number, one
-of its own threads even. Where the directory outlives the server (``/var/lib/mysql`` on RHEL and its kin), and numbers
-come again in the same order, as after a boot and in containers, it would be started again and again, in vain.
+mysqld writes its PID to that file, and refuses to start while any process or thread of its user has that ID, even one
+of its own threads. If the directory survives a restart (``/var/lib/mysql`` on RHEL and derivatives) and IDs are
+assigned in the same order, as after a boot and in containers, every start attempt would fail.
 """
 
 from __future__ import annotations
@@ -15,10 +15,10 @@ CONNECT_WITHIN = 1.0
 
 
 def remove_stale(path: str) -> bool:
-    """Remove the lock of a socket at which nobody listens.
+    """Remove the lock file of a socket that has no listener.
 
-    :returns: whether there was one.
-    :raises OSError: it may not be looked at, or not be removed.
+    :returns: whether a lock file was removed.
+    :raises OSError: the socket cannot be checked, or the file cannot be removed.
     """
     lock = f"{path}.lock"
     if not os.path.lexists(lock) or _listens(path):
@@ -35,5 +35,5 @@ def _listens(path: str) -> bool:
         except (ConnectionRefusedError, FileNotFoundError):
             return False
         except (TimeoutError, socket.timeout, BlockingIOError):
-            return True  # nobody accepts, but somebody is there
+            return True  # a process listens, but does not accept connections
         return True

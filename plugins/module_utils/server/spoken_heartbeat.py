@@ -1,16 +1,15 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Testimony by word of mouth: what the heartbeat row would say, told to an acknowledger while no row can be committed.
+"""Out-of-band heartbeat: the content of the heartbeat row, sent to semi-sync replicas while commits are blocked.
 
-The keeper keeps a connection to each acknowledger, and says it there as a user variable of its own session. That needs
-no commit anywhere. Others read it in ``performance_schema.user_variables_by_thread`` for as long as the session lives,
-which is longer than a primary that crashed, or whose host is gone.
+The keeper has a connection to each semi-sync replica, and stores the heartbeat there in a user variable of its session.
+This needs no commit. Other sessions can read it in ``performance_schema.user_variables_by_thread`` for as long as that
+session exists, which is beyond a crash of the primary or the loss of its host.
 
-**Who may say it.** Any session can set a variable of that name. What counts is said by an account that may write the
-heartbeat row itself (``mysql.tables_priv``): whoever could lie here could lie there.
+**Trust.** Any session can set a variable with that name. Only accounts that may write the heartbeat row count
+(``mysql.tables_priv``): an account that could forge this variable could also forge the row.
 
-**Since when it is true.** The acknowledger's clock is read *before* the primary is asked for its state (``said_at``).
-A word that was long on its way, or whose keeper was frozen in between, is therefore as old as it looks. The time at
-which it arrives would say nothing of that.
+**Timestamp.** The replica's clock is read *before* the primary's state is queried (``said_at``). A heartbeat that was
+delayed in transit, or whose keeper was suspended, therefore shows its true age. Its arrival time would hide the delay.
 """
 
 from __future__ import annotations
@@ -27,8 +26,8 @@ VARIABLE = "lossless_ha_testimony"
 
 SAY = f"SET @{VARIABLE} = %s"
 
-# From the accounts to their threads to that one variable, each by an index: going through all variables of all threads
-# would stop each of them for a moment.
+# Join from accounts to threads to the one variable, each by index. Scanning all variables of all threads would briefly
+# block each thread.
 _KEEPER_VARIABLE = f"""SELECT v.VARIABLE_VALUE AS word
     FROM (SELECT DISTINCT User AS name FROM mysql.tables_priv
         WHERE Db = '{schema.SCHEMA}' AND Table_name = 'heartbeat' AND FIND_IN_SET('Insert', Table_priv)) AS writer
@@ -38,7 +37,7 @@ _KEEPER_VARIABLE = f"""SELECT v.VARIABLE_VALUE AS word
 HEAR = _KEEPER_VARIABLE.format(VARIABLE)
 
 _REFUSED = frozenset({1044, 1142, 1143, 1146})
-"""An account from before this existed may not ask who writes: then nothing was heard, and the rows alone testify."""
+"""Errors for an older account that cannot read the grants. Only the heartbeat rows count then."""
 
 _OWN = f"""SELECT LOWER(server_uuid) AS server_uuid, term, sequence, UNIX_TIMESTAMP(written_at) AS written_at,
     source_active, no_tx, wait_count, wait_point, timeout_ms, clients, wait_no_replica
@@ -48,21 +47,21 @@ _OWN = f"""SELECT LOWER(server_uuid) AS server_uuid, term, sequence, UNIX_TIMEST
 
 
 def own(session: Session, term: int, *, within: float) -> Heartbeat:
-    """What the heartbeat row would say if it could be committed now."""
-    own_words = schema.in_words_of(session, _OWN, within=within)
-    return schema.heartbeat_from_row(session.one(own_words, (term,), within=within))
+    """Return the heartbeat that the primary would write if it could commit now."""
+    statement = schema.in_words_of(session, _OWN, within=within)
+    return schema.heartbeat_from_row(session.one(statement, (term,), within=within))
 
 
-def say(session: Session, word: Word, *, within: float) -> None:
-    """Leave the word in this session, for whoever looks at that server."""
-    text = json.dumps(dict(dataclasses.asdict(word.heartbeat), said_at=word.said_at), sort_keys=True)
+def say(session: Session, out_of_band: Word, *, within: float) -> None:
+    """Store the out-of-band heartbeat in this session, where other sessions on the replica can read it."""
+    text = json.dumps(dict(dataclasses.asdict(out_of_band.heartbeat), said_at=out_of_band.said_at), sort_keys=True)
     session.execute(SAY, (text,), within=within)
 
 
 def hear(session: Session, *, within: float) -> tuple[Word, ...]:
-    """All that was said on this server."""
-    words = map(parse, keeper_variable(session, VARIABLE, within=within))
-    return tuple(word for word in words if word is not None)
+    """Return all out-of-band heartbeats stored on this server."""
+    parsed = map(parse, keeper_variable(session, VARIABLE, within=within))
+    return tuple(out_of_band for out_of_band in parsed if out_of_band is not None)
 
 
 def keeper_variable(session: Session, name: str, *, within: float) -> list[str]:
@@ -77,7 +76,7 @@ def keeper_variable(session: Session, name: str, *, within: float) -> list[str]:
 
 
 def parse(text: str) -> Optional[Word]:
-    """A word; ``None`` when it is none of ours: it is evidence, so nothing is guessed."""
+    """Parse an out-of-band heartbeat. Return ``None`` if it is malformed: it is evidence, so nothing is guessed."""
     try:
         values = json.loads(text)
         return Word(schema.heartbeat_from_row(values), float(values["said_at"]))

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What one server says of itself at one moment, as values. Pure.
+"""Value types for the state of one server at one moment. Pure.
 
-``server/read.py`` fills these from a session; everything that decides takes them as input. Times are seconds since the
-epoch by the clock that the field names; durations are seconds unless the name ends in ``_ms``.
+``server/read.py`` builds them from a session, and the planners take them as input. Times are seconds since the epoch,
+by the clock that the field names. Durations are seconds unless the name ends in ``_ms``.
 """
 
 from __future__ import annotations
@@ -20,14 +20,14 @@ OFF = "OFF"
 
 @dataclasses.dataclass(frozen=True)
 class Member:
-    """A server of the cluster, as configured or as registered in the term row.
+    """A server of the cluster, as configured or as registered in the membership record.
 
-    ``port`` is where the collection connects (the admin port); ``replication_port`` is where replicas and clients do.
-    ``server_uuid`` is empty until the server was seen. ``acknowledges`` says that its ACK counts once it is a replica.
-    ``out``: why a person took it out of service, empty while it is in service; only a term row says so.
-    ``replication_delay``: seconds by which it applies late. ``never_promote``: it is not elected.
-    ``read_replica``: it is configured not to acknowledge, as opposed to not being registered yet; only a term row says
-    so.
+    ``port``: the port that the collection connects to (the admin port). ``replication_port``: the port for replicas and
+    clients. ``server_uuid``: empty until the server has been queried. ``acknowledges``: as a replica, it is a semi-sync
+    replica whose ACK counts. ``replication_delay``: its apply delay in seconds. ``never_promote``: it is never elected.
+
+    Set only in a membership record: ``out`` is the reason why an operator took it out of service, empty while it is in
+    service. ``read_replica`` means that it is configured not to acknowledge, as opposed to not registered yet.
     """
 
     name: str
@@ -46,18 +46,18 @@ class Member:
 
     @property
     def promotable(self) -> bool:
-        """Whether its configuration allows it to be elected."""
+        """Return whether its configuration allows it to be elected."""
         return self.acknowledges and not self.never_promote and not self.replication_delay
 
 
 @dataclasses.dataclass(frozen=True)
 class Receiver:
-    """The thread of a replica that fetches and acknowledges (default channel).
+    """A replica's receiver (I/O) thread on the default channel, which fetches and acknowledges transactions.
 
-    ``state`` is ON, CONNECTING or OFF. ``retrieved`` is RECEIVED_TRANSACTION_SET. The three times come from two
-    clocks: ``last_heartbeat_at`` and ``last_queued_at`` from this server's, ``last_queued_committed_at`` from the
-    clock of the server where the transaction was committed first; 0.0 means never. ``no_space``: it is ON, sleeps
-    because its disk is full, and receives nothing. ``source_log``: the source's binary log that it has read last.
+    ``state`` is ON, CONNECTING or OFF. ``retrieved`` is RECEIVED_TRANSACTION_SET. ``last_heartbeat_at`` and
+    ``last_queued_at`` use this server's clock; ``last_queued_committed_at`` uses the clock of the server that
+    originally committed the transaction; 0.0 means never. ``no_space``: the thread is ON but waits for disk space and
+    receives nothing. ``source_log``: the source binlog that it read last.
     """
 
     state: str
@@ -84,7 +84,7 @@ class Receiver:
 
 @dataclasses.dataclass(frozen=True)
 class Applier:
-    """The threads of a replica that execute what was received (default channel). ``delay`` in seconds."""
+    """A replica's applier (SQL) threads on the default channel. ``delay`` is in seconds."""
 
     state: str
     delay: int = 0
@@ -95,7 +95,7 @@ class Applier:
 
 @dataclasses.dataclass(frozen=True)
 class SemiSync:
-    """Both sides of semi-synchronous replication. ``installed`` is false when the plugin of that side is missing."""
+    """The source and replica sides of semi-sync. ``*_installed`` is false if the plugin of that side is missing."""
 
     source_installed: bool = False
     source_enabled: bool = False
@@ -115,11 +115,11 @@ class SemiSync:
 
 @dataclasses.dataclass(frozen=True)
 class TermRow:
-    """The row of ``lossless_ha.term`` in force: who is primary, who may acknowledge, how many are waited for.
+    """The membership record, a row of ``lossless_ha.term``: the primary, the semi-sync replicas, and k.
 
-    ``no_tx_base`` is the primary's counter of unacknowledged commits that was proven harmless when it was armed.
-    ``proof`` is ``proven`` or ``unproven``: how this term came about. ``inherited``: the GTID set that the primary held
-    when it was promoted; only in the first row of a term (``topology/lineage.py``).
+    ``no_tx_base``: the primary's count of unacknowledged commits when semi-sync was enabled, which was proven harmless.
+    ``proof``: whether the promotion that started this term was ``proven`` or ``unproven``. ``inherited``: the primary's
+    GTID set at its promotion; set only in the first record of a term (``topology/lineage.py``).
     """
 
     revision: int
@@ -138,7 +138,7 @@ class TermRow:
 
     @property
     def acknowledgers(self) -> tuple[Member, ...]:
-        """The members whose ACK counts in this term: registered, and not the primary itself."""
+        """Return the semi-sync replicas of this term: the registered members whose ACK counts, except the primary."""
         return tuple(m for m in self.members if m.acknowledges and m.server_uuid != self.primary_uuid)
 
     @property
@@ -147,19 +147,19 @@ class TermRow:
 
     @property
     def read_replicas(self) -> tuple[Member, ...]:
-        """The members that are configured not to acknowledge, and do not."""
+        """Return the members that are configured not to acknowledge, and do not."""
         replicas = (m for m in self.members if m.server_uuid != self.primary_uuid)
         return tuple(m for m in replicas if m.read_replica and not m.acknowledges)
 
     @property
     def out_of_service(self) -> Mapping[str, str]:
-        """The servers that a person took out of service, by server_uuid, and why."""
+        """Return the reason for each server that an operator took out of service, by server_uuid."""
         return {m.server_uuid: m.out for m in self.members if m.out and m.server_uuid != self.primary_uuid}
 
 
 @dataclasses.dataclass(frozen=True)
 class Heartbeat:
-    """One row of ``lossless_ha.heartbeat``: what a primary said of itself in a commit. ``written_at`` by its clock."""
+    """A row of ``lossless_ha.heartbeat``: a primary's semi-sync state at a commit. ``written_at`` uses its clock."""
 
     server_uuid: str
     term: int
@@ -176,9 +176,9 @@ class Heartbeat:
 
 @dataclasses.dataclass(frozen=True)
 class Word:
-    """What a primary's keeper said to this server in place of a heartbeat row (``server/spoken_heartbeat.py``).
+    """A heartbeat that the primary's keeper sent directly to this replica (``server/out_of_band_heartbeat.py``).
 
-    ``said_at``: this server's clock, read before the primary was asked for what the word says.
+    ``said_at``: this server's clock, read before the primary's state was queried.
     """
 
     heartbeat: Heartbeat
@@ -190,12 +190,14 @@ PENDING, VERIFIED, DIFFERENT, TO_BE_CLONED = "pending", "verified", "different",
 
 @dataclasses.dataclass(frozen=True)
 class Rejoin:
-    """A row of ``rejoin``: how a deposed server returned. Unless its newest row says ``verified``, it neither
-    acknowledges nor is a candidate.
+    """A row of ``lossless_ha.rejoin``: the result of an old primary's rejoin.
 
-    :param state: ``pending`` (rewound, not yet compared), ``verified``, ``different`` (compared, and not the same) or
-        ``to_be_cloned`` (not rewound).
-    :param gtids: what only that server had; ``archive``: where its events are, on its own host.
+    Unless its newest row is ``verified``, the server is neither a semi-sync replica nor a candidate for promotion.
+
+    :param state: ``pending`` (rewound, not yet compared), ``verified``, ``different`` (the comparison found
+        differences) or ``to_be_cloned`` (not rewound).
+    :param gtids: the server's unacknowledged transactions.
+    :param archive: the path of the rejoin archive with their events, on that server's host.
     """
 
     server_uuid: str
@@ -208,11 +210,11 @@ class Rejoin:
 
 @dataclasses.dataclass(frozen=True)
 class ServerState:
-    """One server's answer. ``settings`` holds the raw values of the variables that ``server/settings.py`` asserts.
+    """The state of one server. ``settings`` holds the raw values of the variables that ``server/settings.py`` checks.
 
-    ``binary_log`` is the name of the file that was being written when the connection was new; empty when not known.
-    ``clock`` is the server's NOW(6); ``asked_at``/``answered_at`` are the observer's monotonic clock around the
-    reading, so that a value's age is known.
+    ``binary_log`` is the name of the binlog that was current when the connection was opened; empty if unknown.
+    ``clock`` is the server's NOW(6). ``asked_at`` and ``answered_at`` are the observer's monotonic clock before and
+    after the queries, and give the age of the values.
     """
 
     name: str
@@ -224,7 +226,7 @@ class ServerState:
     version_comment: str = ""
     read_only: bool = False
     super_read_only: bool = False
-    """In force: see ``dialect.SUPER_READ_ONLY``."""
+    """Whether it is in effect: see ``dialect.SUPER_READ_ONLY``."""
     offline_mode: bool = False
     uptime: int = 0
     clock: float = 0.0
@@ -238,41 +240,41 @@ class ServerState:
     binary_log: str = ""
     asked_at: float = 0.0
     answered_at: float = 0.0
-    words: tuple[Word, ...] = ()
+    out_of_band_heartbeats: tuple[Word, ...] = ()
 
     @property
     def writable(self) -> bool:
-        """Not read-only. Offline, it takes writes of administrators alone: ``fenced``."""
+        """Return whether the server is not read-only. In offline mode only administrators can write: see ``fenced``."""
         return not (self.read_only or self.super_read_only)
 
     @property
     def fenced(self) -> bool:
-        """Offline: nobody but administrators gets in, and nobody can follow it."""
+        """Return whether the server is in offline mode, which admits only administrators and no replicas."""
         return self.offline_mode
 
     @property
     def received(self) -> GtidSet:
-        """Everything this server holds: executed, and received but not yet executed."""
+        """Return all GTIDs on this server: executed, or received but not yet applied."""
         return self.executed | self.receiver.retrieved if self.receiver else self.executed
 
     @property
     def lacks_applied(self) -> GtidSet:
-        """Received and not yet executed."""
+        """Return the GTIDs that the replica received but has not applied."""
         return self.receiver.retrieved - self.executed if self.receiver else EMPTY
 
     @property
     def in_group(self) -> bool:
-        """It has been a member of a replication group, and has not left it for good."""
+        """Return whether the server has joined a replication group and has not left it permanently."""
         return "@group" in self.settings
 
     @property
     def in_quorum(self) -> bool:
-        """It is online in a replication group, and reaches its majority."""
+        """Return whether the server is ONLINE in a replication group and has quorum."""
         return self.settings.get("@group") == "1"
 
     @property
     def origins(self) -> list[str]:
-        """The UUIDs in the GTIDs of what is committed here: its own, or its group's."""
+        """Return the UUIDs that transactions committed here get in their GTIDs: the server's own, or its group's."""
         if not self.in_quorum:
             return [self.server_uuid]
         named = (self.settings.get(f"group_replication_{each}", "") for each in ("group_name", "view_change_uuid"))
@@ -280,11 +282,11 @@ class ServerState:
 
     @property
     def other_channels(self) -> tuple[str, ...]:
-        """Channels besides the default one. Nothing here reads what they receive, or whom they acknowledge it to."""
+        """Return the non-default channels. The collection does not read what they receive or acknowledge."""
         return tuple(name for name in self.channels if name)
 
     def follows(self, server_uuid: str) -> bool:
-        """Whether this server's receiver is attached, or tries to attach, to that server."""
+        """Return whether the receiver is connected, or connecting, to the given source."""
         return bool(self.receiver and self.receiver.state != OFF and self.receiver.source_uuid == server_uuid)
 
 
@@ -297,26 +299,26 @@ NOT_SUPPORTED = "not_supported"
 FAILED = "failed"
 
 NEXT_STEP: Mapping[str, str] = {
-    REFUSED: "Check that mysqld runs there and listens on the admin address and port.",
-    TIMED_OUT: "The host or its network does not answer: check both; nothing was changed there.",
-    UNREACHABLE: "Check the name, the address and the route.",
+    REFUSED: "Check that mysqld is running on that host and listens on the admin address and port.",
+    TIMED_OUT: "Check the host and its network: it does not respond. Nothing was changed on it.",
+    UNREACHABLE: "Check the host name, the address and the route.",
     LOGIN_FAILED: "Check the account, its password and the host it may connect from. "
-    "Expired: run the playbook lossless.mysql_ha.site.",
+    "If the password has expired, run the playbook lossless.mysql_ha.site.",
     TLS_FAILED: "Check the certificate's dates and names and the CA file.",
     NOT_SUPPORTED: "Use MySQL 8.0.26 or later.",
-    FAILED: "If a privilege is named, run the playbook lossless.mysql_ha.site. "
-    "Else see the server's error log; it may have no connection left.",
+    FAILED: "If the error names a privilege, run the playbook lossless.mysql_ha.site. "
+    "Otherwise see the server's error log; it may have run out of connections.",
 }
-"""What a person does about a server that did not answer, by the kind of its silence."""
+"""The hint for the operator, by kind of connection failure."""
 
 
 @dataclasses.dataclass(frozen=True)
 class NoAnswer:
-    """A server that did not answer, and what is known of why.
+    """A server whose state could not be read, and the cause.
 
-    ``kind``: ``refused`` (the host answers, nothing listens), ``timed_out`` (hung, or cut off), ``unreachable`` (no
-    route, unknown name), ``login_failed``, ``tls_failed``, ``not_supported`` (no MySQL this collection serves),
-    ``failed`` (it answered with some other error).
+    ``kind``: ``refused`` (the host is up, nothing listens), ``timed_out`` (hung, or a network partition),
+    ``unreachable`` (no route, or unknown host name), ``login_failed``, ``tls_failed``, ``not_supported`` (not a
+    supported MySQL version), or ``failed`` (any other error from the server).
     """
 
     name: str
@@ -328,7 +330,7 @@ class NoAnswer:
 
     @property
     def alive(self) -> bool:
-        """Something that speaks MySQL answered: this is no evidence of death."""
+        """Return whether a MySQL server responded, in which case the failure is no evidence that it is down."""
         return self.kind in (LOGIN_FAILED, TLS_FAILED, NOT_SUPPORTED, FAILED)
 
     @property
@@ -341,7 +343,10 @@ Answer = Union[ServerState, NoAnswer]
 
 @dataclasses.dataclass(frozen=True)
 class Observation:
-    """All members, asked at once. ``started`` monotonic, ``wall`` epoch seconds, ``elapsed`` seconds."""
+    """The states of all members, read in parallel.
+
+    ``started`` is monotonic time, ``wall`` is epoch seconds, and ``elapsed`` is seconds.
+    """
 
     members: tuple[Member, ...]
     answers: Mapping[str, Answer]
@@ -359,7 +364,7 @@ class Observation:
 
     @property
     def next_step(self) -> str:
-        """What a person does about the members that did not answer: each thing once."""
+        """Return the hints for the unreachable members, without duplicates."""
         return " ".join(dict.fromkeys(answer.next_step for answer in self.silent.values()))
 
     def by_uuid(self, server_uuid: str) -> Optional[ServerState]:
@@ -370,11 +375,11 @@ class Observation:
 
     @property
     def elected(self) -> list[ServerState]:
-        """The primaries of a replication group. Where there is one, a term row is from before the group."""
+        """Return the primaries of a replication group. If there is one, any membership record predates the group."""
         return [state for _name, state in sorted(self.states.items()) if state.in_quorum and state.writable]
 
     @property
     def term(self) -> Optional[TermRow]:
-        """The newest term row that any server that answered holds."""
+        """Return the newest membership record on any reachable server."""
         rows = [s.term for s in self.states.values() if s.term]
         return max(rows, key=lambda row: (row.term, row.revision), default=None)

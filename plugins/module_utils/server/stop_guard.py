@@ -1,25 +1,25 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What has to happen before mysqld may be stopped cleanly, so that no commit is reported as OK that nobody holds.
+"""Shutdown guard: prevents a clean shutdown of mysqld from confirming commits that no replica has received.
 
-A clean shutdown releases the commits that wait for their acknowledgement: they are committed in the engine, where
-nothing can roll them back any more, and their clients, if they are still connected, read OK. The unit of mysqld
-therefore runs this program first (``ExecStop=``). It lets the clean shutdown go on only when one of these is a
-fact:
+A clean shutdown releases the commits that wait for their acknowledgement. They are committed in the storage engine,
+where they can no longer be rolled back, and clients that are still connected receive OK. The systemd unit of mysqld
+therefore runs this program first (``ExecStop=``). It allows the clean shutdown only if one of these holds:
 
-* no commit of this server waits for anybody: the source side of semi-sync is off;
-* ``SET GLOBAL super_read_only = ON`` returned: it needs the commit lock, which every waiting commit holds (reference
-  manual, "super_read_only"; seen in the lab: error 1205 while a commit waits), so none waits, and none can start.
+* The source side of semi-sync is off, so no commit waits.
+* ``SET GLOBAL super_read_only = ON`` returned. It needs the commit lock, which every waiting commit holds (reference
+  manual, "super_read_only"; seen in the lab: error 1205 while a commit waits), so no commit waits and none can start.
 
-Otherwise it gives the acknowledgements some time, then ends the sessions of applications (their outcome is unknown to
-them, which is true) while the replicas stay connected, and at last kills mysqld: a killed server tells nobody OK. A
-kill loses nothing that was acknowledged; what waited is found and removed when the server comes back.
+Otherwise the guard waits for the acknowledgements for a while. It then kills the application sessions, whose clients
+correctly see an unknown outcome, while the replicas stay connected. Finally it kills mysqld, because a killed server
+sends no OK. The kill loses no acknowledged transaction; the waiting transactions are found and removed when the server
+rejoins.
 
-Before a clean shutdown of a primary it takes it offline, which ends what replicas are connected by. The shutdown would
-go on sending to them for ten seconds (seen on 9.7.4), in which nobody may take over; and by then the last testimony of
-the primary is too old to prove anything by.
+Before a clean shutdown of a primary, the guard enables offline mode, which disconnects the replicas. Otherwise the
+shutdown would keep sending to them for ten seconds (seen on 9.7.4). No failover can start during that time, and
+afterwards the primary's last reported semi-sync state is too old for a proof.
 
-``decide`` is pure. ``python3 -m ...stop_guard --pid PID`` does it; it always ends, and ends with 0, so that the stop
-goes on.
+``decide`` is pure. ``python3 -m ...stop_guard --pid PID`` runs the guard. It always terminates and exits with 0, so
+that the stop continues.
 """
 
 from __future__ import annotations
@@ -38,18 +38,18 @@ from .dialect import SUPER_READ_ONLY
 from .session import Login, Session
 
 LEAVE = "leave"
-"""Nothing can be released by a clean shutdown: let it go on."""
+"""A clean shutdown would release no commit: allow it."""
 CLOSE = "close"
 """Try to set super_read_only."""
 END_SESSIONS = "end_sessions"
-"""End the sessions of applications, then try again."""
+"""Kill the application sessions, then try again."""
 KILL = "kill"
-"""SIGKILL: the only way left that tells no client OK."""
+"""Send SIGKILL, the only remaining way to stop without sending OK to a client."""
 
 
 @dataclasses.dataclass(frozen=True)
 class Look:
-    """What is known at one moment. ``answered``: the server could be asked just now; ``elapsed``: since it began."""
+    """The result of one poll. ``answered``: the query succeeded. ``elapsed``: seconds since the guard started."""
 
     answered: bool
     elapsed: float
@@ -61,30 +61,30 @@ class Look:
 
 @dataclasses.dataclass(frozen=True)
 class Budget:
-    """Seconds. ``patience``: for acknowledgements to arrive; ``whole``: until mysqld is killed."""
+    """Time limits in seconds: ``ack_timeout`` for acknowledgements to arrive, ``kill_timeout`` until the SIGKILL."""
 
-    patience: float = 5.0
-    whole: float = 15.0
+    ack_timeout: float = 5.0
+    kill_timeout: float = 15.0
 
 
-def decide(look: Look, budget: Budget) -> str:
-    """The next thing to do. Pure.
+def decide(poll: Look, budget: Budget) -> str:
+    """Return the next action. Pure.
 
-    Every path that ends in LEAVE has a fact that says that no commit waits; without one the end is KILL.
+    LEAVE requires evidence that no commit is waiting. Without it, the final action is KILL.
     """
-    if look.answered:
-        if not look.source_enabled:
+    if poll.answered:
+        if not poll.source_enabled:
             return LEAVE
-        if look.super_read_only and look.waiting == 0:
+        if poll.super_read_only and poll.waiting == 0:
             return LEAVE
-    if look.elapsed >= budget.whole:
+    if poll.elapsed >= budget.kill_timeout:
         return KILL
-    if look.answered and look.elapsed >= budget.patience and not look.sessions_ended:
+    if poll.answered and poll.elapsed >= budget.ack_timeout and not poll.sessions_ended:
         return END_SESSIONS
     return CLOSE
 
 
-_LOOK = f"""SELECT {SUPER_READ_ONLY} AS super_read_only,
+_POLL_QUERY = f"""SELECT {SUPER_READ_ONLY} AS super_read_only,
     (SELECT COUNT(*) FROM performance_schema.global_variables WHERE VARIABLE_VALUE = 'ON' AND VARIABLE_NAME IN
         ('rpl_semi_sync_source_enabled', 'rpl_semi_sync_master_enabled')) AS source_enabled,
     (SELECT COALESCE(SUM(CAST(VARIABLE_VALUE AS UNSIGNED)), 0) FROM performance_schema.global_status
@@ -93,7 +93,7 @@ _LOOK = f"""SELECT {SUPER_READ_ONLY} AS super_read_only,
 
 
 class Server:
-    """The server to be stopped: asked through its socket, killed by its process id."""
+    """The server to stop: queried through its socket, and killed by its PID."""
 
     def __init__(self, login: Login, pid: int) -> None:
         self._login = login
@@ -114,9 +114,9 @@ class Server:
             )
         return self._session
 
-    def look(self) -> Look:
-        """:raises HaError: the server could not be asked."""
-        row = self.session().one(_LOOK, within=2.0)
+    def poll(self) -> Look:
+        """:raises HaError: the query failed."""
+        row = self.session().one(_POLL_QUERY, within=2.0)
         return Look(
             answered=True,
             elapsed=0.0,
@@ -129,12 +129,15 @@ class Server:
         """:raises HaError: ``sql_error`` 1205 while a commit holds its lock."""
         self.session().execute("SET GLOBAL super_read_only = ON", within=3.0)
 
-    def let_go(self) -> None:
-        """Replicas see at once that it is gone. :raises HaError: it could not be taken offline."""
+    def set_offline(self) -> None:
+        """Enable offline mode, which disconnects the replicas immediately.
+
+        :raises HaError: the statement failed.
+        """
         self.session().execute("SET GLOBAL offline_mode = ON", within=2.0)
 
     def end_sessions(self) -> int:
-        """:raises HaError: the server could not be asked."""
+        """:raises HaError: the query failed."""
         found = client_sessions.clients(self.session(), within=2.0)
         return [client_sessions.end(self.session(), client.id, within=2.0) for client in found].count(
             client_sessions.ENDED
@@ -147,83 +150,84 @@ class Server:
 def guard(
     server: Server,
     budget: Budget,
-    say: Callable[[str], None],
+    log: Callable[[str], None],
     *,
     clock: Callable[[], float] = time.monotonic,
     sleep: Callable[[float], None] = time.sleep,
 ) -> str:
-    """Make the stop safe. Returns LEAVE or KILL, what was done at the end.
+    """Make the shutdown safe, and return the final action: LEAVE or KILL.
 
-    :param say: writes one line for the journal.
+    :param log: writes one line to the systemd journal.
     """
     started = clock()
     ended = False
     problem = ""
     while True:
         if not server.running():
-            say("mysqld has ended already: nothing to do")
+            log("mysqld has already exited: nothing to do")
             return LEAVE
         try:
-            look = dataclasses.replace(server.look(), elapsed=clock() - started, sessions_ended=ended)
+            poll = dataclasses.replace(server.poll(), elapsed=clock() - started, sessions_ended=ended)
         except HaError as error:
-            look = Look(answered=False, elapsed=clock() - started, sessions_ended=ended)
-            problem = f"the server could not be asked ({error.message})"
-        todo = decide(look, budget)
-        if todo == LEAVE:
-            why = "super_read_only is on and no commit waits" if look.source_enabled else "semi-sync source side is off"
-            say(f"clean stop: {why}")
-            if look.source_enabled:
-                _let_go(server, say)
+            poll = Look(answered=False, elapsed=clock() - started, sessions_ended=ended)
+            problem = f"the server could not be queried ({error.message})"
+        action = decide(poll, budget)
+        if action == LEAVE:
+            why = "super_read_only is on and no commit waits" if poll.source_enabled else "semi-sync source side is off"
+            log(f"clean stop: {why}")
+            if poll.source_enabled:
+                _disconnect_replicas(server, log)
             return LEAVE
-        if todo == KILL:
-            say(
-                f"after {look.elapsed:.1f} s {problem or 'commits may still wait'}:"
-                f" killing mysqld ({look.waiting} commit(s) seen waiting for an acknowledgement)."
-                " A clean stop would tell their clients OK. Nothing that was acknowledged is lost; before this server"
-                " is used again, let it rejoin (playbook rejoin or replication)."
+        if action == KILL:
+            log(
+                f"after {poll.elapsed:.1f} s {problem or 'commits may still be waiting'}:"
+                f" killing mysqld ({poll.waiting} commit(s) seen waiting for an acknowledgement)."
+                " A clean stop would report them to their clients as committed. No acknowledged transaction is lost."
+                " Before using this server again, run the playbook lossless.mysql_ha.rejoin or"
+                " lossless.mysql_ha.site."
             )
             server.kill()
             return KILL
         try:
-            if todo == END_SESSIONS:
-                say(
-                    f"{look.waiting} commit(s) still wait for an acknowledgement after {look.elapsed:.1f} s:"
-                    " ending the sessions of applications, whose outcome is unknown to them"
+            if action == END_SESSIONS:
+                log(
+                    f"{poll.waiting} commit(s) still waiting for an acknowledgement after {poll.elapsed:.1f} s:"
+                    " killing the application sessions; their clients will not know the outcome"
                 )
-                say(f"{server.end_sessions()} session(s) ended")
+                log(f"{server.end_sessions()} session(s) killed")
                 ended = True
-            elif look.answered:
+            elif poll.answered:
                 server.close()
         except HaError as error:
             problem = f"super_read_only could not be set ({error.message})"
         sleep(0.2)
 
 
-def _let_go(server: Server, say: Callable[[str], None]) -> None:
-    """The stop is safe without it, only slower."""
+def _disconnect_replicas(server: Server, log: Callable[[str], None]) -> None:
+    """Try to disconnect the replicas. If that fails, the stop is still safe, only slower."""
     try:
-        server.let_go()
+        server.set_offline()
     except HaError as error:
-        say(f"its replicas stay connected until the end of the shutdown: {error.message}")
+        log(f"cannot enable offline_mode, so replicas stay connected until the shutdown ends: {error.message}")
 
 
 def main(arguments: Optional[Sequence[str]] = None) -> int:
-    parser = argparse.ArgumentParser(description="Make a stop of mysqld safe for commits that wait.")
+    parser = argparse.ArgumentParser(description="Prevent a mysqld shutdown from confirming unacknowledged commits.")
     parser.add_argument("--socket", default="/run/mysqld/mysqld.sock")
     parser.add_argument("--user", default="root")
-    parser.add_argument("--pid", default="", help="process id of mysqld; systemd gives $MAINPID")
-    parser.add_argument("--patience", type=float, default=Budget.patience)
-    parser.add_argument("--budget", type=float, default=Budget.whole)
-    given = parser.parse_args(arguments)
-    if not given.pid.isdigit() or int(given.pid) <= 1:
-        _say("mysqld does not run: nothing to do")
+    parser.add_argument("--pid", default="", help="PID of mysqld; systemd passes $MAINPID")
+    parser.add_argument("--patience", type=float, default=Budget.ack_timeout)
+    parser.add_argument("--budget", type=float, default=Budget.kill_timeout)
+    args = parser.parse_args(arguments)
+    if not args.pid.isdigit() or int(args.pid) <= 1:
+        _log("mysqld is not running: nothing to do")
         return 0
-    server = Server(Login(given.user, unix_socket=given.socket), int(given.pid))
-    guard(server, Budget(given.patience, given.budget), _say)
+    server = Server(Login(args.user, unix_socket=args.socket), int(args.pid))
+    guard(server, Budget(args.patience, args.budget), _log)
     return 0
 
 
-def _say(line: str) -> None:
+def _log(line: str) -> None:
     sys.stdout.write(f"lossless-mysql-ha stop guard: {line}\n")
     sys.stdout.flush()
 

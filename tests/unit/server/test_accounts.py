@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Accounts: their grants, how they may be changed, and that a server which replicates is left alone."""
+"""Tests of account grants, of how accounts are changed on each server, and that replicas stay unchanged."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ ACCOUNT = accounts.Account("keeper", "%", accounts.KEEPER)
 
 
 def shown(account: accounts.Account, names: Dialect = NEW) -> list[str]:
-    """SHOW GRANTS as the server prints it: static and dynamic privileges apart, the schema quoted."""
+    """Return SHOW GRANTS as the server prints it: static and dynamic privileges on separate lines, schemas quoted."""
     lines = []
     for privileges, subject in accounts.grants_of(account.duty, names):
         schema, _dot, table = subject.partition(".")
@@ -38,7 +38,7 @@ def shown(account: accounts.Account, names: Dialect = NEW) -> list[str]:
 
 
 class Server:
-    """A pretended server: what it is asked is kept, and what it is told changes its account."""
+    """A fake server that records statements and applies them to its account."""
 
     def __init__(
         self,
@@ -66,7 +66,7 @@ class Server:
         }
         self.exists = exists
         self.grants = shown(ACCOUNT) if exists else []
-        self.said: list[str] = []
+        self.statements: list[str] = []
         self.version = "9.7.4"
         self.dialect = NEW
         self.usable = True
@@ -96,8 +96,8 @@ class Server:
             return
         if values:
             assert secret, "a statement with a password must be marked"
-            assert sql % tuple("x" for _value in values), "percent signs beside a bound value are written twice"
-        self.said.append(sql)
+            assert sql % tuple("x" for _value in values), "percent signs must be doubled when a value is bound"
+        self.statements.append(sql)
         if self.fail_on and self.fail_on in sql:
             self.usable = not self.lose_connection
             raise StatementFailed("sql_error", "broken", errno=self.errno)
@@ -108,9 +108,9 @@ class Server:
 
 @pytest.fixture
 def on(monkeypatch: pytest.MonkeyPatch) -> Any:
-    def install(server: Server, password_right: bool = True, says: str = "") -> Server:
+    def install(server: Server, password_right: bool = True, answer_text: str = "") -> Server:
         monkeypatch.setattr(accounts.Session, "connect", lambda *a, **k: server)
-        answer = says or (accounts.RIGHT if password_right else accounts.WRONG)
+        answer = answer_text or (accounts.RIGHT if password_right else accounts.WRONG)
         monkeypatch.setattr(accounts, "try_password", lambda *a, **k: answer)
         return server
 
@@ -132,18 +132,18 @@ def converge(
         (False, True, account_change.REPLICATED),
     ],
 )
-def test_the_servers_role_decides_the_way(super_read_only: bool, follows: bool, expected: str) -> None:
+def test_route_depends_on_server_role(super_read_only: bool, follows: bool, expected: str) -> None:
     assert account_change.route(super_read_only=super_read_only, follows=follows) == expected
 
 
 @pytest.mark.parametrize("duty", accounts.DUTIES)
 @pytest.mark.parametrize("names", [OLD, NEW])
-def test_what_a_duty_grants_compares_equal_with_itself(duty: str, names: Dialect) -> None:
+def test_duty_grants_have_no_difference_from_themselves(duty: str, names: Dialect) -> None:
     account = accounts.Account("u", "%", duty)
     assert not accounts.difference(accounts.grants_of(duty, names), shown(account, names))
 
 
-def test_the_definer_privilege_is_the_versions_own() -> None:
+def test_definer_privilege_depends_on_version() -> None:
     def everything(names: Dialect) -> str:
         return ", ".join(privileges for privileges, _subject in accounts.grants_of(accounts.ADMIN, names))
 
@@ -162,18 +162,18 @@ def test_no_duty_may_grant_or_read_everything() -> None:
 
 
 @pytest.mark.parametrize("names", [OLD, NEW])
-def test_who_reads_everything_changes_nothing(names: Dialect) -> None:
-    wanted = "SELECT, SHOW VIEW, PROCESS, REPLICATION CLIENT, SERVICE_CONNECTION_ADMIN"
-    assert accounts.grants_of(accounts.RECONCILE, names) == ((wanted, "*.*"),)
+def test_duty_that_reads_everything_cannot_write(names: Dialect) -> None:
+    desired = "SELECT, SHOW VIEW, PROCESS, REPLICATION CLIENT, SERVICE_CONNECTION_ADMIN"
+    assert accounts.grants_of(accounts.RECONCILE, names) == ((desired, "*.*"),)
 
 
-def test_columns_are_compared_however_the_server_gathers_them() -> None:
+def test_column_privileges_are_compared_regardless_of_grouping() -> None:
     manager = accounts.Account("manager", "%", accounts.MANAGER)
-    wanted = accounts.grants_of(accounts.MANAGER, NEW)
+    desired = accounts.grants_of(accounts.MANAGER, NEW)
     others = [line for line in shown(manager) if "`mysql`.`user`" not in line and "mysql.user" not in line]
 
     def differs(columns: str) -> accounts.Difference:
-        return accounts.difference(wanted, [*others, f"GRANT {columns} ON `mysql`.`user` TO `manager`@`%`"])
+        return accounts.difference(desired, [*others, f"GRANT {columns} ON `mysql`.`user` TO `manager`@`%`"])
 
     assert not differs("SELECT (`Host`, `User`, `account_locked`)")
     assert differs("SELECT (`Host`, `User`)").lacking
@@ -183,7 +183,7 @@ def test_columns_are_compared_however_the_server_gathers_them() -> None:
     assert differs("SELECT, UPDATE (`account_locked`)").excess == (("SELECT, UPDATE (ACCOUNT_LOCKED)", "mysql.user"),)
 
 
-def test_the_manager_holds_nothing_that_the_administrator_does_not_and_less() -> None:
+def test_manager_privileges_are_a_strict_subset_of_admin() -> None:
     def held(duty: str) -> set[str]:
         return {
             p
@@ -197,10 +197,10 @@ def test_the_manager_holds_nothing_that_the_administrator_does_not_and_less() ->
         "BACKUP_ADMIN", "CLONE_ADMIN", "SESSION_VARIABLES_ADMIN", "SHOW VIEW",
     }  # fmt: skip
     own = {subject: privileges for privileges, subject in accounts.grants_of(accounts.MANAGER, NEW)}
-    assert own["lossless_ha.term"] == "INSERT", "a term is appended, never changed"
+    assert own["lossless_ha.term"] == "INSERT", "membership records are append-only"
 
 
-def test_grants_beyond_the_duty_are_found() -> None:
+def test_excess_grants_are_detected() -> None:
     more = ["GRANT SELECT ON `bank`.* TO `keeper`@`%` WITH GRANT OPTION", "GRANT `r`@`%` TO `keeper`@`%`"]
     lines = [*shown(ACCOUNT), *more]
     found = accounts.difference(accounts.grants_of(accounts.KEEPER, NEW), lines)
@@ -208,17 +208,17 @@ def test_grants_beyond_the_duty_are_found() -> None:
     assert found.excess == (("GRANT OPTION, SELECT", "bank.*"),)
 
 
-def test_a_fresh_server_gets_no_transaction_and_is_closed_again(on: Any) -> None:
+def test_new_server_gets_no_transaction_and_is_read_only_again(on: Any) -> None:
     server = on(Server())
     done = converge()
     assert (done.changed, done.via) == (True, account_change.UNLOGGED)
-    assert server.said[:3] == [
+    assert server.statements[:3] == [
         "SET SESSION sql_log_bin = 0",
         "SET GLOBAL read_only = ON",
         "SET GLOBAL super_read_only = OFF",
     ]
-    assert "SET GLOBAL super_read_only = ON" in server.said[-2:]
-    assert not any("SET GLOBAL read_only = OFF" in each for each in server.said)
+    assert "SET GLOBAL super_read_only = ON" in server.statements[-2:]
+    assert not any("SET GLOBAL read_only = OFF" in each for each in server.statements)
 
 
 @pytest.mark.parametrize("lost", [False, True])
@@ -228,10 +228,13 @@ def test_the_server_is_read_only_again_even_after_a_failure(on: Any, where: str,
     server.fail_on, server.lose_connection = where, lost
     with pytest.raises(HaError):
         converge()
-    assert any("super_read_only = ON" in each for each in server.said[server.said.index("SET GLOBAL read_only = ON") :])
+    assert any(
+        "super_read_only = ON" in each
+        for each in server.statements[server.statements.index("SET GLOBAL read_only = ON") :]
+    )
 
 
-def test_a_server_that_stays_writable_is_named(on: Any) -> None:
+def test_failure_to_restore_super_read_only_is_reported(on: Any) -> None:
     server = on(Server())
     server.fail_on = "super_read_only = ON"
     with pytest.raises(HaError) as caught:
@@ -243,26 +246,26 @@ def test_a_server_that_stays_writable_is_named(on: Any) -> None:
 def test_a_primary_logs_the_change(on: Any) -> None:
     server = on(Server(super_read_only=0))
     assert converge().via == account_change.LOGGED
-    assert not any("sql_log_bin" in each or "read_only" in each for each in server.said)
+    assert not any("sql_log_bin" in each or "read_only" in each for each in server.statements)
 
 
-def test_a_replica_is_left_alone_whatever_differs(on: Any) -> None:
+def test_replica_is_never_changed_for_a_difference(on: Any) -> None:
     server = on(Server(channels=1), password_right=False)
     done = converge()
-    assert (done.changed, done.via, server.said) == (False, account_change.REPLICATED, [])
+    assert (done.changed, done.via, server.statements) == (False, account_change.REPLICATED, [])
 
 
 @pytest.mark.parametrize("read_only", [0, 1])
-def test_a_right_account_is_not_touched(on: Any, read_only: int) -> None:
+def test_correct_account_is_unchanged(on: Any, read_only: int) -> None:
     server = on(Server(super_read_only=read_only, exists=True))
     done = converge()
-    assert (done.changed, done.changes, server.said, done.before) == (False, (), [], done.after)
+    assert (done.changed, done.changes, server.statements, done.before) == (False, (), [], done.after)
 
 
-def test_a_wrong_password_is_the_only_thing_that_is_mended(on: Any) -> None:
+def test_wrong_password_changes_only_the_password(on: Any) -> None:
     server = on(Server(super_read_only=0, exists=True), password_right=False)
     assert converge().changes == ("set the password",)
-    assert server.said == ["ALTER USER `keeper`@`%%` IDENTIFIED BY %s"]
+    assert server.statements == ["ALTER USER `keeper`@`%%` IDENTIFIED BY %s"]
 
 
 def changed(**given: Any) -> account_change.Converged:
@@ -270,34 +273,34 @@ def changed(**given: Any) -> account_change.Converged:
     return account_change.converge(Login("root"), ACCOUNT, CANARY, trial, dry=False, within=1, **given)
 
 
-def test_the_old_password_may_work_beside_the_new_one(on: Any) -> None:
+def test_keep_old_retains_the_previous_password(on: Any) -> None:
     server = on(Server(super_read_only=0, exists=True), password_right=False)
     assert changed(keep_old=True).changes == ("set the password",)
-    assert server.said == ["ALTER USER `keeper`@`%%` IDENTIFIED BY %s RETAIN CURRENT PASSWORD"]
+    assert server.statements == ["ALTER USER `keeper`@`%%` IDENTIFIED BY %s RETAIN CURRENT PASSWORD"]
 
 
-def test_one_that_can_not_be_kept_is_replaced(on: Any) -> None:
+def test_password_that_cannot_be_retained_is_replaced(on: Any) -> None:
     server = on(Server(super_read_only=0, exists=True), password_right=False)
     server.fail_on, server.errno = "RETAIN", 3894
     assert changed(keep_old=True).changes == ("set the password",)
-    assert server.said[-1] == "ALTER USER `keeper`@`%%` IDENTIFIED BY %s"
+    assert server.statements[-1] == "ALTER USER `keeper`@`%%` IDENTIFIED BY %s"
 
 
 @pytest.mark.parametrize(("keep_old", "two", "discarded"), [(False, 1, True), (False, 0, False), (True, 1, False)])
-def test_without_that_it_goes(on: Any, keep_old: bool, two: int, discarded: bool) -> None:
+def test_old_password_is_discarded_without_keep_old(on: Any, keep_old: bool, two: int, discarded: bool) -> None:
     server = on(Server(super_read_only=0, exists=True, two_passwords=two))
     done = changed(keep_old=keep_old)
-    assert ("ALTER USER `keeper`@`%` DISCARD OLD PASSWORD" in server.said) is discarded
+    assert ("ALTER USER `keeper`@`%` DISCARD OLD PASSWORD" in server.statements) is discarded
     assert ("discard the old password" in done.changes) is discarded
 
 
 def test_a_missing_tls_requirement_does_not_touch_the_password(on: Any) -> None:
     server = on(Server(super_read_only=0, exists=True, ssl=""))
     assert converge(password="").changes == ("change the TLS requirement",)
-    assert server.said == ["ALTER USER `keeper`@`%` REQUIRE SSL"]
+    assert server.statements == ["ALTER USER `keeper`@`%` REQUIRE SSL"]
 
 
-# --- what locks a service out ----------------------------------------------------------------------------------------
+# --- lockouts --------------------------------------------------------------------------------------------------------
 NEVER = "ALTER USER `keeper`@`%` PASSWORD EXPIRE NEVER"
 AGAIN = "ALTER USER `keeper`@`%%` IDENTIFIED WITH `caching_sha2_password` AS %s"
 
@@ -305,97 +308,100 @@ AGAIN = "ALTER USER `keeper`@`%%` IDENTIFIED WITH `caching_sha2_password` AS %s"
 def test_a_new_account_never_expires(on: Any) -> None:
     server = on(Server(super_read_only=0))
     converge()
-    assert server.said[0].endswith("REQUIRE SSL PASSWORD EXPIRE NEVER")
+    assert server.statements[0].endswith("REQUIRE SSL PASSWORD EXPIRE NEVER")
 
 
 @pytest.mark.parametrize("lifetime", [None, 365])
-def test_an_account_that_would_expire_one_day_is_mended(on: Any, lifetime: Optional[int]) -> None:
+def test_password_expiry_is_disabled(on: Any, lifetime: Optional[int]) -> None:
     server = on(Server(super_read_only=0, exists=True, lifetime=lifetime))
-    assert converge().changes == ("let the password never expire",)
-    assert server.said == [NEVER]
+    assert converge().changes == ("disable password expiry",)
+    assert server.statements == [NEVER]
 
 
-def test_an_expired_password_is_set_again_whatever_rules_there_are_for_new_ones(on: Any) -> None:
-    server = on(Server(super_read_only=0, exists=True, lifetime=None, expired=1), says=accounts.EXPIRED)
-    assert converge().changes == ("set the expired password again", "let the password never expire")
-    assert server.said == [AGAIN, NEVER]
+def test_expired_password_is_reset_regardless_of_password_policy(on: Any) -> None:
+    server = on(Server(super_read_only=0, exists=True, lifetime=None, expired=1), answer_text=accounts.EXPIRED)
+    assert converge().changes == ("reset the expired password", "disable password expiry")
+    assert server.statements == [AGAIN, NEVER]
 
 
-def test_an_expired_password_that_nobody_gave_is_named(on: Any) -> None:
+def test_expired_password_without_a_given_password_is_an_error(on: Any) -> None:
     server = on(Server(super_read_only=0, exists=True, expired=1))
     with pytest.raises(HaError) as caught:
         converge(password="")
-    assert (caught.value.code, server.said) == ("password_missing", [])
+    assert (caught.value.code, server.statements) == ("password_missing", [])
 
 
-def test_wrong_passwords_of_others_lock_no_service(on: Any) -> None:
+def test_failed_login_locking_is_disabled(on: Any) -> None:
     server = on(Server(super_read_only=0, exists=True, attempts=3))
-    assert converge().changes == ("let wrong passwords not lock the account",)
-    assert server.said == ["ALTER USER `keeper`@`%` FAILED_LOGIN_ATTEMPTS 0 PASSWORD_LOCK_TIME 0"]
+    assert converge().changes == ("disable failed-login locking",)
+    assert server.statements == ["ALTER USER `keeper`@`%` FAILED_LOGIN_ATTEMPTS 0 PASSWORD_LOCK_TIME 0"]
 
 
-def test_an_account_that_wrong_passwords_have_locked_is_tried_once_it_is_open(
-    on: Any, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_password_of_locked_account_is_tested_after_unlocking(on: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     server = on(Server(super_read_only=0, exists=True, attempts=3))
 
     def try_password(*_a: Any, **_k: Any) -> str:
-        if not server.said:
+        if not server.statements:
             raise ConnectFailed("login_failed", "blocked", errno=accounts.BLOCKED)
         return accounts.WRONG
 
     monkeypatch.setattr(accounts, "try_password", try_password)
-    assert converge().changes == ("let wrong passwords not lock the account", "set the password")
-    assert "ALTER USER `keeper`@`%%` IDENTIFIED BY %s" in server.said
+    assert converge().changes == ("disable failed-login locking", "set the password")
+    assert "ALTER USER `keeper`@`%%` IDENTIFIED BY %s" in server.statements
 
 
 @pytest.mark.parametrize("gone", [{"clients": 0}, {"acknowledged": False}])
 @pytest.mark.parametrize("exists", [False, True])
-def test_nothing_is_logged_that_nobody_would_acknowledge(on: Any, exists: bool, gone: dict[str, Any]) -> None:
-    """A logged change of accounts that waits keeps the replicas from logging in, and so waits for ever. A server may
-    count replicas that have gone."""
-    server = on(Server(super_read_only=0, exists=exists, lifetime=None, used=1, **gone), says=accounts.EXPIRED)
+def test_change_is_not_logged_without_semi_sync_replicas(on: Any, exists: bool, gone: dict[str, Any]) -> None:
+    """A logged account change that waits blocks the replicas' logins, and so waits forever.
+
+    The server may still count replicas that have disconnected.
+    """
+    server = on(Server(super_read_only=0, exists=exists, lifetime=None, used=1, **gone), answer_text=accounts.EXPIRED)
     done = converge()
     assert (done.changed, done.via, done.pending) == (True, account_change.UNLOGGED, True)
-    assert (server.said[0], server.said[-1]) == ("SET SESSION sql_log_bin = 0", "SET SESSION sql_log_bin = 1")
-    assert server.said[1].endswith("PASSWORD EXPIRE INTERVAL 65535 DAY"), "marked before anything else is done"
-    assert not any("read_only" in each for each in server.said), "the primary stays as it is"
+    assert (server.statements[0], server.statements[-1]) == (
+        "SET SESSION sql_log_bin = 0",
+        "SET SESSION sql_log_bin = 1",
+    )
+    assert server.statements[1].endswith("PASSWORD EXPIRE INTERVAL 65535 DAY"), "the mark must be set first"
+    assert not any("read_only" in each for each in server.statements), "the primary stays as it is"
 
 
-def test_nor_is_an_old_password_discarded_then(on: Any) -> None:
+def test_old_password_is_not_discarded_without_semi_sync_replicas(on: Any) -> None:
     server = on(Server(super_read_only=0, exists=True, used=1, two_passwords=1, acknowledged=False))
-    assert (converge().changed, server.said) == (False, [])
+    assert (converge().changed, server.statements) == (False, [])
     server.acknowledged = True
     assert converge().changes == (accounts.DISCARD,)
 
 
-def test_a_primary_that_is_still_read_only_owes_it_to_its_replicas(on: Any) -> None:
+def test_change_on_read_only_primary_is_pending(on: Any) -> None:
     server = on(Server(exists=True, lifetime=None, used=1))
     assert converge().pending
-    assert "ALTER USER `keeper`@`%` PASSWORD EXPIRE INTERVAL 65535 DAY" in server.said
+    assert "ALTER USER `keeper`@`%` PASSWORD EXPIRE INTERVAL 65535 DAY" in server.statements
 
 
-def test_what_the_replicas_did_not_get_is_logged_in_an_order_that_no_applier_trips_over(on: Any) -> None:
+def test_pending_change_is_logged_in_an_order_safe_for_appliers(on: Any) -> None:
     server = on(Server(super_read_only=0, exists=True, lifetime=accounts.NOT_LOGGED_YET))
     done = converge()
     assert (done.changed, done.via, done.pending) == (True, account_change.LOGGED, False)
-    assert server.said[0].startswith("CREATE USER IF NOT EXISTS"), "it may be missing there"
-    assert server.said[1] == AGAIN
-    assert server.said[-1] == NEVER, "the mark goes last"
-    assert sum(each.startswith("GRANT") for each in server.said) == len(accounts.grants_of(accounts.KEEPER, NEW))
+    assert server.statements[0].startswith("CREATE USER IF NOT EXISTS"), "a replica may lack the account"
+    assert server.statements[1] == AGAIN
+    assert server.statements[-1] == NEVER, "the mark must be removed last"
+    assert sum(each.startswith("GRANT") for each in server.statements) == len(accounts.grants_of(accounts.KEEPER, NEW))
 
 
-def test_while_nobody_acknowledges_the_mark_stays_and_nothing_is_done(on: Any) -> None:
+def test_pending_mark_stays_without_semi_sync_replicas(on: Any) -> None:
     server = on(Server(super_read_only=0, exists=True, lifetime=accounts.NOT_LOGGED_YET, used=1, clients=0))
     done = converge()
-    assert (done.changed, done.pending, server.said) == (False, True, [])
+    assert (done.changed, done.pending, server.statements) == (False, True, [])
 
 
-def test_an_expired_account_is_let_in_on_a_replica_which_stays_open_if_it_was_promoted(on: Any) -> None:
-    server = on(Server(channels=1, exists=True, lifetime=None, outlived=1), says=accounts.EXPIRED)
+def test_expired_account_is_restored_on_replica_and_promotion_is_not_undone(on: Any) -> None:
+    server = on(Server(channels=1, exists=True, lifetime=None, outlived=1), answer_text=accounts.EXPIRED)
     done = converge()
     assert (done.changed, done.via, done.pending) == (True, account_change.UNLOGGED, False)
-    assert server.said == [
+    assert server.statements == [
         "SET SESSION sql_log_bin = 0",
         "SET GLOBAL super_read_only = OFF",
         NEVER,
@@ -404,26 +410,26 @@ def test_an_expired_account_is_let_in_on_a_replica_which_stays_open_if_it_was_pr
     ]
 
 
-@pytest.mark.parametrize("says", [accounts.RIGHT, accounts.WRONG])
-def test_a_replicas_account_is_its_sources_business_unless_it_has_expired(on: Any, says: str) -> None:
-    server = on(Server(channels=1, exists=True, lifetime=None, outlived=1), says=says)
-    assert (converge().changed, server.said) == (False, [])
+@pytest.mark.parametrize("answer_text", [accounts.RIGHT, accounts.WRONG])
+def test_account_on_replica_is_unchanged_unless_expired(on: Any, answer_text: str) -> None:
+    server = on(Server(channels=1, exists=True, lifetime=None, outlived=1), answer_text=answer_text)
+    assert (converge().changed, server.statements) == (False, [])
 
 
-@pytest.mark.parametrize(("errno", "says"), [(1819, "too weak"), (3638, "used before")])
-def test_a_password_that_the_server_does_not_take_is_called_so(on: Any, errno: int, says: str) -> None:
+@pytest.mark.parametrize(("errno", "answer_text"), [(1819, "too weak"), (3638, "used before")])
+def test_rejected_password_is_reported_with_its_cause(on: Any, errno: int, answer_text: str) -> None:
     server = on(Server(super_read_only=0, exists=True), password_right=False)
     server.fail_on, server.errno = "IDENTIFIED BY", errno
     with pytest.raises(HaError) as caught:
         converge()
-    assert caught.value.code == "password_refused" and says in caught.value.message
+    assert caught.value.code == "password_refused" and answer_text in caught.value.message
     assert CANARY not in repr(caught.value.evidence)
 
 
-def test_an_account_of_a_table_that_is_not_there_yet(on: Any) -> None:
+def test_grant_on_a_table_that_does_not_exist_yet(on: Any) -> None:
     server = on(Server(super_read_only=0))
     converge()
-    table = [each for each in server.said if "`heartbeat`" in each]
+    table = [each for each in server.statements if "`heartbeat`" in each]
     assert table == [
         "GRANT INSERT, UPDATE, CREATE ON `lossless_ha`.`heartbeat` TO `keeper`@`%`",
         "REVOKE CREATE ON `lossless_ha`.`heartbeat` FROM `keeper`@`%`",
@@ -431,18 +437,18 @@ def test_an_account_of_a_table_that_is_not_there_yet(on: Any) -> None:
 
 
 @pytest.mark.parametrize("exists", [False, True])
-def test_check_mode_says_the_same_and_does_nothing(on: Any, exists: bool) -> None:
+def test_check_mode_reports_the_same_and_changes_nothing(on: Any, exists: bool) -> None:
     real = on(Server(super_read_only=0, exists=exists), password_right=False)
-    said = converge()
+    statements = converge()
     dry = on(Server(super_read_only=0, exists=exists), password_right=False)
-    assert converge(dry=True) == said
-    assert real.said and not dry.said
+    assert converge(dry=True) == statements
+    assert real.statements and not dry.statements
 
 
 def test_no_secret_in_result_or_statement(on: Any) -> None:
     server = on(Server(super_read_only=0, exists=True), password_right=False)
     done = converge()
-    assert CANARY not in repr(done) + repr(server.said)
+    assert CANARY not in repr(done) + repr(server.statements)
 
 
 def test_a_new_account_needs_a_password_in_check_mode_too(on: Any) -> None:
@@ -463,7 +469,7 @@ def test_a_new_account_needs_a_password_in_check_mode_too(on: Any) -> None:
         (3032, "failed", True),
     ],
 )
-def test_what_a_failed_login_says_of_the_password(
+def test_login_error_determines_password_status(
     monkeypatch: pytest.MonkeyPatch, errno: int, kind: str, works: bool
 ) -> None:
     def connect(*_a: Any, **_k: Any) -> Any:
@@ -476,7 +482,7 @@ def test_what_a_failed_login_says_of_the_password(
 @pytest.mark.parametrize(
     ("errno", "kind"), [(1040, "failed"), (3955, "login_failed"), (1524, "login_failed"), (0, "timed_out")]
 )
-def test_a_login_that_was_not_tried_is_no_answer(monkeypatch: pytest.MonkeyPatch, errno: int, kind: str) -> None:
+def test_error_before_password_check_is_raised(monkeypatch: pytest.MonkeyPatch, errno: int, kind: str) -> None:
     def connect(*_a: Any, **_k: Any) -> Any:
         raise ConnectFailed(kind, "no", errno=errno)
 
@@ -498,7 +504,7 @@ def test_the_modules_choices_are_the_duties() -> None:
     assert tuple(mysql_account.SPEC["duty"]["choices"]) == accounts.DUTIES
 
 
-def test_a_random_password_always_has_what_validate_password_asks_for() -> None:
+def test_random_password_satisfies_validate_password() -> None:
     made = {accounts.random_password() for _each in range(200)}
-    assert len(made) == 200 and max(map(len, made)) <= 32, "a replica keeps no more"
+    assert len(made) == 200 and max(map(len, made)) <= 32, "a replica stores at most 32 characters"
     assert all(re.search(kind, each) for kind in ("[a-z]", "[A-Z]", "[0-9]", r"\W") for each in made)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""An applier that works is told from one that is stuck, and what it waits for is said. States as seen on 9.7.4."""
+"""Tests of applier stall detection and of the reported blockers. The thread states are those of 9.7.4."""
 
 from __future__ import annotations
 
@@ -45,15 +45,15 @@ INDEX = at("alter table (read PK and internal sort)")
         (at("updating", row_lock=True), at("updating", row_lock=True, io=101, steps=6), False),
         (Work(DONE, (COORDINATOR, IDLE), 5), Work(DONE, (COORDINATOR, IDLE), 6), False),
         (ROWS, dataclasses.replace(ROWS, executed=GtidSet.parse(f"{UUID}:1-8")), True),
-        # File operations are not counted there.
+        # This server does not count file operations.
         (at("altering table", io=0), at("altering table", io=0), True),
     ],
 )
-def test_what_shows_that_it_works(before: Work, after: Work, worked: bool) -> None:
-    assert after.beyond(before) == worked
+def test_applier_progress_is_detected(before: Work, after: Work, worked: bool) -> None:
+    assert after.progressed_since(before) == worked
 
 
-def test_hours_over_one_statement_are_no_standstill_and_a_lock_is() -> None:
+def test_long_statement_is_not_a_stall_but_a_lock_wait_is() -> None:
     pace = Pace(10.0, 0.0)
     for second in range(3600):
         pace.note(at("copy to tmp table", io=100 + second), float(second))
@@ -64,7 +64,7 @@ def test_hours_over_one_statement_are_no_standstill_and_a_lock_is() -> None:
     pace.note(held, 3609.0)
     assert pace.stuck(3608.9) == ""
     assert pace.stuck(3611.0) == (
-        "nothing was done for 10 s: it is waiting for global read lock, held by session 27 of backup from db2"
+        "no progress for 10 s: it is waiting for global read lock, held by session 27 of backup from db2"
     )
 
 
@@ -82,5 +82,5 @@ def test_hours_over_one_statement_are_no_standstill_and_a_lock_is() -> None:
         ("SHARED_WRITE", "SHARED_NO_WRITE", True),
     ],
 )
-def test_who_holds_up_whom(held: str, wanted: str, blocked: bool) -> None:
+def test_metadata_lock_conflicts(held: str, wanted: str, blocked: bool) -> None:
     assert blocks(held, wanted) == blocked

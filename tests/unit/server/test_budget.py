@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A statement with a budget: the kill hits it, or nothing. Played on a server on which every order can be made."""
+"""Tests that a statement's time limit kills only that statement, on a fake server that allows every race."""
 
 from __future__ import annotations
 
@@ -18,9 +18,9 @@ THREAD = 42
 
 
 class Server:
-    """One connection that acts, thread 42, and those that kill.
+    """A fake server with one executing connection, thread 42, and the connections that kill it.
 
-    ``running``: what it executes now. ``mark``: a kill that came too late for its statement, and ends the next one.
+    ``running``: the current statement. ``mark``: the flag of a late kill, which interrupts the next statement.
     """
 
     def __init__(self) -> None:
@@ -39,8 +39,8 @@ class Server:
             self.changed.notify_all()
 
 
-class Acting:
-    """The session that acts. A statement lasts until it is killed, or until ``ends`` is set."""
+class ExecutingSession:
+    """The session that executes. A statement runs until it is killed, or until ``ends`` is set."""
 
     name = "db1"
     thread_id = THREAD
@@ -50,7 +50,7 @@ class Acting:
         self.usable = True
         self.ends = threading.Event()
         self.late: Optional[Callable[[], None]] = None
-        """Called between the end on the server and the answer's arrival here."""
+        """Called after the statement ends on the server, before its response arrives."""
 
     def execute(self, sql: str, values: Any = (), *, within: float) -> None:
         server = self.server
@@ -103,16 +103,16 @@ class Killer:
 
 
 @pytest.fixture
-def played(monkeypatch: pytest.MonkeyPatch) -> tuple[Server, Acting, Killer]:
-    """One kill, unless a test asks for more: how many there are by the clock says nothing on a busy machine."""
+def fakes(monkeypatch: pytest.MonkeyPatch) -> tuple[Server, ExecutingSession, Killer]:
+    """Send one kill unless a test asks for more; on a busy machine a time-based count is unreliable."""
     monkeypatch.setattr(budgets, "AGAIN_EVERY", 60)
     server = Server()
-    return server, Acting(server), Killer(server)
+    return server, ExecutingSession(server), Killer(server)
 
 
-def block(acting: Acting, killer: Killer, budget: float = 0.05, within: float = 0.2) -> Optional[HaError]:
+def block(session: ExecutingSession, killer: Killer, budget: float = 0.05, within: float = 0.2) -> Optional[HaError]:
     try:
-        budgets.execute(acting, BLOCK, budget=budget, within=within, connect=lambda: killer)  # type: ignore[arg-type]
+        budgets.execute(session, BLOCK, budget=budget, within=within, connect=lambda: killer)  # type: ignore[arg-type]
     except HaError as error:
         return error
     finally:
@@ -124,33 +124,33 @@ def kills(server: Server) -> list[str]:
     return [sql for sql in server.log if sql.startswith("KILL")]
 
 
-def test_in_time_nothing_is_killed_and_nothing_is_left_behind(played: tuple[Server, Acting, Killer]) -> None:
-    server, acting, killer = played
-    acting.ends.set()
-    assert block(acting, killer, budget=5) is None
+def test_statement_within_limit_is_not_killed(fakes: tuple[Server, ExecutingSession, Killer]) -> None:
+    server, session, killer = fakes
+    session.ends.set()
+    assert block(session, killer, budget=5) is None
     time.sleep(0.05)
     assert server.log == [BLOCK]
     assert not [t for t in threading.enumerate() if t.name == "budget"]
 
 
-def test_when_the_budget_is_over_the_statement_is_interrupted_and_the_connection_goes_on(
-    played: tuple[Server, Acting, Killer],
+def test_statement_over_limit_is_interrupted_and_connection_stays_usable(
+    fakes: tuple[Server, ExecutingSession, Killer],
 ) -> None:
-    server, acting, killer = played
+    server, session, killer = fakes
     began = time.monotonic()
-    error = block(acting, killer, within=5)
+    error = block(session, killer, within=5)
     assert isinstance(error, StatementFailed) and error.errno == budgets.INTERRUPTED
     assert time.monotonic() - began < 2
-    assert acting.usable and kills(server) == [f"KILL QUERY {THREAD}"]
-    acting.execute("SET GLOBAL super_read_only = OFF", within=1)
+    assert session.usable and kills(server) == [f"KILL QUERY {THREAD}"]
+    session.execute("SET GLOBAL super_read_only = OFF", within=1)
 
 
-def test_a_kill_that_comes_before_the_statement_is_followed_by_another(
-    played: tuple[Server, Acting, Killer], monkeypatch: pytest.MonkeyPatch
+def test_kill_that_precedes_the_statement_is_repeated(
+    fakes: tuple[Server, ExecutingSession, Killer], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    server, acting, killer = played
+    server, session, killer = fakes
     monkeypatch.setattr(budgets, "AGAIN_EVERY", 0.05)
-    begin = acting.execute
+    begin = session.execute
 
     def late(sql: str, values: Any = (), *, within: float) -> None:
         if sql == BLOCK:
@@ -158,99 +158,97 @@ def test_a_kill_that_comes_before_the_statement_is_followed_by_another(
             time.sleep(0.01)
         begin(sql, values, within=within)
 
-    acting.execute = late  # type: ignore[method-assign]
-    error = block(acting, killer, budget=0.01, within=5)
+    session.execute = late  # type: ignore[method-assign]
+    error = block(session, killer, budget=0.01, within=5)
     assert isinstance(error, StatementFailed) and error.errno == budgets.INTERRUPTED
     first = server.log.index(BLOCK)
     assert kills(server) == [f"KILL QUERY {THREAD}"] * len(kills(server))
-    assert first >= 1 and len(kills(server)) > first, "none came after it"
+    assert first >= 1 and len(kills(server)) > first, "no kill followed the statement"
 
 
-def test_the_connection_is_not_used_again_while_a_kill_is_on_its_way(played: tuple[Server, Acting, Killer]) -> None:
-    """The statement ends in the moment in which the kill is sent: the kill finds nobody, and not the next statement."""
-    server, acting, killer = played
+def test_connection_is_not_reused_while_a_kill_is_in_flight(fakes: tuple[Server, ExecutingSession, Killer]) -> None:
+    """The statement ends just as the kill is sent. The kill must not hit the next statement."""
+    server, session, killer = fakes
     killer.deliver.clear()
 
     def end_while_it_is_sent() -> None:
         assert killer.sending.wait(5)
-        acting.ends.set()
+        session.ends.set()
         time.sleep(0.05)
-        assert server.log == [BLOCK], "something was sent while the kill was on its way"
+        assert server.log == [BLOCK], "a statement was sent while the kill was in flight"
         killer.deliver.set()
 
     thread = threading.Thread(target=end_while_it_is_sent)
     thread.start()
-    assert block(acting, killer, within=5) is None, "it ended well"
+    assert block(session, killer, within=5) is None, "the statement succeeded"
     thread.join(5)
     assert server.log == [BLOCK, f"KILL QUERY {THREAD}", "DO 0"]
-    acting.execute("the next statement", within=1)
+    session.execute("the next statement", within=1)
 
 
-def test_no_kill_is_sent_once_the_end_is_known(played: tuple[Server, Acting, Killer]) -> None:
-    """The budget is over between the end of the statement and the word of it: whoever is first holds the mutex."""
+def test_no_kill_is_sent_once_the_end_is_known(fakes: tuple[Server, ExecutingSession, Killer]) -> None:
+    """The limit expires between the end of the statement and its response. The mutex decides the race."""
     for _attempt in range(50):
         server = Server()
-        acting, killer = Acting(server), Killer(server)
-        acting.ends.set()
+        session, killer = ExecutingSession(server), Killer(server)
+        session.ends.set()
         killer.marks = True
-        acting.late = lambda: time.sleep(0.002)
-        error = block(acting, killer, budget=0.002)
+        session.late = lambda: time.sleep(0.002)
+        error = block(session, killer, budget=0.002)
         # On a busy machine the kill may even come before the statement.
         assert error is None or (isinstance(error, StatementFailed) and error.errno == budgets.INTERRUPTED)
-        acting.execute("the next statement", within=1)
+        session.execute("the next statement", within=1)
         assert server.log[-1] == "the next statement" and not server.mark
         assert (server.log[-2] == "DO 0") == bool(kills(server))
 
 
-def test_the_mark_of_a_kill_that_came_too_late_is_taken_by_an_empty_statement(
-    played: tuple[Server, Acting, Killer],
+def test_late_kill_flag_is_consumed_by_an_empty_statement(
+    fakes: tuple[Server, ExecutingSession, Killer],
 ) -> None:
-    server, acting, killer = played
+    server, session, killer = fakes
     killer.marks = True
-    acting.ends.set()
-    acting.late = lambda: killer.sending.wait(5) and None  # type: ignore[func-returns-value]
-    assert block(acting, killer, budget=0.2, within=5) is None
+    session.ends.set()
+    session.late = lambda: killer.sending.wait(5) and None  # type: ignore[func-returns-value]
+    assert block(session, killer, budget=0.2, within=5) is None
     assert server.log == [BLOCK, f"KILL QUERY {THREAD}", "DO 0"] and not server.mark
-    acting.execute("the next statement", within=1)
+    session.execute("the next statement", within=1)
 
 
 @pytest.mark.parametrize("code", ["deadline_exceeded", "connection_lost"])
-def test_a_kill_without_an_answer_may_still_arrive_and_must_find_nobody(
-    played: tuple[Server, Acting, Killer], code: str
-) -> None:
-    _server, acting, killer = played
+def test_unanswered_kill_closes_the_connection(fakes: tuple[Server, ExecutingSession, Killer], code: str) -> None:
+    _server, session, killer = fakes
     killer.answers = [StatementFailed(code, "no answer")]
-    acting.ends.set()
-    acting.late = lambda: killer.sending.wait(5) and None  # type: ignore[func-returns-value]
-    assert block(acting, killer, budget=0.2) is None
-    assert not acting.usable
+    session.ends.set()
+    session.late = lambda: killer.sending.wait(5) and None  # type: ignore[func-returns-value]
+    assert block(session, killer, budget=0.2) is None
+    assert not session.usable
 
 
-def test_a_connection_that_was_gone_when_the_kill_came_needs_no_closing(played: tuple[Server, Acting, Killer]) -> None:
-    server, acting, killer = played
+def test_kill_of_a_missing_thread_does_not_close_the_connection(fakes: tuple[Server, ExecutingSession, Killer]) -> None:
+    server, session, killer = fakes
     killer.answers = [StatementFailed("sql_error", "no such thread", errno=budgets.NO_SUCH_THREAD)]
-    acting.ends.set()
-    acting.late = lambda: killer.sending.wait(5) and None  # type: ignore[func-returns-value]
-    assert block(acting, killer, budget=0.2) is None
-    assert acting.usable and server.log[-1] == "DO 0"
+    session.ends.set()
+    session.late = lambda: killer.sending.wait(5) and None  # type: ignore[func-returns-value]
+    assert block(session, killer, budget=0.2) is None
+    assert session.usable and server.log[-1] == "DO 0"
 
 
-def test_a_statement_without_an_answer_is_ended_on_the_server_so_that_it_takes_no_effect_later(
-    played: tuple[Server, Acting, Killer],
+def test_unanswered_statement_has_its_connection_killed(
+    fakes: tuple[Server, ExecutingSession, Killer],
 ) -> None:
-    server, acting, killer = played
+    server, session, killer = fakes
     server.interrupt = lambda mark=False: None  # type: ignore[method-assign]
-    error = block(acting, killer, within=0.1)
+    error = block(session, killer, within=0.1)
     assert error is not None and error.code == "deadline_exceeded"
     assert kills(server) == [f"KILL QUERY {THREAD}", f"KILL CONNECTION {THREAD}"]
 
 
-def test_without_a_connection_to_kill_from_nothing_is_begun(played: tuple[Server, Acting, Killer]) -> None:
-    server, acting, _killer = played
+def test_statement_is_not_sent_without_a_kill_connection(fakes: tuple[Server, ExecutingSession, Killer]) -> None:
+    server, session, _killer = fakes
 
     def connect() -> Any:
         raise ConnectFailed("refused", "refused")
 
     with pytest.raises(ConnectFailed):
-        budgets.execute(acting, BLOCK, budget=1, within=1, connect=connect)  # type: ignore[arg-type]
+        budgets.execute(session, BLOCK, budget=1, within=1, connect=connect)  # type: ignore[arg-type]
     assert server.log == []

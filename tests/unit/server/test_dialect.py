@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Versions as they were seen in the wild, and what each calls things."""
+"""Tests of real version strings, and of the names and statements of each version."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ GPL = "MySQL Community Server - GPL"
         ("26.10.1-1debian13", "(Debian)"),
     ],
 )
-def test_served_versions(version: str, comment: str) -> None:
+def test_supported_versions(version: str, comment: str) -> None:
     assert unsupported(version, comment) is None
 
 
@@ -53,12 +53,12 @@ def test_served_versions(version: str, comment: str) -> None:
         ("10.11.6-MariaDB-0+deb12u1", "Debian 12", "MariaDB"),
         ("11.4.2-MariaDB", "mariadb.org binary distribution", "MariaDB"),
         ("11.4.2", "mariadb.org binary distribution", "MariaDB"),
-        ("", "", "not understood"),
-        ("8.4", "", "not understood"),
-        ("main", "", "not understood"),
+        ("", "", "cannot parse"),
+        ("8.4", "", "cannot parse"),
+        ("main", "", "cannot parse"),
     ],
 )
-def test_servers_that_are_not_served_say_why(version: str, comment: str, why: str) -> None:
+def test_unsupported_version_gives_the_reason(version: str, comment: str, why: str) -> None:
     answer = unsupported(version, comment)
     assert answer is not None
     assert why in answer
@@ -76,13 +76,11 @@ def test_servers_that_are_not_served_say_why(version: str, comment: str, why: st
         ("8.0.33", RETRY_FOREVER, False),
     ],
 )
-def test_a_receiver_that_tries_for_ever_says_so_in_its_versions_words(
-    version: str, retries: int, gives_up: bool
-) -> None:
+def test_retry_forever_depends_on_version(version: str, retries: int, gives_up: bool) -> None:
     assert receiver_gives_up(version, retries) is gives_up
 
 
-def test_logs_are_counted_by_their_number() -> None:
+def test_binlog_number_is_parsed() -> None:
     names = ("binlog.999999", "binlog.1000000", "/var/log/mysql/a.b.000007", "binlog", "")
     assert [log_number(name) for name in names] == [999_999, 1_000_000, 7, 0, 0]
 
@@ -101,11 +99,11 @@ def test_logs_are_counted_by_their_number() -> None:
         ("", ""),
     ],
 )
-def test_a_character_set_has_one_name(said: str, name: str) -> None:
+def test_charset_name_is_normalised(said: str, name: str) -> None:
     assert charset_name(said) == name
 
 
-def test_version_numbers_are_numbers() -> None:
+def test_versions_compare_numerically() -> None:
     assert version_tuple("8.0.36-28-log") == (8, 0, 36)
     assert version_tuple("8.0.9") < version_tuple("8.0.26") < version_tuple("8.0.100")
     assert version_tuple("9.7.4") < version_tuple("26.7.0") < version_tuple("26.10.0")
@@ -189,7 +187,7 @@ def test_the_generation_of_the_plugins_is_probed(names: tuple[str, ...], generat
         ("9.7.4", "9.7.1", True),
     ],
 )
-def test_clone_goes_where_the_manual_says(recipient: str, donor: str, compatible: bool) -> None:
+def test_clone_compatibility_follows_the_manual(recipient: str, donor: str, compatible: bool) -> None:
     assert probe(recipient, {}).clone_compatible(version_tuple(donor)) is compatible
 
 
@@ -197,5 +195,5 @@ def test_clone_goes_where_the_manual_says(recipient: str, donor: str, compatible
     ("version", "privilege"),
     [("8.0.36", "SET_USER_ID"), ("8.1.0", "SET_USER_ID"), ("8.2.0", "SET_ANY_DEFINER"), ("9.7.4", "SET_ANY_DEFINER")],
 )
-def test_the_privilege_to_keep_a_definer(version: str, privilege: str) -> None:
+def test_definer_privilege_by_version(version: str, privilege: str) -> None:
     assert probe(version, {}).set_definer_privilege == privilege

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What the server role asks of the server on its host: what differs from the file, and what that calls for."""
+"""Tests of the local status for the server role: differences from the option file, and the need for a restart."""
 
 from __future__ import annotations
 
@@ -34,12 +34,12 @@ def describe(state: ServerState = STATE, **changes: Any) -> dict[str, Any]:
     ("file", "running"),
     [("128M", "134217728"), ("ON", "1"), ("off", "OFF"), ("0.60", "0.6"), ("4G", "4294967296"), ("/a/b", "/a/b")],
 )
-def test_two_ways_of_writing_one_value(file: str, running: str) -> None:
+def test_spellings_of_one_value_are_equal(file: str, running: str) -> None:
     assert local.normal(file) == local.normal(running)
 
 
 @pytest.mark.parametrize(("file", "running"), [("128M", "128"), ("ON", "OFF"), ("/a", "/A"), ("", "x")])
-def test_two_values(file: str, running: str) -> None:
+def test_different_values_are_not_equal(file: str, running: str) -> None:
     assert local.normal(file) != local.normal(running)
 
 
@@ -48,12 +48,12 @@ def test_an_option_file_is_read_as_mysqld_reads_it() -> None:
     assert local.parse_option_file(text) == {"clone_ssl_ca": "/c", "port": "4", "skip_x": ""}
 
 
-def test_what_is_given_at_run_time_is_no_difference() -> None:
+def test_runtime_variables_are_not_pending() -> None:
     options = dict.fromkeys(local.RUNTIME, "OFF")
     assert local.pending(options, dict.fromkeys(local.RUNTIME, "ON")) == {}
 
 
-def test_a_difference_calls_for_a_restart_only_when_the_file_is_younger_than_the_server() -> None:
+def test_restart_is_needed_only_if_the_file_changed_after_the_start() -> None:
     differs = {"running": {"max_connections": "151"}}
     assert describe(**differs)["restart"] is True
     assert describe(**differs, file_changed_at=50.0)["restart"] is False
@@ -61,7 +61,7 @@ def test_a_difference_calls_for_a_restart_only_when_the_file_is_younger_than_the
     assert describe()["restart"] is False
 
 
-def test_a_missing_plugin_calls_for_a_restart() -> None:
+def test_missing_plugin_requires_a_restart() -> None:
     found = describe(plugins=("clone",))
     assert found["restart"] is True and "rpl_semi_sync_source" in found["missing_plugins"]
 
@@ -83,6 +83,6 @@ def test_a_missing_plugin_calls_for_a_restart() -> None:
         (STATE, {"replicas": 1, "schemas": ("bank",)}, local.STANDALONE, False),
     ],
 )
-def test_who_may_be_restarted(state: ServerState, changes: dict[str, Any], role: str, serving: bool) -> None:
+def test_role_and_serving_flag(state: ServerState, changes: dict[str, Any], role: str, serving: bool) -> None:
     found = describe(state, **changes)
     assert (found["role"], found["serving"]) == (role, serving)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A server that was there before, with files of its owner's: what the role's option file would do to it."""
+"""Tests of the pre-check of the role's option file against an existing server with its own option files."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import lo
 
 @dataclasses.dataclass
 class Host:
-    """Its packages have made a data directory, ``lib``."""
+    """A host on which the package has created the data directory ``lib``."""
 
     root: Path
 
@@ -28,7 +28,7 @@ class Host:
         for name in ("mysql/x", "sys/x", "performance_schema/x", "#innodb_redo/x", "lost+found/x", *files):
             self.put(f"{datadir}/{name}")
 
-    def said(self, owner: str = "", ours: str = "", included: bool = False) -> str:
+    def problems(self, owner: str = "", ours: str = "", included: bool = False) -> str:
         self.put("conf.d/owner.cnf", f"[mysqld]\n{owner}\n")
         usual = "datadir = @/lib\nsocket = @/s\nrelay_log = relay-bin\n[mysqld_lossless]\nlog_bin = binlog"
         self.put("conf.d/zz.cnf.draft", f"[mysqld]\n{usual}\n{ours}\n")
@@ -48,26 +48,26 @@ def host(tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPat
     return made
 
 
-def test_nothing_is_in_the_way_of_a_usual_server(host: Host) -> None:
+def test_default_server_has_no_problems(host: Host) -> None:
     host.server("lib", "shop/t.ibd")
-    assert host.said() == host.said("datadir=@/lib/\nlog-bin=@/lib/binlog.log") == ""
+    assert host.problems() == host.problems("datadir=@/lib/\nlog-bin=@/lib/binlog.log") == ""
 
 
-def test_a_server_would_start_without_its_data(host: Host) -> None:
+def test_changed_datadir_is_reported(host: Host) -> None:
     host.server("data", "shop/t.ibd")
-    assert "Set server_datadir to @/data " in host.said("datadir = @/data # moved")
-    assert host.said("datadir = @/data", "datadir = @/data") == ""
+    assert "Set server_datadir to @/data " in host.problems("datadir = @/data # moved")
+    assert host.problems("datadir = @/data", "datadir = @/data") == ""
     (host.root / "link").symlink_to("data")
-    assert host.said("datadir = @/link", "datadir = @/data") == ""
+    assert host.problems("datadir = @/link", "datadir = @/data") == ""
 
 
-def test_a_member_is_not_given_another_data_directory_until_its_data_were_moved(host: Host) -> None:
-    assert host.said(ours="datadir = @/data") == "", "what a package made may be left behind"
+def test_new_datadir_is_rejected_until_the_data_is_moved(host: Host) -> None:
+    assert host.problems(ours="datadir = @/data") == "", "a data directory without user data may be abandoned"
     host.server("lib", "lossless_ha/term.ibd")
     host.put("conf.d/zz.cnf", "[mysqld]\ndatadir = @/lib")
-    assert "server_datadir" in host.said(ours="datadir = @/data")
+    assert "server_datadir" in host.problems(ours="datadir = @/data")
     (host.root / "lib").rename(host.root / "data")
-    assert host.said(ours="datadir = @/data") == ""
+    assert host.problems(ours="datadir = @/data") == ""
 
 
 @pytest.mark.parametrize(
@@ -79,48 +79,52 @@ def test_a_member_is_not_given_another_data_directory_until_its_data_were_moved(
         ("relay-log = relay", "lib/relay", "relay_log", "server_relay_log_basename", "relay"),
     ],
 )
-def test_a_server_would_start_without_its_logs(
+def test_changed_log_basename_is_reported(
     host: Host, owner: str, file: str, option: str, variable: str, name: str
 ) -> None:
     host.server("lib", "shop/t.ibd")
-    assert host.said(owner) == ""
+    assert host.problems(owner) == ""
     host.put(f"{file}.000007")
-    assert f"Set {variable} to {name} " in host.said(owner)
-    assert host.said(owner, f"{option} = {name}") == ""
+    assert f"Set {variable} to {name} " in host.problems(owner)
+    assert host.problems(owner, f"{option} = {name}") == ""
 
 
-def test_a_server_at_another_socket_is_not_taken_for_one_that_is_stopped(host: Host) -> None:
+def test_server_on_another_socket_is_not_treated_as_stopped(host: Host) -> None:
     with socket.socket(socket.AF_UNIX) as listener:
         listener.bind(f"{host.root}/other")
         listener.listen()
-        assert "Set server_socket to @/other " in host.said("socket = @/other")
-    assert host.said("socket = @/other") == ""
+        assert "Set server_socket to @/other " in host.problems("socket = @/other")
+    assert host.problems("socket = @/other") == ""
 
 
-def test_a_file_that_nobody_includes(host: Host) -> None:
+def test_option_file_that_is_not_included_is_reported(host: Host) -> None:
     host.put("my.cnf", "[mysqld]\n# !includedir @/conf.d\n")
-    assert "'!includedir @/conf.d/'" in host.said()
-    assert host.said(included=True) == ""
+    assert "'!includedir @/conf.d/'" in host.problems()
+    assert host.problems(included=True) == ""
     host.put("my.cnf", "!include @/my.cnf\n!include @/conf.d/zz.cnf\n")
-    assert host.said() == ""
+    assert host.problems() == ""
 
 
-def test_the_case_of_table_names_is_that_of_the_data_directory(host: Host) -> None:
-    wanted = "lower_case_table_names = 1"
-    assert "made with lower_case_table_names=0" in host.said(ours=wanted)
-    assert host.said(ours=f"{wanted}\ndatadir = @/new") == ""
+def test_lower_case_table_names_must_match_the_datadir(host: Host) -> None:
+    option_line = "lower_case_table_names = 1"
+    assert "initialized with lower_case_table_names=0" in host.problems(ours=option_line)
+    assert host.problems(ours=f"{option_line}\ndatadir = @/new") == ""
     host.put("lib/mysql.ibd", "LCTN=1;")
-    host.put("conf.d/zz.cnf", f"[mysqld]\n{wanted}")
-    assert host.said(ours=wanted) == host.said(owner=wanted) == ""
-    assert "made with lower_case_table_names=1" in host.said()
+    host.put("conf.d/zz.cnf", f"[mysqld]\n{option_line}")
+    assert host.problems(ours=option_line) == host.problems(owner=option_line) == ""
+    assert "initialized with lower_case_table_names=1" in host.problems()
 
 
-def test_the_size_of_pages_is_that_of_the_data_directory(host: Host) -> None:
-    assert "made with innodb_page_size=16384" in host.said(ours="innodb_page_size = 32K")
-    assert host.said(ours="innodb_page_size = 16k") == host.said(ours="innodb_page_size = 8k\ndatadir = @/new") == ""
+def test_page_size_must_match_the_datadir(host: Host) -> None:
+    assert "initialized with innodb_page_size=16384" in host.problems(ours="innodb_page_size = 32K")
+    assert (
+        host.problems(ours="innodb_page_size = 16k")
+        == host.problems(ours="innodb_page_size = 8k\ndatadir = @/new")
+        == ""
+    )
     (host.root / "lib" / "mysql.ibd").write_bytes(bytes(54) + bytes.fromhex("00004900"))
-    assert "made with innodb_page_size=8192" in host.said()
-    assert host.said(owner="innodb-page-size = 8192") == ""
+    assert "initialized with innodb_page_size=8192" in host.problems()
+    assert host.problems(owner="innodb-page-size = 8192") == ""
 
 
 @pytest.mark.parametrize(
@@ -131,33 +135,33 @@ def test_the_size_of_pages_is_that_of_the_data_directory(host: Host) -> None:
         ("innodb_undo_directory", "undo_001"),
     ],
 )
-def test_files_of_innodb_are_moved_before_their_option_changes(host: Host, option: str, file: str) -> None:
+def test_innodb_files_must_be_moved_before_their_option_changes(host: Host, option: str, file: str) -> None:
     host.server("lib", "ibdata1", "undo_001")
     host.put("fast/other")
-    assert host.said(ours=f"{option} = ./") == ""
-    assert f"files of {option} are in @/lib, not in @/fast " in host.said(ours=f"{option} = @/fast")
+    assert host.problems(ours=f"{option} = ./") == ""
+    assert f"files for {option} are in @/lib, not in @/fast " in host.problems(ours=f"{option} = @/fast")
     (host.root / "lib" / file).rename(host.root / "fast" / file)
-    assert host.said(ours=f"{option} = @/fast") == ""
+    assert host.problems(ours=f"{option} = @/fast") == ""
     host.put("conf.d/zz.cnf", f"[mysqld]\n{option} = @/fast")
-    assert "are in @/fast, not in @/lib " in host.said()
+    assert "are in @/fast, not in @/lib " in host.problems()
 
 
-def test_a_file_that_mysqld_cannot_write(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_unwritable_output_file_is_reported(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
     def run(command: list[str], **_how: Any) -> Any:
         return subprocess.CompletedProcess(command, int(not Path(command[-1]).exists()))
 
     monkeypatch.setattr(obstacles.subprocess, "run", run)
-    assert "cannot write @/nowhere/e.log" in host.said(ours="log_error = @/nowhere/e.log")
-    assert "@/nowhere/p (pid_file " in host.said(ours="pid-file = @/nowhere/p")
-    assert host.said(ours="pid_file = /run/mysqld/other.pid") == ""
+    assert "cannot write @/nowhere/e.log" in host.problems(ours="log_error = @/nowhere/e.log")
+    assert "@/nowhere/p (pid_file " in host.problems(ours="pid-file = @/nowhere/p")
+    assert host.problems(ours="pid_file = /run/mysqld/other.pid") == ""
     for log in ("@/e.log", "stderr", "@/new/e.log\ndatadir = @/new"):
-        assert host.said(ours=f"log_error = {log}") == ""
+        assert host.problems(ours=f"log_error = {log}") == ""
 
 
-def test_a_new_server_knows_no_time_zone_by_name(host: Host) -> None:
-    assert "time zone Europe/Oslo" in host.said(ours="datadir = @/new\ndefault_time_zone = Europe/Oslo")
+def test_named_time_zone_is_rejected_on_a_new_server(host: Host) -> None:
+    assert "time zone Europe/Oslo" in host.problems(ours="datadir = @/new\ndefault_time_zone = Europe/Oslo")
     for zone in ("'+01:00'", "SYSTEM"):
-        assert host.said(ours=f"datadir = @/new\ndefault_time_zone = {zone}") == ""
+        assert host.problems(ours=f"datadir = @/new\ndefault_time_zone = {zone}") == ""
 
 
 @pytest.mark.parametrize(
@@ -170,7 +174,7 @@ def test_a_new_server_knows_no_time_zone_by_name(host: Host) -> None:
         ("'\"quoted\"'", '"quoted"'),
     ],
 )
-def test_roots_own_file_is_read_as_the_client_reads_it(
+def test_root_option_file_is_parsed_like_the_client_does(
     host: Host, monkeypatch: pytest.MonkeyPatch, written: str, meant: str
 ) -> None:
     monkeypatch.setenv("HOME", str(host.root))

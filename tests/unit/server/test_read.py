@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Reading a server's state from what servers answer (``answers/``), without a server."""
+"""Tests of reading a server's state, from the recorded responses in ``answers/``."""
 
 from __future__ import annotations
 
@@ -20,8 +20,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
 ANSWERS = Path(__file__).parent / "answers"
 
 
-class Answering:
-    """A session to a server that gives those answers, and to those variables only that were asked for."""
+class RecordedSession:
+    """A fake session that replays recorded responses, limited to the variables that the query selects."""
 
     def __init__(self, answers: dict[str, Any]) -> None:
         self.name = "db2"
@@ -73,7 +73,7 @@ def load(name: str) -> dict[str, Any]:
 
 
 def state_of(answers: dict[str, Any]) -> ServerState:
-    return read.read_state(Answering(answers), within=1.0)  # type: ignore[arg-type]
+    return read.read_state(RecordedSession(answers), within=1.0)  # type: ignore[arg-type]
 
 
 @pytest.mark.parametrize(
@@ -132,7 +132,7 @@ def test_a_replica_whose_threads_failed(version: str, tagged: str) -> None:
     assert [d.name for d in drift(state.settings)] == ["replicate_ignore_db"]
 
 
-def test_a_primary_that_lost_its_first_logs_and_where_somebody_persisted_something() -> None:
+def test_primary_with_purged_binlogs_and_a_persisted_variable() -> None:
     state = state_of(load("recorded-8.4.2-primary"))
     assert state.purged == state.executed != EMPTY
     assert [d.name for d in drift(state.settings)] == ["persisted super_read_only"]
@@ -166,7 +166,7 @@ def test_a_primary_of_9_7_as_recorded() -> None:
     assert drift(state.settings) == ()
 
 
-def test_the_rows_of_our_own_schema() -> None:
+def test_membership_record_and_heartbeats_are_read() -> None:
     state = state_of(load("recorded-8.4.2-primary"))
     term, (beat,) = state.term, state.heartbeats
     assert term is not None
@@ -183,7 +183,7 @@ def test_the_rows_of_our_own_schema() -> None:
     assert state.clock - 60 < term.written_at <= beat.written_at < state.clock
 
 
-def test_a_server_has_one_name_however_its_file_spells_it() -> None:
+def test_server_uuid_is_lower_cased() -> None:
     answers = load("recorded-8.4.2-replica")
     rows = [
         dict(row, value=row["value"].upper()) if row["name"] == "server_uuid" else row for row in answers["variables"]
@@ -209,7 +209,7 @@ def test_a_missing_schema_is_no_error(number: int) -> None:
 
 
 def test_rows_that_may_not_be_read_are_an_error() -> None:
-    """Not the same as no rows: who has no right to see the term must not conclude that there is none."""
+    """A denied read differs from an empty table: the caller must not conclude that there is no membership record."""
     with pytest.raises(StatementFailed):
         state_of({**load("recorded-8.4.2-primary"), "term": {"errno": 1142}})
 
@@ -219,7 +219,7 @@ def test_empty_tables_are_no_rows() -> None:
     assert (state.term, state.heartbeats) == (None, ())
 
 
-def test_a_channel_with_a_name_is_not_ours() -> None:
+def test_named_channel_is_not_the_default_channel() -> None:
     answers = load("recorded-8.4.2-replica-failed")
     state = state_of({**answers, "replica_status": answers["replica_status"][1:]})
     assert (state.receiver, state.applier, state.channels) == (None, None, ("reporting",))
@@ -241,7 +241,7 @@ def test_the_states_of_a_receiver(running: str, state: str) -> None:
     [f"Replicate_{what}" for what in ("Do_DB", "Ignore_DB", "Do_Table", "Ignore_Table", "Wild_Do_Table")]
     + ["Replicate_Wild_Ignore_Table", "Replicate_Rewrite_DB"],
 )
-def test_any_filter_is_seen(name: str) -> None:
+def test_every_replication_filter_is_detected(name: str) -> None:
     answers = load("recorded-8.0.33-replica-old-plugins")
     status = dict(answers["replica_status"][0], **{name: "scratch"})
     applier = state_of({**answers, "replica_status": [status]}).applier
@@ -249,7 +249,7 @@ def test_any_filter_is_seen(name: str) -> None:
     assert applier.filtered
 
 
-def test_filters_of_every_channel_and_of_channels_to_come_are_settings() -> None:
+def test_channel_and_global_filters_are_in_settings() -> None:
     answers = load("recorded-8.4.2-replica-failed")
     rules = {"@filter.channel:reporting.replicate_do_db": "a,b", "@filter.global.replicate_ignore_db": "c"}
     rows = [{"name": name, "value": value} for name, value in rules.items()]
@@ -257,8 +257,8 @@ def test_filters_of_every_channel_and_of_channels_to_come_are_settings() -> None
     assert rules.items() <= settings.items()
 
 
-def test_gtid_sets_are_not_read_where_the_server_cuts_them() -> None:
-    asked = Answering(load("recorded-8.4.2-replica-failed"))
+def test_gtid_sets_are_not_read_from_truncated_variables() -> None:
+    asked = RecordedSession(load("recorded-8.4.2-replica-failed"))
     read.read_state(asked, within=1.0)  # type: ignore[arg-type]
     assert "SELECT 'gtid_executed', @@GLOBAL.gtid_executed" in asked.statements[0]
 
@@ -266,7 +266,7 @@ def test_gtid_sets_are_not_read_where_the_server_cuts_them() -> None:
 @pytest.mark.parametrize(
     ("version", "statement"), [("8.0.36", "SHOW MASTER STATUS"), ("8.4.8", "SHOW BINARY LOG STATUS")]
 )
-def test_the_binary_log_says_its_name_and_its_filters(version: str, statement: str) -> None:
+def test_binlog_name_and_filters_are_read(version: str, statement: str) -> None:
     class Log:
         dialect = None
 
@@ -279,8 +279,8 @@ def test_the_binary_log_says_its_name_and_its_filters(version: str, statement: s
     assert read.read_log(log, within=0.2) == ("binlog.000007", {"@filter.binlog.binlog_ignore_db": "a,b"})
 
 
-def test_never_is_never_and_not_1970() -> None:
-    """Timestamps that were never set come as zero; a server that never heard its source is no witness."""
+def test_unset_timestamps_are_zero() -> None:
+    """Unset timestamps are returned as zero. A replica that never had contact with its source is not a witness."""
     answers = load("recorded-8.0.33-replica-old-plugins")
     zero = dict(answers["connection"][0], last_heartbeat_at=0, last_queued_at=0, last_queued_committed_at=None)
     receiver = state_of({**answers, "connection": [zero]}).receiver
@@ -289,14 +289,14 @@ def test_never_is_never_and_not_1970() -> None:
 
 
 def test_reading_changes_nothing_and_takes_six_statements() -> None:
-    asked = Answering(load("recorded-8.4.2-replica-failed"))
+    asked = RecordedSession(load("recorded-8.4.2-replica-failed"))
     read.read_state(asked, within=1.0)  # type: ignore[arg-type]
     assert len(asked.statements) == 6
     assert all(re.match(r"\s*(SELECT|SHOW)\b", sql) for sql in asked.statements)
 
 
 def test_all_statements_share_one_deadline() -> None:
-    asked = Answering(load("recorded-8.4.2-replica-failed"))
+    asked = RecordedSession(load("recorded-8.4.2-replica-failed"))
     read.read_state(asked, within=0.5)  # type: ignore[arg-type]
     assert asked.deadlines == sorted(asked.deadlines, reverse=True)
     assert min(asked.deadlines) > 0
@@ -308,7 +308,7 @@ def test_the_percent_signs_survive_the_binding_of_values() -> None:
 
 
 @pytest.mark.parametrize("path", sorted(ANSWERS.glob("*.json")), ids=lambda p: p.stem)
-def test_every_answer_is_understood(path: Path) -> None:
+def test_every_recording_is_parsed(path: Path) -> None:
     state = state_of(load(path.stem))
     assert state.server_uuid
     assert set(NAMES) <= set(state.settings)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Our own rows, written and read back without a server."""
+"""Tests of writing and reading back the rows of ``lossless_ha``, without a server."""
 
 from __future__ import annotations
 
@@ -15,8 +15,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session i
 from ansible_collections.lossless.mysql_ha.tests.unit.topology.situations import beat, term, uuid
 
 
-class Writing:
-    """A session that keeps what was written; a statement with ``fails`` in it fails, and may break the connection."""
+class RecordingSession:
+    """A fake session that records writes. A statement containing ``fails`` fails, and may break the connection."""
 
     def __init__(self, fails: str = "", *, usable: bool = True, plugins: str = "source") -> None:
         self.dialect = Dialect((8, 0, 33), plugins)
@@ -41,20 +41,20 @@ def columns(insert: str) -> list[str]:
     return [name.strip() for name in match.group(1).split(",")]
 
 
-def test_a_term_is_read_back_as_it_was_written() -> None:
+def test_membership_record_round_trips() -> None:
     row = dataclasses.replace(
         term(4, 2), acknowledgement="memory", no_tx_base=3, proof="unproven", run_id="r-1", reason="planned: a to b"
     )
     row = dataclasses.replace(row, inherited=f"{row.primary_uuid}:1-7")
-    session = Writing()
+    session = RecordingSession()
     schema.write_term(session, row, within=2.5)  # type: ignore[arg-type]
     assert {within for _sql, _values, within in session.statements} == {2.5}
     assert schema.term_from_row({**session.inserted, "written_at": "0"}) == row
     assert set(session.inserted) | {"written_at", "inherited"} == {field.name for field in dataclasses.fields(row)}
 
 
-def test_a_term_begins_with_its_own_testimony_in_one_transaction() -> None:
-    session = Writing()
+def test_membership_record_and_first_heartbeat_are_one_transaction() -> None:
+    session = RecordingSession()
     schema.write_term(session, term(term=7), within=1.0)  # type: ignore[arg-type]
     statements = [sql for sql, _values, _within in session.statements]
     assert statements == ["START TRANSACTION", schema.INSERT_TERM, schema.WRITE_HEARTBEAT, "COMMIT"]
@@ -62,24 +62,24 @@ def test_a_term_begins_with_its_own_testimony_in_one_transaction() -> None:
 
 
 @pytest.mark.parametrize("fails", ["lossless_ha.term", "lossless_ha.heartbeat"])
-def test_half_a_term_is_rolled_back(fails: str) -> None:
-    session = Writing(fails)
+def test_partial_membership_write_is_rolled_back(fails: str) -> None:
+    session = RecordingSession(fails)
     with pytest.raises(StatementFailed):
         schema.write_term(session, term(), within=1.0)  # type: ignore[arg-type]
     assert session.statements[-1][0] == "ROLLBACK"
     assert "COMMIT" not in [sql for sql, _values, _within in session.statements]
 
 
-def test_on_a_broken_connection_nothing_is_said_any_more() -> None:
-    session = Writing("lossless_ha.term", usable=False)
+def test_no_rollback_is_sent_on_a_broken_connection() -> None:
+    session = RecordingSession("lossless_ha.term", usable=False)
     with pytest.raises(StatementFailed):
         schema.write_term(session, term(), within=1.0)  # type: ignore[arg-type]
     assert session.statements[-1][0] == schema.INSERT_TERM
 
 
-def test_members_of_an_older_row_get_what_is_new_by_default() -> None:
-    """A field that a later version adds is absent in rows that are there already."""
-    session = Writing()
+def test_missing_member_fields_get_defaults() -> None:
+    """Existing rows lack the fields that a later version adds."""
+    session = RecordingSession()
     schema.write_term(session, term(), within=1.0)  # type: ignore[arg-type]
     written = session.inserted
     written["members"] = '[{"name": "db1", "host": "10.0.0.1", "later": 1}]'
@@ -87,40 +87,40 @@ def test_members_of_an_older_row_get_what_is_new_by_default() -> None:
     assert (member.name, member.host, member.acknowledges, member.priority) == ("db1", "10.0.0.1", True, 100)
 
 
-def test_a_heartbeat_is_read_as_it_stands() -> None:
+def test_heartbeat_row_is_parsed() -> None:
     given = beat(term(), source_active=False)
     row = {**dataclasses.asdict(given), "source_active": 0, "written_at": str(given.written_at)}
     assert schema.heartbeat_from_row(row) == given
 
 
-def test_a_heartbeat_says_of_itself_what_the_same_statement_commits() -> None:
-    session = Writing()
+def test_heartbeat_reads_and_commits_semi_sync_state_in_one_statement() -> None:
+    session = RecordingSession()
     schema.write_heartbeat(session, 7, within=1.0)  # type: ignore[arg-type]
     ((sql, values, _within),) = session.statements
     assert tuple(values) == (7,)
     assert columns(sql) == [field.name for field in dataclasses.fields(beat(term()))]
 
 
-def test_old_plugins_are_asked_by_their_own_names() -> None:
-    """A server does not know the others: it could begin no term, with its commits waiting already."""
-    session = Writing(plugins="master")
+def test_old_plugins_are_queried_with_old_variable_names() -> None:
+    """With the new names the server could not start a term, while its commits are already waiting."""
+    session = RecordingSession(plugins="master")
     schema.write_term(session, term(), within=1.0)  # type: ignore[arg-type]
     schema.write_heartbeat(session, 7, within=1.0)  # type: ignore[arg-type]
     own = schema.in_words_of(session, spoken_heartbeat._OWN, within=1.0)  # type: ignore[arg-type]
     for sql in (session.statements[2][0], session.statements[-1][0], own):
         assert "@@GLOBAL.rpl_semi_sync_master_wait_for_slave_count" in sql and "semi_sync_source" not in sql
-        assert "clients, wait_no_replica)" in re.sub(r"\s+", " ", sql), "a column of ours keeps its name"
+        assert "clients, wait_no_replica)" in re.sub(r"\s+", " ", sql), "column names must not be translated"
 
 
-def test_a_revision_follows_the_one_before() -> None:
+def test_revised_increments_the_revision() -> None:
     row = dataclasses.replace(term(), revision=4, written_at=9.0)
     revised = schema.revised(row, k=2, primary_uuid=uuid(2))
     assert (revised.revision, revised.term, revised.k, revised.primary_uuid) == (5, row.term, 2, uuid(2))
     assert revised.written_at == 0.0
 
 
-def test_creating_what_is_there_is_harmless() -> None:
-    session = Writing()
+def test_schema_creation_is_idempotent() -> None:
+    session = RecordingSession()
     schema.create(session, within=1.0)  # type: ignore[arg-type]
     assert len(session.statements) == 1 + len(schema.TABLES)
     assert all("IF NOT EXISTS" in sql for sql, _values, _within in session.statements)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""One connection: what each failure is called, what never leaks, and what never hangs. No server needed."""
+"""Tests of a session without a server: error classification, no leaked secrets, and no hangs."""
 
 from __future__ import annotations
 
@@ -30,17 +30,17 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session i
     Session,
     StatementFailed,
     _kind_of,
-    _plain,
+    _to_json_value,
     identifier,
 )
 
 PASSWORD = "correct-horse'battery\\staple"
 SECRET = "correct-horse"
-"""A part of it that neither repr nor JSON writes in another way: looking for the whole would find nothing for ever."""
+"""A part of the password that repr and JSON do not escape. A search for the whole password could never match."""
 LOGIN = Login("lossless_admin", PASSWORD)
 
 
-# --- a pymysql connection that answers what it is told ---------------------------------------------------------------
+# --- a scripted fake PyMySQL connection ------------------------------------------------------------------------------
 class Cursor:
     def __init__(self, connection: Connection) -> None:
         self.connection = connection
@@ -66,7 +66,7 @@ class Cursor:
 
 
 class Connection:
-    """What ``Session`` uses of pymysql's, and nothing that could wait."""
+    """The part of a PyMySQL connection that ``Session`` uses, without any blocking call."""
 
     def __init__(self, version: str = "9.7.4", **answers: Any) -> None:
         self.version = version
@@ -93,11 +93,11 @@ class Connection:
         self.forced += 1
 
     def close(self) -> None:
-        raise AssertionError("close() says farewell, which can block")
+        raise AssertionError("close() sends COM_QUIT, which can block")
 
 
 class Connect:
-    """Stands for ``pymysql.connect``."""
+    """A fake ``pymysql.connect``."""
 
     def __init__(self) -> None:
         self.outcome: Any = Connection()
@@ -123,14 +123,14 @@ def opened(**changes: Any) -> Session:
 
 
 def wrapped(cause: BaseException, number: int = 2003) -> pymysql.err.OperationalError:
-    """As pymysql hands on what went wrong before the greeting."""
+    """Wrap an error as PyMySQL does before the handshake."""
     error = pymysql.err.OperationalError(number, f"Can't connect to MySQL server on '10.0.0.1' ({cause})")
     error.original_exception = cause
     return error
 
 
 def during_query(cause: BaseException) -> BaseException:
-    """As pymysql hands on what went wrong while it read: as the context of its own error."""
+    """Wrap an error as PyMySQL does during a read: as the context of its own error."""
     try:
         try:
             raise cause
@@ -140,7 +140,7 @@ def during_query(cause: BaseException) -> BaseException:
         return error
 
 
-# --- what a failed connection is called ------------------------------------------------------------------------------
+# --- classification of connection failures ---------------------------------------------------------------------------
 KINDS = [
     (wrapped(ConnectionRefusedError(111, "Connection refused")), "refused"),
     (wrapped(TimeoutError("timed out")), "timed_out"),
@@ -164,13 +164,13 @@ KINDS = [
     (pymysql.err.OperationalError(1862, "password has expired"), "login_failed"),
     (pymysql.err.OperationalError(3118, "Account is locked"), "login_failed"),
     (pymysql.err.OperationalError(3159, "Connections using insecure transport are prohibited"), "login_failed"),
-    # it closed the connection before it said anything: it goes down, or comes up
+    # closed before the handshake: the server is stopping or starting
     (pymysql.err.OperationalError(2013, "Lost connection to MySQL server during query"), "refused"),
     (during_query(ConnectionResetError(104, "Connection reset by peer")), "refused"),
     (wrapped(ConnectionResetError(104, "Connection reset by peer")), "refused"),
     (wrapped(BrokenPipeError(32, "Broken pipe")), "refused"),
     (wrapped(ConnectionAbortedError(103, "Software caused connection abort")), "refused"),
-    # it speaks MySQL, and is alive
+    # a MySQL server responded, so it is up
     (pymysql.err.OperationalError(1040, "Too many connections"), "failed"),
     (pymysql.err.OperationalError(1129, "Host is blocked because of many connection errors"), "failed"),
     (pymysql.err.OperationalError(1203, "User already has more than max_user_connections"), "failed"),
@@ -191,26 +191,26 @@ def test_kinds_of_failed_connections(error: BaseException, kind: str, connect: C
     assert caught.value.evidence["member"] == "db1"
 
 
-def test_the_number_of_the_server_is_kept(connect: Connect) -> None:
+def test_mysql_error_number_is_kept(connect: Connect) -> None:
     connect.outcome = pymysql.err.OperationalError(1045, "Access denied")
     with pytest.raises(ConnectFailed) as caught:
         opened()
     assert (caught.value.errno, caught.value.evidence["errno"]) == (1045, 1045)
 
 
-def test_a_chain_of_causes_that_bites_its_tail_ends() -> None:
+def test_cyclic_exception_chain_terminates() -> None:
     first, second = pymysql.err.OperationalError(1, "a"), OSError("b")
     first.__context__, second.__context__ = second, first
     assert _kind_of(first) == "unreachable"
 
 
-def test_a_failure_of_our_own_is_not_hidden(connect: Connect) -> None:
+def test_programming_error_in_connect_propagates(connect: Connect) -> None:
     connect.outcome = KeyError("a defect")
     with pytest.raises(KeyError):
         opened()
 
 
-def test_real_sockets_that_refuse_and_that_say_nothing() -> None:
+def test_real_sockets_that_refuse_or_time_out() -> None:
     with socket.socket() as unbound:
         unbound.bind(("127.0.0.1", 0))
         with pytest.raises(ConnectFailed) as refused:
@@ -224,7 +224,7 @@ def test_real_sockets_that_refuse_and_that_say_nothing() -> None:
     assert time.monotonic() - began < 1.0
 
 
-def test_a_server_that_hangs_up_before_its_greeting_is_going_down() -> None:
+def test_disconnect_before_handshake_counts_as_refused() -> None:
     with socket.create_server(("127.0.0.1", 0)) as server:
 
         def hang_up() -> None:
@@ -247,8 +247,8 @@ def test_a_server_that_hangs_up_before_its_greeting_is_going_down() -> None:
         ("8.0.36", "login_failed", "Access denied"),
     ],
 )
-def test_a_server_that_is_none_of_ours_says_so_in_its_greeting(version: str, kind: str, says: str) -> None:
-    """It refuses the login, which would send a person looking for a password."""
+def test_unsupported_server_is_detected_from_its_handshake(version: str, kind: str, says: str) -> None:
+    """It also rejects the login, which would mislead the operator into checking the password."""
     greeting = b"\x0a" + version.encode() + b"\0" + bytes(4) + b"12345678\0" + b"\x05\xa2\x21\x02\0\x08\0\x15"
     greeting += bytes(10) + b"123456789012\0" + b"mysql_native_password\0"
     denied = b"\xff\x15\x04#28000Access denied"
@@ -274,25 +274,25 @@ def test_a_server_that_is_none_of_ours_says_so_in_its_greeting(version: str, kin
     assert says in caught.value.message
 
 
-def test_a_connection_that_met_itself_is_nobodys_answer_and_leaves_the_port_free(
+def test_self_connection_is_refused_and_frees_the_port(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     met = socket.socket()
     met.bind(("127.0.0.1", 0))
     port = met.getsockname()[1]
     met.connect(("127.0.0.1", port))
-    assert met.getsockname() == met.getpeername(), "what the kernel does by chance is done on purpose here"
+    assert met.getsockname() == met.getpeername(), "the test forces what the kernel does by chance"
     monkeypatch.setattr(socket, "create_connection", lambda *_arguments, **_more: met)
     began = time.monotonic()
     with pytest.raises(ConnectFailed) as caught:
         Session.connect("db1", "127.0.0.1", port, LOGIN, within=5.0)
     assert caught.value.kind == "refused"
-    assert time.monotonic() - began < 1.0, "nobody is going to greet"
+    assert time.monotonic() - began < 1.0, "it must not wait for a handshake"
     with socket.socket() as server:
-        server.bind(("127.0.0.1", port))  # as mysqld does, and fails while a TIME_WAIT is left
+        server.bind(("127.0.0.1", port))  # like mysqld; fails if a TIME_WAIT socket remains
 
 
-def test_without_pymysql_a_person_is_told(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_pymysql_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sessions, "PYMYSQL_IMPORT_ERROR", "Traceback")
     with pytest.raises(HaError) as caught:
         opened()
@@ -305,7 +305,7 @@ def test_the_deadline_bounds_every_part_of_connecting(connect: Connect) -> None:
     given = connect.arguments
     assert (given["connect_timeout"], given["read_timeout"], given["write_timeout"]) == (1.0, 1.0, 1.0)
     Session.connect("db1", "10.0.0.1", 33062, LOGIN, within=0.0)
-    assert connect.arguments["connect_timeout"] > 0, "pymysql takes 0 for no time-out or an error"
+    assert connect.arguments["connect_timeout"] > 0, "PyMySQL treats 0 as no timeout, or as an error"
 
 
 def test_with_a_ca_the_server_is_verified_by_name(connect: Connect) -> None:
@@ -319,7 +319,7 @@ def test_with_a_ca_the_server_is_verified_by_name(connect: Connect) -> None:
 
 
 @pytest.mark.parametrize("password", ["Łódź-2024", "Straße-2024"])
-def test_a_password_beyond_ascii_is_sent_as_the_server_has_it(connect: Connect, password: str) -> None:
+def test_non_ascii_password_is_sent_as_utf8(connect: Connect, password: str) -> None:
     """PyMySQL would send text as latin1."""
     Session.connect("db1", "10.0.0.1", 33062, Login("u", password), within=1.0)
     assert connect.arguments["password"] == password.encode("utf-8")
@@ -331,19 +331,19 @@ def test_a_socket_takes_the_place_of_host_and_port(connect: Connect) -> None:
     assert not {"host", "port", "ssl_ca"} & set(connect.arguments)
 
 
-def test_what_statements_rest_on_is_said_in_one_statement_before_anything_else(connect: Connect) -> None:
+def test_session_variables_are_set_first_in_one_statement(connect: Connect) -> None:
     session = opened(settings={"wait_timeout": 8, "lock_wait_timeout": 1}, program="a drill")
     ((sql, values),) = connect.outcome.statements
     said = dict(zip(re.findall(r"SESSION (\w+) = %s", sql), values, strict=True))
     assert sql.startswith("SET NAMES utf8mb4")
     assert said == {**session_variables.VARIABLES, "wait_timeout": 8, "lock_wait_timeout": 1}
-    assert connect.arguments["autocommit"] is None, "PyMySQL would rest on the greeting"
+    assert connect.arguments["autocommit"] is None, "PyMySQL would trust the handshake"
     assert connect.arguments["program_name"] == "a drill"
     assert (session.version, session.thread_id) == ("9.7.4", 42)
 
 
-def test_every_account_may_set_them_for_itself() -> None:
-    """Those that MySQL restricts to administrators, in any version (reference manual, "System Variable Privileges")."""
+def test_session_variables_need_no_privilege() -> None:
+    """Check against the variables restricted in any version (reference manual, "System Variable Privileges")."""
     restricted = {
         *("auto_increment_increment", "auto_increment_offset", "binlog_format", "binlog_row_image", "gtid_next"),
         *("binlog_row_value_options", "binlog_rows_query_log_events", "binlog_direct_non_transactional_updates"),
@@ -356,17 +356,17 @@ def test_every_account_may_set_them_for_itself() -> None:
 
 
 @pytest.mark.parametrize("version", ["8.0.25", "5.5.5-10.11.6-MariaDB", "5.7.44-log", ""])
-def test_a_server_that_is_not_served_is_refused_and_left(connect: Connect, version: str) -> None:
+def test_unsupported_server_is_rejected_and_closed(connect: Connect, version: str) -> None:
     connect.outcome = Connection(version)
     with pytest.raises(ConnectFailed) as caught:
         opened(settings={"wait_timeout": 8})
     assert (caught.value.kind, caught.value.evidence["version"]) == ("not_supported", version)
     assert (connect.outcome.open, connect.outcome.forced) == (False, 1)
-    assert not connect.outcome.statements, "nothing is set on a server that is not ours"
+    assert not connect.outcome.statements, "nothing may be set on an unsupported server"
 
 
-def test_an_expired_password_is_a_login_that_failed(connect: Connect) -> None:
-    """With disconnect_on_expired_password off the server lets it in, and answers nothing."""
+def test_expired_password_is_a_login_failure(connect: Connect) -> None:
+    """With disconnect_on_expired_password off, the server accepts the login but rejects every statement."""
     connect.outcome.answers["SET NAMES"] = pymysql.err.OperationalError(1820, "You must reset your password")
     with pytest.raises(ConnectFailed) as caught:
         opened()
@@ -382,7 +382,7 @@ def failing(connect: Connect, error: BaseException, **options: Any) -> Statement
     return caught.value
 
 
-def test_the_servers_own_error_leaves_the_connection_open(connect: Connect) -> None:
+def test_sql_error_leaves_the_connection_open(connect: Connect) -> None:
     failed = failing(connect, pymysql.err.ProgrammingError(1146, "Table 'a.b' doesn't exist"))
     assert (failed.code, failed.errno) == ("sql_error", 1146)
     assert "Table 'a.b' doesn't exist (1146)" in failed.message
@@ -406,8 +406,8 @@ def test_the_servers_own_error_leaves_the_connection_open(connect: Connect) -> N
 def test_a_broken_connection_has_an_unknown_outcome(connect: Connect, error: BaseException) -> None:
     failed = failing(connect, error)
     assert failed.code == "connection_lost"
-    assert "observe the server again" in failed.next_step
-    assert not connect.outcome.open, "nothing that follows may pretend otherwise"
+    assert "check the server's status again" in failed.next_step
+    assert not connect.outcome.open, "no statement may follow an unknown outcome"
 
 
 @pytest.mark.parametrize(
@@ -419,15 +419,15 @@ def test_a_statement_that_outlives_its_deadline_closes_the_connection(connect: C
     assert not connect.outcome.open
 
 
-def test_the_last_of_several_statements_is_not_blamed_for_the_time_of_all(connect: Connect) -> None:
-    """A replica that lagged under load was said to have given "no answer within 0.03 s"."""
+def test_timeout_error_reports_the_total_deadline(connect: Connect) -> None:
+    """A timeout after several statements must not report only the remainder, such as "within 0.03 s"."""
     rest = Deadline(Deadline(1.5).left).left
     assert (type(rest), rest.whole) == (Left, 1.5)
     failed = failing(connect, TimeoutError("timed out"), within=Left(0.0, rest.whole))
-    assert failed.message == "db1: no answer within 1.5 s"
+    assert failed.message == "db1: no response within 1.5 s"
 
 
-def test_an_error_in_time_is_an_error_however_late(connect: Connect) -> None:
+def test_late_sql_error_is_not_a_timeout(connect: Connect) -> None:
     failed = failing(connect, pymysql.err.OperationalError(1205, "Lock wait timeout exceeded"), within=0.0)
     assert (failed.code, failed.errno) == ("sql_error", 1205)
     assert connect.outcome.open
@@ -441,7 +441,7 @@ def test_every_statement_gets_its_own_deadline(connect: Connect) -> None:
     assert connect.outcome._read_timeout > 0
 
 
-def test_after_it_broke_no_statement_is_sent(connect: Connect) -> None:
+def test_no_statement_is_sent_on_a_broken_connection(connect: Connect) -> None:
     session = opened()
     session.close()
     sent = len(connect.outcome.statements)
@@ -450,14 +450,14 @@ def test_after_it_broke_no_statement_is_sent(connect: Connect) -> None:
     assert (caught.value.code, session.usable, len(connect.outcome.statements)) == ("connection_lost", False, sent)
 
 
-def test_a_defect_of_ours_is_not_taken_for_the_servers(connect: Connect) -> None:
+def test_programming_error_in_query_propagates(connect: Connect) -> None:
     session = opened()
     connect.outcome.answers["DO 1"] = TypeError("a defect")
     with pytest.raises(TypeError):
         session.execute("DO 1", within=1.0)
 
 
-def test_rows_come_as_plain_values(connect: Connect) -> None:
+def test_rows_have_json_values(connect: Connect) -> None:
     session = opened()
     connect.outcome.answers["SELECT a"] = [{"a": decimal.Decimal("1.000"), "b": b"x", "c": None}]
     assert session.query("SELECT a", within=1.0) == [{"a": 1, "b": "x", "c": None}]
@@ -466,7 +466,7 @@ def test_rows_come_as_plain_values(connect: Connect) -> None:
     assert session.one("SELECT a", within=1.0) == {}
 
 
-def test_without_values_a_percent_sign_is_a_percent_sign(connect: Connect) -> None:
+def test_percent_sign_is_literal_without_bound_values(connect: Connect) -> None:
     session = opened()
     session.execute("SELECT 'a%'", within=1.0)
     assert connect.outcome.statements[-1] == ("SELECT 'a%'", None)
@@ -474,7 +474,7 @@ def test_without_values_a_percent_sign_is_a_percent_sign(connect: Connect) -> No
 
 # --- one statement at a time -----------------------------------------------------------------------------------------
 class Slow(Connection):
-    """Its answers come when ``answer`` is set. Two statements at once are what PyMySQL cannot bear."""
+    """A connection that responds when ``answer`` is set. Like PyMySQL, it cannot run two statements at once."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -499,7 +499,7 @@ class Slow(Connection):
 
 @pytest.fixture
 def busy(connect: Connect) -> Iterator[tuple[Session, Slow]]:
-    """A session on which another thread's statement is at work."""
+    """Yield a session on which another thread's statement is running."""
     connection = connect.outcome = Slow()
     session = opened()
     thread = threading.Thread(target=lambda: session.execute("SLOW", within=5))
@@ -510,7 +510,7 @@ def busy(connect: Connect) -> Iterator[tuple[Session, Slow]]:
     thread.join(5)
 
 
-def test_a_statement_waits_for_the_end_of_another_threads(busy: tuple[Session, Slow]) -> None:
+def test_statement_waits_for_another_threads_statement(busy: tuple[Session, Slow]) -> None:
     session, connection = busy
     threading.Timer(0.05, connection.answer.set).start()
     session.execute("DO 1", within=5)
@@ -518,7 +518,7 @@ def test_a_statement_waits_for_the_end_of_another_threads(busy: tuple[Session, S
     assert connection.together == 0
 
 
-def test_a_statement_whose_turn_does_not_come_is_not_sent_and_breaks_nothing(busy: tuple[Session, Slow]) -> None:
+def test_statement_that_times_out_waiting_is_not_sent(busy: tuple[Session, Slow]) -> None:
     session, connection = busy
     with pytest.raises(StatementFailed) as caught:
         session.execute("DO 1", within=0.05)
@@ -529,7 +529,7 @@ def test_a_statement_whose_turn_does_not_come_is_not_sent_and_breaks_nothing(bus
     assert "DO 1" not in [sql for sql, _values in connection.statements]
 
 
-def test_what_wants_an_idle_connection_does_without_a_busy_one(busy: tuple[Session, Slow]) -> None:
+def test_when_idle_skips_a_busy_connection(busy: tuple[Session, Slow]) -> None:
     session, connection = busy
     assert session.when_idle("DO 1", within=5) is None
     connection.answer.set()
@@ -538,7 +538,7 @@ def test_what_wants_an_idle_connection_does_without_a_busy_one(busy: tuple[Sessi
     assert connection.together == 0
 
 
-def test_a_failed_statement_leaves_the_turn_to_the_next(connect: Connect) -> None:
+def test_failed_statement_releases_the_statement_lock(connect: Connect) -> None:
     session = opened()
     connect.outcome.answers["DO BAD"] = pymysql.err.ProgrammingError(1064, "syntax")
     for call in (session.query, session.when_idle):
@@ -548,7 +548,7 @@ def test_a_failed_statement_leaves_the_turn_to_the_next(connect: Connect) -> Non
 
 
 # --- closing ---------------------------------------------------------------------------------------------------------
-def test_close_can_be_called_twice_and_says_no_farewell(connect: Connect) -> None:
+def test_close_is_idempotent_and_sends_no_quit(connect: Connect) -> None:
     session = opened()
     session.close()
     session.close()
@@ -557,7 +557,7 @@ def test_close_can_be_called_twice_and_says_no_farewell(connect: Connect) -> Non
 
 @contextlib.contextmanager
 def full_socket() -> Iterator[socket.socket]:
-    """A socket whose other end reads nothing any more, with full buffers: a farewell would wait for ever."""
+    """Yield a socket with full buffers whose peer has stopped reading, on which COM_QUIT would block forever."""
     ours, theirs = socket.socketpair()
     with ours, theirs:
         ours.setblocking(False)
@@ -588,8 +588,8 @@ def test_a_login_does_not_show_its_password() -> None:
     assert "lossless_admin" in repr(LOGIN)
 
 
-def told(error: HaError) -> str:
-    """Everything of an error that may reach a result, a journal, a log or a screen."""
+def visible_text(error: HaError) -> str:
+    """Return every part of an error that can reach a result, a journal, a log or a screen."""
     shown = "".join(traceback.format_exception(type(error), error, error.__traceback__))
     return shown + json.dumps(error.as_result()) + str(error) + repr(error)
 
@@ -599,7 +599,7 @@ def test_no_password_in_the_error_of_a_failed_login(connect: Connect) -> None:
         connect.outcome = error
         with pytest.raises(ConnectFailed) as caught:
             opened()
-        assert SECRET not in told(caught.value)
+        assert SECRET not in visible_text(caught.value)
         assert SECRET not in json.dumps(caught.value.as_result())
 
 
@@ -608,16 +608,16 @@ def test_a_secret_statement_hides_what_the_server_quotes(connect: Connect) -> No
     failed = failing(connect, pymysql.err.ProgrammingError(1064, quoted), secret=True)
     assert failed.message == "db1: error 1064"
     assert failed.__cause__ is None
-    assert SECRET not in told(failed)
-    assert "battery" not in told(failed)
+    assert SECRET not in visible_text(failed)
+    assert "battery" not in visible_text(failed)
 
 
 @pytest.mark.parametrize("within", [0.0, 1.0])
-def test_a_secret_statement_that_breaks_off_hides_it_too(connect: Connect, within: float) -> None:
+def test_secret_statement_is_hidden_when_the_connection_is_lost(connect: Connect, within: float) -> None:
     failed = failing(
         connect, pymysql.err.OperationalError(2013, f"Lost connection near {PASSWORD}"), secret=True, within=within
     )
-    assert SECRET not in told(failed)
+    assert SECRET not in visible_text(failed)
 
 
 def test_other_statements_keep_their_cause(connect: Connect) -> None:
@@ -625,7 +625,7 @@ def test_other_statements_keep_their_cause(connect: Connect) -> None:
     assert failing(connect, error).__cause__ is error
 
 
-def test_bound_values_are_no_evidence(connect: Connect) -> None:
+def test_bound_values_are_not_in_the_evidence(connect: Connect) -> None:
     session = opened()
     connect.outcome.answers["SET x"] = pymysql.err.ProgrammingError(1193, "Unknown system variable")
     with pytest.raises(StatementFailed) as caught:
@@ -633,7 +633,7 @@ def test_bound_values_are_no_evidence(connect: Connect) -> None:
     assert SECRET not in json.dumps(caught.value.as_result())
 
 
-# --- small things ----------------------------------------------------------------------------------------------------
+# --- helpers ---------------------------------------------------------------------------------------------------------
 @pytest.mark.parametrize(
     ("name", "quoted"), [("a", "`a`"), ("a`b", "`a``b`"), ("`", "````"), ("a b;--", "`a b;--`"), ("", "``")]
 )
@@ -661,13 +661,13 @@ def test_identifiers_are_quoted(name: str, quoted: str) -> None:
         ("grün".encode(), "grün"),
     ],
 )
-def test_values_become_something_that_json_knows(value: Any, plain: Any) -> None:
-    assert _plain(value) == plain
-    assert type(_plain(value)) is type(plain)
-    json.dumps(_plain(value))
+def test_values_are_converted_to_json_types(value: Any, plain: Any) -> None:
+    assert _to_json_value(value) == plain
+    assert type(_to_json_value(value)) is type(plain)
+    json.dumps(_to_json_value(value))
 
 
-def test_a_missing_ca_file_is_called_a_matter_of_tls(tmp_path: Path) -> None:
+def test_missing_ca_file_is_a_tls_failure(tmp_path: Path) -> None:
     login = Login("u", "p", ca=str(tmp_path / "absent.pem"))
     with pytest.raises(ConnectFailed) as caught:
         Session.connect("db1", "127.0.0.1", 9, login, within=0.5)

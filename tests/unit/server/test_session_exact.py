@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Raw values for comparing: none is made plain, few are held, and rows that do not end do not hold the caller."""
+"""Tests of ``query_exact``: values stay raw, few rows are kept, and an endless result times out."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session i
 
 
 class Unbuffered:
-    """What ``query_exact`` uses of pymysql's SSCursor. One that is thrown away while active would read on."""
+    """The part of PyMySQL's SSCursor that ``query_exact`` uses. If discarded while active, it would keep reading."""
 
     def __init__(self, connection: Connection) -> None:
         self.connection = connection
@@ -67,7 +67,7 @@ def session(answer: Any, columns: tuple[str, ...] = ("a",)) -> tuple[Session, Co
     return Session(connection, "db1", "9.7.4"), connection
 
 
-def test_values_come_as_they_are() -> None:
+def test_values_are_not_converted() -> None:
     row = (Decimal("1.10"), 1.5, None, "", b"\xff", datetime.timedelta(seconds=1), datetime.date(2026, 1, 1), 2**64)
     names = ("a", "a", "a", "b", "c", "d", "e", "f")
     asked, connection = session([row], names)
@@ -76,7 +76,7 @@ def test_values_come_as_they_are() -> None:
 
 
 @pytest.mark.parametrize(("count", "more"), [(0, False), (2, False), (3, False), (4, True), (9, True)])
-def test_no_more_than_asked_for_are_held(count: int, more: bool) -> None:
+def test_rows_beyond_the_limit_are_discarded(count: int, more: bool) -> None:
     asked, _connection = session((number,) for number in range(count))
     found = asked.query_exact("SELECT a", within=5, most=3)
     assert (found.rows, found.more) == (tuple((number,) for number in range(min(count, 3))), more)
@@ -98,11 +98,11 @@ def test_a_connection_that_breaks_between_rows() -> None:
     with pytest.raises(StatementFailed) as caught:
         asked.query_exact("SELECT a", within=50, most=10)
     assert caught.value.code == "connection_lost" and not asked.usable and not connection.open
-    assert not connection.result.unbuffered_active, "it would be read to its end when it is thrown away"
+    assert not connection.result.unbuffered_active, "a discarded active cursor would read its remaining rows"
 
 
-def test_rows_that_do_not_end_are_given_up(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Each row comes in time, and there is always another one."""
+def test_endless_result_times_out(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Each row arrives in time, but the rows never end."""
     now = [0.0]
     monkeypatch.setattr(sessions, "time", SimpleNamespace(monotonic=lambda: now[0]))
 
@@ -118,20 +118,20 @@ def test_rows_that_do_not_end_are_given_up(monkeypatch: pytest.MonkeyPatch) -> N
     assert not connection.result.unbuffered_active
 
 
-def test_it_waits_for_its_turn_and_gives_it_back() -> None:
+def test_statement_lock_is_acquired_and_released() -> None:
     asked, connection = session([(1,)])
-    asked._turn.acquire()
+    asked._statement_lock.acquire()
     started = time.monotonic()
     with pytest.raises(StatementFailed) as caught:
         asked.query_exact("SELECT a", within=0.05, most=1)
     assert caught.value.code == "deadline_exceeded" and asked.usable and connection.statements == []
     assert time.monotonic() - started >= 0.05
-    asked._turn.release()
+    asked._statement_lock.release()
     assert asked.query_exact("SELECT a", within=5, most=1).rows == ((1,),)
-    assert not asked._turn.locked()
+    assert not asked._statement_lock.locked()
 
 
-def test_a_session_that_is_closed_says_so() -> None:
+def test_closed_session_raises() -> None:
     asked, _connection = session([])
     asked.close()
     with pytest.raises(StatementFailed) as caught:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Drift: each difference is found, and nothing else."""
+"""Tests that drift detection finds every difference, and nothing else."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ EXACT = [s for s in (*SETTINGS, SYNC_RELAY_LOG) if s.at_least is None and s.at_m
 BOUNDED = [s for s in SETTINGS if s.at_least is not None or s.at_most is not None]
 
 
-def test_a_server_that_carries_everything_has_no_drift() -> None:
+def test_correct_settings_have_no_drift() -> None:
     assert drift(GOOD) == ()
     assert drift(GOOD, "memory") == ()
 
@@ -46,7 +46,7 @@ def test_an_absent_value_is_drift_unless_it_is_optional(setting: Setting) -> Non
 
 
 @pytest.mark.parametrize("setting", BOUNDED, ids=lambda s: s.name)
-def test_bounds_are_part_of_what_is_allowed(setting: Setting) -> None:
+def test_bounds_are_inclusive(setting: Setting) -> None:
     assert setting.at_least is not None
     assert setting.at_most is not None
     for value, ok in (
@@ -65,12 +65,12 @@ def test_one_bound_is_enough(at_least: int | None, at_most: int | None, value: s
 
 
 @pytest.mark.parametrize("word", ["on", "ON ", "1", "YES", "yes"])
-def test_the_words_for_on_are_one(word: str) -> None:
+def test_spellings_of_on_are_equivalent(word: str) -> None:
     assert drift({**GOOD, "gtid_mode": word}) == ()
 
 
 @pytest.mark.parametrize("word", ["ON_PERMISSIVE", "OFF_PERMISSIVE", "0", "NO", ""])
-def test_words_that_only_look_like_on_are_drift(word: str) -> None:
+def test_invalid_spellings_of_on_are_drift(word: str) -> None:
     assert [d.name for d in drift({**GOOD, "gtid_mode": word})] == ["gtid_mode"]
 
 
@@ -90,18 +90,18 @@ def test_a_persisted_variable_is_drift_whatever_its_value(name: str, value: str)
     assert found.spoils == (ACKNOWLEDGED if follows_at_once else LATER)
 
 
-def test_a_member_of_a_group_may_keep_what_mysql_shell_persists() -> None:
+def test_group_member_may_keep_values_persisted_by_mysql_shell() -> None:
     member = {**GOOD, "@group": "group_replication_applier"}
     assert not drift({**member, "@persisted.super_read_only": "ON"})
     assert drift({**member, "@persisted.super_read_only": "OFF"})
 
 
-def test_old_plugins_keep_no_persisted_value_either() -> None:
+def test_persisted_old_plugin_variables_are_drift() -> None:
     old = Dialect((8, 0, 33), "master")
     assert {old.semi_sync_variable(name) for name in MUST_NOT_PERSIST} <= set(MUST_NOT_PERSIST)
 
 
-def test_other_persisted_variables_are_nobodys_business() -> None:
+def test_other_persisted_variables_are_ignored() -> None:
     assert drift({**GOOD, "@persisted.max_connections": "500"}) == ()
 
 
@@ -110,13 +110,13 @@ def test_all_drift_is_reported_at_once() -> None:
     assert len(found) == len([s for s in SETTINGS if not s.optional]) + 2
 
 
-def test_what_is_asserted_is_read() -> None:
+def test_every_checked_setting_is_read() -> None:
     assert set(GOOD) <= set(NAMES)
     assert len(NAMES) == len(set(NAMES))
 
 
-# One setting that is not a safety setting by mistake turns a false proof into "proven".
-def test_what_a_proof_rests_on() -> None:
+# A safety setting that is wrongly marked as not one would turn a false proof into "proven".
+def test_list_of_safety_settings() -> None:
     assert {s.name for s in (*SETTINGS, SYNC_RELAY_LOG) if s.safety} == {
         "gtid_mode",
         "enforce_gtid_consistency",
@@ -133,7 +133,7 @@ def test_what_a_proof_rests_on() -> None:
     }
 
 
-# Harmful values: (name, value, does a proof rest on it, what is spoilt by it).
+# Harmful values: (name, value, whether a proof depends on it, what it affects).
 HARMFUL = [
     ("replica_skip_errors", "1062,1032", True, DATA),
     ("replica_skip_errors", "ALL", True, DATA),
@@ -150,14 +150,12 @@ HARMFUL = [
 
 
 @pytest.mark.parametrize(("name", "value", "safety", "spoils"), HARMFUL)
-def test_what_makes_a_server_lack_what_it_acknowledged_is_drift(
-    name: str, value: str, safety: bool, spoils: str
-) -> None:
+def test_settings_that_lose_acknowledged_data_are_drift(name: str, value: str, safety: bool, spoils: str) -> None:
     (found,) = drift({**GOOD, name: value})
     assert (found.name, found.actual, found.safety, found.spoils) == (name, value, safety, spoils)
 
 
-def test_every_setting_that_is_left_alone_has_a_harmful_value() -> None:
+def test_every_required_default_has_a_harmful_value() -> None:
     assert {s.name for s in LEFT_ALONE} == {name for name, *_rest in HARMFUL}
 
 
@@ -169,30 +167,31 @@ def test_every_setting_that_is_left_alone_has_a_harmful_value() -> None:
         ("innodb_flush_method", "fsync"),
         ("innodb_flush_method", "O_DIRECT_NO_FSYNC"),
         ("default_storage_engine", "INNODB"),
-        # Odd, and harmless: a file system that writes pages whole, an engine that nobody may use.
+        # Unusual but harmless: a file system with atomic page writes, and a disabled storage engine.
         ("innodb_doublewrite", "OFF"),
         ("disabled_storage_engines", "MyISAM,BLACKHOLE"),
     ],
 )
-def test_what_is_odd_and_harmless_is_no_drift(name: str, value: str) -> None:
+def test_unusual_harmless_values_are_not_drift(name: str, value: str) -> None:
     assert drift({**GOOD, name: value}) == ()
 
 
-def test_a_filter_is_drift_wherever_it_works() -> None:
+def test_active_filter_is_drift() -> None:
     rules = ("binlog.binlog_ignore_db", "channel:.replicate_do_db", "channel:a.b.replicate_do_table")
     names = [f"@filter.{rule}" for rule in rules]
     found = drift({**GOOD, **dict.fromkeys(names, "big")})
     assert [d.name for d in found] == ["binlog_ignore_db", "replicate_do_db", "replicate_do_table"]
-    assert all((d.actual, d.safety, d.spoils) == ("big", True, DATA) and "clone it, or compare" in d.why for d in found)
+    advice = "clone the server, or run a consistency check"
+    assert all((d.actual, d.safety, d.spoils) == ("big", True, DATA) and advice in d.why for d in found)
 
 
-def test_a_filter_is_said_once_and_one_that_was_taken_away_is_none() -> None:
+def test_filter_is_reported_once_and_removed_filter_is_ignored() -> None:
     rule = "replicate_ignore_db"
     both = {f"@filter.channel:.{rule}": "big", f"@filter.global.{rule}": "big"}
     assert [(d.name, d.safety) for d in drift({**GOOD, **both})] == [(rule, True)]
     assert drift({**GOOD, **dict.fromkeys(both, "")}) == ()
 
 
-def test_a_filter_for_channels_to_come_does_no_harm_yet() -> None:
+def test_unused_global_filter_is_not_a_safety_drift() -> None:
     (found,) = drift({**GOOD, "@filter.global.replicate_ignore_db": "big"})
     assert not found.safety

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What is read off a server's state, an observation and a term row."""
+"""Tests of the derived properties of a server state, an observation and a membership record."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def test_either_flag_takes_writability_away(read_only: bool, super_read_only: bo
     assert bare(1, read_only=read_only, super_read_only=super_read_only).writable is writable
 
 
-def test_received_is_what_is_executed_and_what_waits_to_be() -> None:
+def test_received_includes_executed_and_unapplied() -> None:
     server = replica(term(), 2, executed=gtids("1:1-90,2:1"), receiver=receiver(retrieved=gtids("1:80-100")))
     assert server.received == gtids("1:1-100,2:1")
     assert server.lacks_applied == gtids("1:91-100")
@@ -45,14 +45,14 @@ def test_a_server_without_a_source_received_what_it_executed() -> None:
 @pytest.mark.parametrize(
     ("state_of_receiver", "follows"), [(state.ON, True), (state.CONNECTING, True), (state.OFF, False)]
 )
-def test_a_connecting_receiver_follows(state_of_receiver: str, follows: bool) -> None:
+def test_connecting_receiver_counts_as_replicating(state_of_receiver: str, follows: bool) -> None:
     server = replica(term(), 2, receiver=receiver(state=state_of_receiver))
     assert server.follows(uuid(1)) is follows
     assert not server.follows(uuid(3))
     assert not bare(1).follows(uuid(1))
 
 
-def test_acknowledgers_are_the_registered_others() -> None:
+def test_semi_sync_replicas_are_the_registered_members_except_the_primary() -> None:
     row = dataclasses.replace(
         term(4, 2), members=(registered(1), registered(2), registered(3, acknowledges=False), registered(4))
     )
@@ -73,11 +73,11 @@ def test_acknowledgers_are_the_registered_others() -> None:
         (state.FAILED, True),
     ],
 )
-def test_whoever_speaks_is_not_dead(kind: str, alive: bool) -> None:
+def test_server_that_responds_is_alive(kind: str, alive: bool) -> None:
     assert no_answer(1, kind).alive is alive
 
 
-def test_an_observation_is_split_by_who_answered() -> None:
+def test_observation_separates_reachable_and_unreachable() -> None:
     seen = observe(bare(1), no_answer(2))
     assert list(seen.states) == ["db1"]
     assert list(seen.silent) == ["db2"]
@@ -87,7 +87,7 @@ def test_an_observation_is_split_by_who_answered() -> None:
     assert seen.term is None
 
 
-def test_the_term_in_force_is_the_newest() -> None:
+def test_observation_uses_the_newest_membership_record() -> None:
     newest = term(term=3, revision=7)
     rows = [term(), newest, term(term=2, revision=6), None]
     seen = observe(*(bare(number, term=row) for number, row in enumerate(rows, 1)))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The guarded stop: no path to a clean shutdown without a fact that says that no commit waits."""
+"""Tests that the stop guard allows a clean shutdown only with evidence that no commit is waiting."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.stop_guar
 from hypothesis import given
 from hypothesis import strategies as st
 
-BUDGET = Budget(patience=5, whole=15)
+BUDGET = Budget(ack_timeout=5, kill_timeout=15)
 
 looks = st.builds(
     Look,
@@ -35,26 +35,26 @@ looks = st.builds(
 
 
 @given(looks)
-def test_a_clean_stop_only_on_a_fact(look: Look) -> None:
-    if decide(look, BUDGET) == LEAVE:
-        assert look.answered
-        assert not look.source_enabled or (look.super_read_only and look.waiting == 0)
+def test_clean_stop_requires_evidence(poll: Look) -> None:
+    if decide(poll, BUDGET) == LEAVE:
+        assert poll.answered
+        assert not poll.source_enabled or (poll.super_read_only and poll.waiting == 0)
 
 
 @given(looks)
-def test_it_always_ends(look: Look) -> None:
-    if look.elapsed >= BUDGET.whole:
-        assert decide(look, BUDGET) in (LEAVE, KILL)
+def test_guard_always_terminates(poll: Look) -> None:
+    if poll.elapsed >= BUDGET.kill_timeout:
+        assert decide(poll, BUDGET) in (LEAVE, KILL)
 
 
 @given(looks)
-def test_it_never_kills_early(look: Look) -> None:
-    if look.elapsed < BUDGET.whole:
-        assert decide(look, BUDGET) != KILL
+def test_guard_never_kills_early(poll: Look) -> None:
+    if poll.elapsed < BUDGET.kill_timeout:
+        assert decide(poll, BUDGET) != KILL
 
 
 @pytest.mark.parametrize(
-    ("look", "expected"),
+    ("poll", "expected"),
     [
         (Look(True, 0, super_read_only=True, source_enabled=False), LEAVE),
         (Look(True, 0, source_enabled=False), LEAVE),
@@ -68,17 +68,19 @@ def test_it_never_kills_early(look: Look) -> None:
         (Look(False, 15), KILL),
     ],
 )
-def test_decisions(look: Look, expected: str) -> None:
-    assert decide(look, BUDGET) == expected
+def test_decisions(poll: Look, expected: str) -> None:
+    assert decide(poll, BUDGET) == expected
 
 
-class Pretended(stop_guard.Server):
-    """A server whose commits are acknowledged at one time, or never; that answers until a time, or always."""
+class FakeServer(stop_guard.Server):
+    """A fake server. Its commits are acknowledged at a given time or never, and it may become unreachable."""
 
-    def __init__(self, *, acknowledged_at: Optional[float], silent_from: float = 1e9, applications: int = 2) -> None:
+    def __init__(
+        self, *, acknowledged_at: Optional[float], unreachable_from: float = 1e9, applications: int = 2
+    ) -> None:
         self.now = 0.0
         self.acknowledged_at = acknowledged_at
-        self.silent_from = silent_from
+        self.unreachable_from = unreachable_from
         self.applications = applications
         self.read_only = self.offline = False
         self.killed_at: Optional[float] = None
@@ -88,14 +90,14 @@ class Pretended(stop_guard.Server):
         return 0 if self.acknowledged_at is not None and self.now >= self.acknowledged_at else 1
 
     def _answer(self) -> None:
-        if self.now >= self.silent_from:
+        if self.now >= self.unreachable_from:
             self.now += 2
             raise HaError("connect_timed_out", "no answer")
 
     def running(self) -> bool:
         return self.killed_at is None
 
-    def look(self) -> Look:
+    def poll(self) -> Look:
         self._answer()
         return Look(True, 0, self.read_only, True, self.waiting)
 
@@ -106,8 +108,8 @@ class Pretended(stop_guard.Server):
             raise HaError("sql_error", "Lock wait timeout exceeded (1205)")
         self.read_only = True
 
-    def let_go(self) -> None:
-        assert self.read_only and self.waiting == 0, "replicas thrown out while their acknowledgements are waited for"
+    def set_offline(self) -> None:
+        assert self.read_only and self.waiting == 0, "replicas were disconnected while commits waited for them"
         self._answer()
         self.offline = True
 
@@ -123,65 +125,65 @@ class Pretended(stop_guard.Server):
         self.now += seconds
 
 
-def run(server: Pretended) -> tuple[str, list[str]]:
-    said: list[str] = []
-    outcome = stop_guard.guard(server, BUDGET, said.append, clock=lambda: server.now, sleep=server.sleep)
-    return outcome, said
+def run(server: FakeServer) -> tuple[str, list[str]]:
+    lines: list[str] = []
+    outcome = stop_guard.guard(server, BUDGET, lines.append, clock=lambda: server.now, sleep=server.sleep)
+    return outcome, lines
 
 
-def test_nothing_waits() -> None:
-    server = Pretended(acknowledged_at=0)
+def test_clean_stop_when_no_commit_waits() -> None:
+    server = FakeServer(acknowledged_at=0)
     assert run(server)[0] == LEAVE
     assert server.now < 1 and server.applications == 2 and server.offline
 
 
 def test_a_late_acknowledgement_is_waited_for() -> None:
-    server = Pretended(acknowledged_at=3)
+    server = FakeServer(acknowledged_at=3)
     assert run(server)[0] == LEAVE
     assert server.applications == 2 and server.read_only
 
 
 def test_an_acknowledgement_after_the_sessions_ended_still_counts() -> None:
-    server = Pretended(acknowledged_at=9)
+    server = FakeServer(acknowledged_at=9)
     assert run(server)[0] == LEAVE
     assert server.applications == 0 and server.read_only
 
 
-def test_a_commit_that_nobody_acknowledges_is_never_released() -> None:
-    server = Pretended(acknowledged_at=None)
-    outcome, said = run(server)
+def test_unacknowledged_commit_is_never_released() -> None:
+    server = FakeServer(acknowledged_at=None)
+    outcome, lines = run(server)
     assert outcome == KILL and not server.read_only and not server.offline and server.applications == 0
-    assert server.killed_at is not None and server.killed_at <= BUDGET.whole + 3
-    assert "killing mysqld" in said[-1]
+    assert server.killed_at is not None and server.killed_at <= BUDGET.kill_timeout + 3
+    assert "killing mysqld" in lines[-1]
 
 
-@pytest.mark.parametrize("silent_from", [0, 4, 8])
-def test_a_server_that_does_not_answer_is_killed(silent_from: float) -> None:
-    server = Pretended(acknowledged_at=None, silent_from=silent_from)
+@pytest.mark.parametrize("unreachable_from", [0, 4, 8])
+def test_unreachable_server_is_killed(unreachable_from: float) -> None:
+    server = FakeServer(acknowledged_at=None, unreachable_from=unreachable_from)
     assert run(server)[0] == KILL
-    assert server.killed_at is not None and server.killed_at <= BUDGET.whole + 3
+    assert server.killed_at is not None and server.killed_at <= BUDGET.kill_timeout + 3
 
 
 @given(st.one_of(st.none(), st.floats(0, 40)), st.floats(0, 40))
-def test_no_clean_stop_while_a_commit_waits(acknowledged_at: Optional[float], silent_from: float) -> None:
-    server = Pretended(acknowledged_at=acknowledged_at, silent_from=silent_from)
+def test_no_clean_stop_while_a_commit_waits(acknowledged_at: Optional[float], unreachable_from: float) -> None:
+    server = FakeServer(acknowledged_at=acknowledged_at, unreachable_from=unreachable_from)
     outcome, _said = run(server)
     if outcome == LEAVE:
         assert server.read_only and server.waiting == 0
-    assert server.now <= BUDGET.whole + 5
+    assert server.now <= BUDGET.kill_timeout + 5
 
 
-def test_a_primary_that_can_not_be_taken_offline_is_stopped_all_the_same() -> None:
-    class Hindered(Pretended):
-        def let_go(self) -> None:
+def test_primary_stops_even_if_offline_mode_fails() -> None:
+    class OfflineModeFails(FakeServer):
+        def set_offline(self) -> None:
             raise HaError("sql_error", "denied")
 
-    outcome, said = run(Hindered(acknowledged_at=0))
-    assert outcome == LEAVE and "denied" in said[-1]
+    outcome, lines = run(OfflineModeFails(acknowledged_at=0))
+    assert outcome == LEAVE and "denied" in lines[-1]
 
 
-def test_a_server_that_ended_by_itself() -> None:
-    server = Pretended(acknowledged_at=None)
+def test_server_that_already_exited() -> None:
+    server = FakeServer(acknowledged_at=None)
     server.killed_at = 0.0
     assert run(server)[0] == LEAVE
 
@@ -192,5 +194,5 @@ def test_no_process_to_guard(pid: str, capsys: pytest.CaptureFixture[str]) -> No
     assert "nothing to do" in capsys.readouterr().out
 
 
-def test_budgets_are_in_order() -> None:
-    assert all(a < b for a, b in itertools.pairwise((0, Budget().patience, Budget().whole)))
+def test_default_timeouts_are_in_order() -> None:
+    assert all(a < b for a, b in itertools.pairwise((0, Budget().ack_timeout, Budget().kill_timeout)))

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Record what one server of a running lab answers: ``python -m tests.unit.server.answers.record CONTAINER > x.json``.
+"""Recorder of a lab server's responses: ``python -m tests.unit.server.answers.record CONTAINER > x.json``.
 
-Reads only. The statements are those of ``server/read.py`` and ``server/schema.py``; a table that is not there yet
-answers with its error number. ``situations.py`` does it without a lab.
+It is read-only, and runs the statements of ``server/read.py`` and ``server/schema.py``. For a missing table it records
+the error number. ``situations.py`` records without a lab.
 """
 
 from __future__ import annotations
@@ -13,12 +13,12 @@ import sys
 from collections.abc import Sequence
 from typing import Any
 
-# It makes the collection importable.
+# This import makes the collection importable.
 from tests.unit import conftest  # noqa: F401  # pylint: disable=unused-import
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import read, schema, settings  # isort: skip
 
-# Runs where the server's socket is.
+# Runs on the host of the server's socket.
 ASK = """
 import decimal, json, sys
 import pymysql, pymysql.cursors
@@ -54,8 +54,8 @@ def statements() -> list[tuple[str, str, list[str] | None]]:
     ]
 
 
-def ask(python: Sequence[str], socket: str) -> dict[str, Any]:
-    """The answers of the server behind that socket. ``python``: how to run one where the socket is."""
+def query_server(python: Sequence[str], socket: str) -> dict[str, Any]:
+    """Return the responses of the server at ``socket``. ``python``: the command that runs Python on its host."""
     done = subprocess.run(
         [*python, "-c", ASK, socket], input=json.dumps(statements()), capture_output=True, text=True, check=True
     )
@@ -70,7 +70,7 @@ def as_text(answers: dict[str, Any]) -> str:
 
 
 def main(container: str, socket: str = "/run/mysqld/mysqld.sock") -> None:
-    sys.stdout.write(as_text(ask(["docker", "exec", "-i", container, "python3"], socket)))
+    sys.stdout.write(as_text(query_server(["docker", "exec", "-i", container, "python3"], socket)))
 
 
 if __name__ == "__main__":

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Record a MySQL without a lab: ``python -m tests.unit.server.answers.situations MYSQL``.
+"""Recorder of server responses without a lab: ``python -m tests.unit.server.answers.situations MYSQL``.
 
-MYSQL is an unpacked installation, with bin/, lib/plugin/ and share/. Two of its servers are started on 127.0.0.1 with
-the file of the role ``server``, made into a cluster by the collection itself, brought into each situation and recorded
-into ``recorded-<version>-<situation>.json`` beside this file. Needs root and openssl.
+MYSQL is an unpacked installation, with bin/, lib/plugin/ and share/. The script starts two servers on 127.0.0.1 with
+the option file of the ``server`` role, and converges them into a cluster with the collection. It then sets up each
+situation and records it as ``recorded-<version>-<situation>.json`` in this directory. Requires root and openssl.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ def free_port() -> int:
 
 
 class Server:
-    """One mysqld with a directory of its own."""
+    """One mysqld with its own directory."""
 
     def __init__(self, mysql: Path, place: Path, number: int) -> None:
         self._mysqld = str(mysql / "bin" / "mysqld")
@@ -60,7 +60,7 @@ class Server:
         return subprocess.run([self._mysqld, *arguments], capture_output=True, text=True, check=True).stdout
 
     def configuration(self) -> str:
-        """As the role writes it."""
+        """Return the option file that the role writes."""
         return render(
             "lossless.cnf.j2",
             __server_version=self.version,
@@ -76,7 +76,7 @@ class Server:
         )
 
     def bare(self) -> str:
-        """As if nobody had configured it."""
+        """Return the option file of an unconfigured server."""
         data, port = f"datadir = {self.place}/data\nsocket = {self.socket}", self.member.replication_port
         return f"[mysqld]\n{data}\nport = {port}\nbind_address = 127.0.0.1\nmysqlx = OFF\n"
 
@@ -110,13 +110,13 @@ class Server:
     def record(self, situation: str) -> None:
         answers = record.ask([sys.executable], self.socket)
         for row in answers["variables"]:
-            # The only answers that tell of this machine, and not of the server.
+            # These are the only values that describe the recording host instead of the server.
             row["value"] = {"hostname": self.member.name, "datadir": "/var/lib/mysql/"}.get(row["name"], row["value"])
         text = record.as_text(answers).replace(str(self.place.parent), "/etc/lossless-mysql-ha/tls")
         (Path(__file__).parent / f"recorded-{self.version}-{situation}.json").write_text(text)
 
 
-def say(session: Session, *statements: str) -> None:
+def execute_all(session: Session, *statements: str) -> None:
     for statement in statements:
         session.execute(statement, within=PATIENCE)
 
@@ -129,16 +129,16 @@ def until(session: Session, true: Callable[[ServerState], bool]) -> None:
 
 
 def quiet(state: ServerState) -> bool:
-    """The last thing that it heard of its source is a heartbeat."""
+    """Return whether the last event from the source was a replication heartbeat."""
     return state.receiver is not None and state.receiver.last_heartbeat_at > state.receiver.last_queued_at > 0
 
 
 @contextlib.contextmanager
 def cluster(mysql: Path, plugins: dict[str, str]) -> Iterator[tuple[Server, Session, Server, Session]]:
-    """A primary and its replica, each with root's session; ``plugins`` instead of others."""
+    """Start a primary and a replica, each with a root session. ``plugins`` maps plugin names to replacements."""
     with tempfile.TemporaryDirectory() as directory, contextlib.ExitStack() as stack:
         place = Path(directory)
-        # Its own authority.
+        # A self-signed certificate is its own CA.
         what = ("-batch", "-x509", "-nodes", "-newkey", "rsa:2048", "-addext", "subjectAltName=IP:127.0.0.1")
         files = ("-keyout", place / "key.pem", "-out", place / "cert.pem")
         subprocess.run(["openssl", "req", *what, *files], capture_output=True, check=True)
@@ -150,11 +150,11 @@ def cluster(mysql: Path, plugins: dict[str, str]) -> Iterator[tuple[Server, Sess
             for new, old in plugins.items():
                 configuration = configuration.replace(new, old)
             session = stack.enter_context(server.running(configuration))
-            say(session, "SET GLOBAL super_read_only = OFF", "SET sql_log_bin = 0")
+            execute_all(session, "SET GLOBAL super_read_only = OFF", "SET sql_log_bin = 0")
             for user, duty in ACCOUNTS.items():
                 account = accounts.Account(user, "%", duty)
                 accounts.ensure(session, account, PASSWORD, set_password=True, dry=False, within=PATIENCE)
-            say(session, "SET sql_log_bin = 1", "SET GLOBAL super_read_only = ON")
+            execute_all(session, "SET sql_log_bin = 1", "SET GLOBAL super_read_only = ON")
             sessions.append(session)
         members, ca = tuple(server.member for server in servers), str(place / "ca.pem")
         converge(
@@ -173,26 +173,26 @@ def main(mysql: str) -> None:
     with tempfile.TemporaryDirectory() as place:
         server = Server(installation, Path(place), 1)
         with server.running(server.bare()) as session:
-            say(session, "SET GLOBAL offline_mode = ON")
+            execute_all(session, "SET GLOBAL offline_mode = ON")
             server.record("bare")
     if server.version.startswith("8.0."):
         with cluster(installation, OLD_PLUGINS) as (primary, _its, replica, _session):
             primary.record("primary-old-plugins")
             replica.record("replica-old-plugins")
     with cluster(installation, {}) as (primary, source, replica, session):
-        say(source, "CREATE DATABASE shop", "CREATE TABLE shop.orders (id INT PRIMARY KEY)")
+        execute_all(source, "CREATE DATABASE shop", "CREATE TABLE shop.orders (id INT PRIMARY KEY)")
         until(session, quiet)
         replica.record("replica")
-        say(source, "FLUSH BINARY LOGS", "PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY")
-        say(source, "SET PERSIST super_read_only = OFF")
+        execute_all(source, "FLUSH BINARY LOGS", "PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY")
+        execute_all(source, "SET PERSIST super_read_only = OFF")
         primary.record("primary")
         fail(primary, source, session)
         replica.record("replica-failed")
 
 
 def fail(primary: Server, source: Session, replica: Session) -> None:
-    """Both threads of the replica end with an error, and whatever else may be odd about one, is."""
-    say(
+    """Make both replication threads fail, and add the other anomalies that a replica can have."""
+    execute_all(
         replica,
         "STOP REPLICA SQL_THREAD",
         "CHANGE REPLICATION SOURCE TO SOURCE_DELAY = 2",
@@ -205,11 +205,11 @@ def fail(primary: Server, source: Session, replica: Session) -> None:
         "SET GLOBAL super_read_only = ON",
     )
     if read.read_state(source, within=PATIENCE) and source.dialect and source.dialect.has_gtid_tags:
-        say(source, "SET gtid_next = 'AUTOMATIC:nightly'")
-    say(source, "INSERT INTO shop.orders VALUES (1)")
+        execute_all(source, "SET gtid_next = 'AUTOMATIC:nightly'")
+    execute_all(source, "INSERT INTO shop.orders VALUES (1)")
     until(replica, lambda state: state.applier is not None and state.applier.error_number != 0)
     primary.kill()
-    # Nobody listens there any more: the first attempts may find a connection that breaks.
+    # The source is down; the first attempts may still hit a broken connection.
     until(replica, lambda state: state.receiver is not None and state.receiver.error_number == 2003)
 
 
