@@ -1,6 +1,6 @@
 # GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""How a module logs in at the servers: the documentation of LOGIN_SPEC in module_utils/ansible.py."""
+"""Documentation of the login options (LOGIN_SPEC in module_utils/ansible.py)."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ class ModuleDocFragment:
 options:
   login_user:
     description:
-      - The account that the module uses, the same on every server.
+      - The MySQL account that the module uses on every server.
     type: str
     default: lossless_admin
   login_password:
@@ -21,20 +21,20 @@ options:
     type: str
   ca_cert:
     description:
-      - The file with the certificate of the authority that signed the servers' certificates, where the module runs.
-      - With it every connection is encrypted and the server's certificate, including its name or address, is verified.
+      - Path to the certificate of the CA that signed the server certificates, on the host that runs the module.
+      - If set, every connection uses TLS, and the server certificate is verified, including its host name or address.
     type: path
   client_cert:
     description:
-      - The file with a client certificate, where the module runs.
+      - Path to a client certificate, on the host that runs the module.
     type: path
   client_key:
     description:
-      - The file with the key of O(client_cert), where the module runs.
+      - Path to the private key of O(client_cert), on the host that runs the module.
     type: path
   connect_timeout:
     description:
-      - How many seconds opening a connection and logging in may take.
+      - Timeout in seconds for connecting and logging in.
     type: float
     default: 2.0
 """

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The only file that imports ansible: arguments in, results and errors out.
+"""Ansible glue: converts module arguments, results and errors. This is the only file that imports ansible.
 
-A module is its documentation, an argument spec made of these parts, and one call of ``run``.
+A module consists of its documentation, an argument spec built from the parts defined here, and one call of ``run``.
 """
 
 from __future__ import annotations
@@ -65,25 +65,29 @@ MEMBERS_SPEC: dict[str, Any] = {
     },
 }
 
-_MEMBERS = (
-    "it speaks to all servers over TCP; give members: [{name, host, port}], or query('lossless.mysql_ha.members')"
+_MEMBERS_HINT = (
+    "this module connects to all servers over TCP; set members: [{name, host, port}], or use"
+    " query('lossless.mysql_ha.members')"
 )
-_INSTEAD = {
-    **dict.fromkeys(("login_host", "login_port", "login_unix_socket"), _MEMBERS),
-    "config_file": "give login_user and login_password, or lookup('lossless.mysql_ha.connection') as module_defaults",
-    "check_hostname": "with ca_cert the server's name is always verified",
+_OPTION_HINTS = {
+    **dict.fromkeys(("login_host", "login_port", "login_unix_socket"), _MEMBERS_HINT),
+    "config_file": "set login_user and login_password, or lookup('lossless.mysql_ha.connection') as module_defaults",
+    "check_hostname": "the server's host name is always verified when ca_cert is set",
 }
-"""For options that users of community.mysql would guess."""
-_ON_ITS_HOST = "it works on the host where it runs, as root there; choose the host with delegate_to"
+"""Hints for options of community.mysql that this collection does not have."""
+_LOCAL_MODULE_HINT = "this module acts as root on the host where it runs; select the host with delegate_to"
 
 HANDED_OVER = frozenset({"under_way"})
-"""Options in which a part of a long task hands over to the next (``plugin_utils/followed.py``): they hold keys of rows,
-and values where they may be shown. ``no_log`` is not for them: it would mask the same keys in the result."""
+"""Options that carry state from one call of a long task to the next (``plugin_utils/followed.py``).
+
+They contain row keys, and row values where those may be shown, so they are kept out of the host's log. ``no_log`` is
+unsuitable: it would mask the same keys in the result.
+"""
 
 
 @dataclasses.dataclass(frozen=True)
 class Outcome:
-    """What a module returns: whether it changed anything, its values, and a diff of short texts."""
+    """A module result: the changed flag, the return values, and the before and after texts of the diff."""
 
     changed: bool
     values: Mapping[str, Any]
@@ -92,7 +96,7 @@ class Outcome:
 
 
 def login(params: Mapping[str, Any]) -> Login:
-    """The login of ``LOGIN_SPEC``."""
+    """Build the login from the ``LOGIN_SPEC`` options."""
     return Login(
         user=params["login_user"],
         password=params["login_password"] or "",
@@ -103,71 +107,74 @@ def login(params: Mapping[str, Any]) -> Login:
 
 
 def second_login(params: Mapping[str, Any], which: str) -> Login:
-    """Another account (``<which>_user``, ``<which>_password``) that is let in as the one of ``LOGIN_SPEC`` is."""
+    """Build the login of another account (``<which>_user``, ``<which>_password``) with the same TLS options."""
     return dataclasses.replace(login(params), user=params[f"{which}_user"], password=params[f"{which}_password"] or "")
 
 
 def clone_login(params: Mapping[str, Any]) -> CloneLogin:
-    """The login of ``CLONE_SPEC`` at a donor, which is verified as a source is (``REPLICATION_SPEC``)."""
+    """Build the login for a clone donor (``CLONE_SPEC``), verified with the replication CA (``REPLICATION_SPEC``)."""
     return CloneLogin(params["clone_user"], params["clone_password"] or "", params["replication_ca"] or "")
 
 
 def members(params: Mapping[str, Any]) -> tuple[Member, ...]:
-    """The members of ``MEMBERS_SPEC``.
+    """Build the members from the ``MEMBERS_SPEC`` options.
 
     :raises HaError: ``no_members``, ``duplicate_member``.
     """
-    given = params["members"]
-    if not given:
+    entries = params["members"]
+    if not entries:
         raise HaError(
             "no_members",
             "the list of members is empty",
-            next_step="Give every server of the cluster; in the playbooks, check the host pattern mysql_ha_hosts.",
+            next_step="List every server in members. In a playbook, check the host pattern mysql_ha_hosts.",
         )
-    names = [entry["name"] for entry in given]
-    twice = sorted({name for name in names if names.count(name) > 1})
-    if twice:
+    names = [entry["name"] for entry in entries]
+    duplicates = sorted({name for name in names if names.count(name) > 1})
+    if duplicates:
         raise HaError(
             "duplicate_member",
-            f"members named twice: {', '.join(twice)}",
+            f"duplicate member names: {', '.join(duplicates)}",
             evidence={"members": names},
-            next_step="Give each server one entry and one name.",
+            next_step="List each server once in members, with a unique name.",
         )
-    return tuple(Member(**entry) for entry in given)
+    return tuple(Member(**entry) for entry in entries)
 
 
 def member(params: Mapping[str, Any], name: str) -> Member:
-    """The member of that name.
+    """Return the member with the given name.
 
-    :raises HaError: ``unknown_member``, and as ``members``.
+    :raises HaError: ``unknown_member``, and the errors of ``members``.
     """
-    every = members(params)
-    for each in every:
+    all_members = members(params)
+    for each in all_members:
         if each.name == name:
             return each
     raise HaError(
         "unknown_member",
         f"there is no member {name!r}",
-        evidence={"members": [each.name for each in every]},
-        next_step="Name one of the members.",
+        evidence={"members": [each.name for each in all_members]},
+        next_step="Use a name from the list of members.",
     )
 
 
 class _Module(AnsibleModule):  # type: ignore[misc]  # ansible-core has no types
-    """Says on its host (syslog, or the journal) what it was called with, but for ``HANDED_OVER``."""
+    """An AnsibleModule that omits ``UNLOGGED_OPTIONS`` when it logs its invocation to syslog or the systemd journal."""
 
     def log(self, msg: Any, log_args: Optional[Mapping[str, Any]] = None) -> None:
-        """As AnsibleModule; ``log_args`` are the arguments that ``msg`` names, when it is about the call."""
+        """Log like AnsibleModule. For the invocation message, ``log_args`` holds the arguments that ``msg`` lists."""
         if log_args and not HANDED_OVER.isdisjoint(log_args):
             log_args = {name: value for name, value in log_args.items() if name not in HANDED_OVER}
             msg = " ".join(["Invoked with", *(f"{name}={value}" for name, value in log_args.items())])
         super().log(msg, log_args=log_args)
 
     def fail_json(self, msg: str, **more: Any) -> None:
-        """As AnsibleModule; of options that other collections have, it says what to use here."""
-        guessed = [name for name in _INSTEAD if name in getattr(self, "params", ()) and name not in self.argument_spec]
-        hints = (_INSTEAD[name] if "members" in self.argument_spec else _ON_ITS_HOST for name in guessed)
-        super().fail_json(" ".join([*(f"No {name} here: {hint}." for name, hint in zip(guessed, hints)), msg]), **more)
+        """Fail like AnsibleModule, with a hint for each option that belongs to another collection."""
+        unsupported = [
+            name for name in _OPTION_HINTS if name in getattr(self, "params", ()) and name not in self.argument_spec
+        ]
+        hints = (_OPTION_HINTS[name] if "members" in self.argument_spec else _LOCAL_MODULE_HINT for name in unsupported)
+        notes = (f"Option {name} is not supported: {hint}." for name, hint in zip(unsupported, hints))
+        super().fail_json(" ".join([*notes, msg]), **more)
 
 
 def run(
@@ -177,17 +184,17 @@ def run(
     required_if: Optional[list[Any]] = None,
     **relations: Any,
 ) -> None:
-    """Parse the arguments, do the work, and end the module.
+    """Parse the arguments, call ``work``, and exit the module.
 
-    :param work: called with the parameters, whether this is check mode, and a function that adds a warning.
-    :param relations: further ones between the arguments, as ``AnsibleModule`` takes them.
+    :param work: called with the parameters, the check mode flag, and a function that adds a warning.
+    :param relations: other constraints between arguments, passed on to ``AnsibleModule``.
     """
     module = _Module(argument_spec=dict(spec), supports_check_mode=True, required_if=required_if or [], **relations)
     try:
         outcome = work(module.params, module.check_mode, module.warn)
     except HaError as error:
         module.fail_json(**error.as_result())
-        raise  # fail_json has ended the module; mypy cannot know, ansible-core has no types
+        raise  # fail_json never returns, but ansible-core has no type hints to tell mypy
     result = dict(outcome.values, changed=outcome.changed)
     if module._diff and (outcome.before or outcome.after):
         result["diff"] = {"before": outcome.before, "after": outcome.after}
@@ -195,5 +202,5 @@ def run(
 
 
 def topology_text(verdicts: Mapping[str, str]) -> str:
-    """One server a line, for diffs."""
+    """Format the verdicts for a diff, one server per line."""
     return "".join(f"{name}: {verdict}\n" for name, verdict in sorted(verdicts.items()))

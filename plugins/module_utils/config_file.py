@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The configuration files of the services: private JSON, every key known, every value of its type.
+"""Parser for the services' configuration files: owner-only JSON with known keys and type-checked values.
 
-What is wrong is said with its line, and never with its value: that may be a secret.
+An error reports the line number but never the value, which may be a secret.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from .errors import HaError
 
 Kind = Union[type, tuple[type, ...]]
 Place = Sequence[Union[str, int]]
-"""Where a value stands: keys and indexes from the top, for example ``("clusters", 0, "name")``."""
+"""The location of a value: keys and indexes from the root, for example ``("clusters", 0, "name")``."""
 
 NUMBER: Kind = (int, float)
 
@@ -31,22 +31,22 @@ MEMBER_OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
     "replication_delay": (int, 0),
     "never_promote": (bool, False),
 }
-"""What each service may be told of a server."""
+"""Optional keys of a member entry in any service's configuration, with their types and defaults."""
 
 _KIND_NAMES: Mapping[Kind, str] = {
     list: "a list",
     dict: "an object",
-    str: "a text",
+    str: "a string",
     bool: "true or false",
-    int: "a whole number",
+    int: "an integer",
     NUMBER: "a number",
 }
 
 
 def read_private(path: str, next_step: str) -> str:
-    """The text of a file that nobody else may read.
+    """Read a file that only its owner may access.
 
-    :param next_step: what to do when it cannot be read.
+    :param next_step: the hint to give if the file cannot be read.
     :raises HaError: ``config_unreadable``, ``config_not_private``.
     """
     try:
@@ -62,7 +62,7 @@ def read_private(path: str, next_step: str) -> str:
     if mode & 0o077:
         raise HaError(
             "config_not_private",
-            f"{path} holds a password and others may read it (mode {mode:04o})",
+            f"{path} contains a password and is accessible to other users (mode {mode:04o})",
             evidence={"path": path, "mode": f"{mode:04o}"},
             next_step=f"chmod 0600 {path}",
         )
@@ -70,10 +70,10 @@ def read_private(path: str, next_step: str) -> str:
 
 
 class Document:
-    """One file that was read: ``data``, and where in the text each part of it stands."""
+    """A parsed configuration file: its ``data`` and the line number of each value."""
 
     def __init__(self, text: str, path: str, next_step: str) -> None:
-        """:raises HaError: ``config_invalid``: it is no JSON object, or has a key twice."""
+        """:raises HaError: ``config_invalid`` if the text is not a JSON object or has a duplicate key."""
         self.path = path
         self._next_step = next_step
         try:
@@ -83,22 +83,22 @@ class Document:
         self._lines: dict[tuple[Union[str, int], ...], int] = {}
         walker = _Walker(text)
         walker.walk((), self._lines)
-        if walker.twice:
-            line, key = walker.twice[0]
-            raise self._invalid(line, f"the key {key!r} is there twice")
+        if walker.duplicates:
+            line, key = walker.duplicates[0]
+            raise self._invalid(line, f"duplicate key {key!r}")
         if not isinstance(data, dict):
-            raise self._invalid(1, "the file must hold one JSON object")
+            raise self._invalid(1, "the file must contain one JSON object")
         self.data: dict[str, Any] = data
 
     def line(self, place: Place) -> int:
-        """The line where a value's key stands; where it is not there, that of what would hold it."""
+        """Return the line of a value's key or, if the key is missing, the line of its nearest parent."""
         path = tuple(place)
         while path not in self._lines:
             path = path[:-1]
         return self._lines[path]
 
     def invalid(self, place: Place, why: str) -> HaError:
-        """The error to raise about the value at that place."""
+        """Build the error to raise for the value at ``place``."""
         return self._invalid(self.line(place), why)
 
     def _invalid(self, line: int, why: str) -> HaError:
@@ -112,43 +112,43 @@ class Document:
     def fields(
         self, value: Any, place: Place, required: Mapping[str, Kind], optional: Mapping[str, tuple[Kind, Any]]
     ) -> dict[str, Any]:
-        """Check one object; what is not given gets its default.
+        """Validate one object and fill in the defaults.
 
-        :param required: kinds by key. These must be there, and texts among them not empty.
-        :param optional: kind and default by key.
+        :param required: type by key. These keys must be present, and strings must not be empty.
+        :param optional: type and default by key.
         """
         if not isinstance(value, dict):
             raise self.invalid(place, f"{self._name(place)} must be an object")
         kinds = {**required, **{key: kind for key, (kind, _default) in optional.items()}}
         for key in value:
             if key not in kinds:
-                raise self.invalid((*place, key), f"unknown key {key!r}; known are {', '.join(sorted(kinds))}")
+                raise self.invalid((*place, key), f"unknown key {key!r}; valid keys are {', '.join(sorted(kinds))}")
         for key in required:
             if key not in value:
                 raise self.invalid(place, f"the key {key!r} is missing")
-        for key, single in value.items():
-            self.require_kind(single, (*place, key), kinds[key])
-            if key in required and single == "":
+        for key, item in value.items():
+            self.require_kind(item, (*place, key), kinds[key])
+            if key in required and item == "":
                 raise self.invalid((*place, key), f"{key} is empty")
         return {**{key: default for key, (_kind, default) in optional.items()}, **value}
 
     def members(
         self, entries: Sequence[Any], required: Mapping[str, Kind], optional: Mapping[str, tuple[Kind, Any]]
     ) -> list[dict[str, Any]]:
-        """The servers that stand under ``members``, as ``fields`` does; no two have one name."""
+        """Validate each entry under ``members`` with ``fields``, and check that the names are unique."""
         found = [self.fields(entry, ("members", number), required, optional) for number, entry in enumerate(entries)]
         if len({each["name"] for each in found}) != len(found):
             raise self.invalid(("members",), "two members have the same name")
         return found
 
     def require_absolute(self, values: Mapping[str, str], *keys: str) -> None:
-        """Paths; an empty one is none."""
+        """Check that the given keys hold absolute paths. An empty value means unset."""
         for key in keys:
             if values[key] and not values[key].startswith("/"):
                 raise self.invalid((key,), f"{key} must be an absolute path")
 
     def require_kind(self, value: Any, place: Place, kind: Kind) -> None:
-        """JSON's true is no number here."""
+        """Check the type of a value. A JSON boolean does not count as a number."""
         if not isinstance(value, kind) or isinstance(value, bool) != (kind is bool):
             raise self.invalid(place, f"{self._name(place)} must be {_KIND_NAMES[kind]}")
 
@@ -158,13 +158,13 @@ class Document:
 
 
 class _Walker:
-    """Walks a text that is known to be JSON, for the positions that ``json`` does not give."""
+    """Scanner that finds line numbers and duplicate keys in valid JSON, which ``json`` does not report."""
 
     def __init__(self, text: str) -> None:
         self._text = text
         self._at = 0
         self._decoder = json.JSONDecoder()
-        self.twice: list[tuple[int, str]] = []
+        self.duplicates: list[tuple[int, str]] = []
 
     def _skip(self) -> str:
         while self._text[self._at] in " \t\r\n":
@@ -191,7 +191,7 @@ class _Walker:
                 line = self._line()
                 part, self._at = self._decoder.raw_decode(self._text, self._at)
                 if (*place, part) in lines:
-                    self.twice.append((line, str(part)))
+                    self.duplicates.append((line, str(part)))
                 lines.setdefault((*place, part), line)
                 self._skip()
                 self._at += 1  # the colon

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Files that something rests on: lines that are on disk before the call returns, and directories that a crash keeps.
+"""Crash-safe files and directories: appended lines are on disk before the call returns.
 
-Only ``OSError`` comes out of here: who keeps such a file knows what it means that it cannot be written. The rule is
-the same for all: what could not be put on disk is not in the file either, and the caller must not act on it.
+These functions raise only ``OSError``; the caller knows what a write failure means for its file. One rule applies
+everywhere: data that could not be synced to disk is removed from the file, and the caller must not act on it.
 """
 
 from __future__ import annotations
@@ -14,21 +14,21 @@ import os
 import stat
 from typing import Iterator, Optional
 
-# Who may write in the directory could put a link in the place of a file, or another name of one, and have whoever opens
-# it, who may be root, write anywhere.
+# A user with write access to the directory could replace a file with a symlink or a hard link, and so make the process
+# that opens it, possibly root, write to any file.
 _SAFE = os.O_CLOEXEC | os.O_NOFOLLOW
 
 
 class DurableFile:
-    """Lines that are only ever appended. For one writer at a time, which the caller sees to; not for two threads."""
+    """An append-only file of lines. The caller must ensure a single writer. Not thread-safe."""
 
     def __init__(self, handle: int) -> None:
-        """Takes over an open file. What a crash left of a last line never happened: the next line takes its place.
+        """Take ownership of an open file. A partial last line left by a crash is overwritten by the next append.
 
         :raises OSError:
         """
         self._handle = handle
-        self._whole = _whole(handle, os.fstat(handle).st_size)
+        self._complete_length = _complete_length(handle, os.fstat(handle).st_size)
 
     @classmethod
     def open(
@@ -40,23 +40,24 @@ class DurableFile:
         group: Optional[int] = None,
         directory: Optional[int] = None,
     ) -> DurableFile:
-        """Open for appending. A file that was made is in its directory for good when this returns.
+        """Open a file for appending. If the file is created, its directory entry is synced before this returns.
 
-        :param mode: of a file that is made, whatever the umask; ``group``: its group, the process's own by default.
-        :param directory: an open directory that ``path`` is in; without it ``path`` stands for itself.
+        :param mode: the mode of a new file, regardless of the umask.
+        :param group: the group of a new file; by default the group of the process.
+        :param directory: descriptor of the directory that ``path`` is relative to, if any.
         :raises OSError:
         """
         flags = os.O_RDWR | os.O_APPEND
         try:
             handle = open_file(path, flags, directory=directory)
-            made = False
+            created = False
         except FileNotFoundError:
             if not create:
                 raise
             handle = open_file(path, flags | os.O_CREAT, mode=mode, group=group, directory=directory)
-            made = True
+            created = True
         try:
-            if made:
+            if created:
                 _sync_parent(path, directory)
             return cls(handle)
         except OSError:
@@ -64,23 +65,23 @@ class DurableFile:
             raise
 
     def append(self, text: str) -> None:
-        """Append whole lines, and return when they are on disk. Otherwise the file is as it was.
+        """Append complete lines and sync them to disk. On failure, leave the file unchanged.
 
         :raises OSError: nothing was appended.
         """
         data = text.encode()
         try:
-            # Of a crash, or of what failed before and could not be taken back then.
-            if os.fstat(self._handle).st_size > self._whole:
-                os.ftruncate(self._handle, self._whole)
+            # Remove partial data left by a crash, or by an earlier failure that could not be rolled back.
+            if os.fstat(self._handle).st_size > self._complete_length:
+                os.ftruncate(self._handle, self._complete_length)
             _write(self._handle, data)
             os.fdatasync(self._handle)
         except OSError:
-            # Also when the disk refused only the sync: what nobody may rest on must not be read at the next start.
+            # Roll back even if only the sync failed: data that is not durable must not be read at the next start.
             with contextlib.suppress(OSError):
-                os.ftruncate(self._handle, self._whole)
+                os.ftruncate(self._handle, self._complete_length)
             raise
-        self._whole += len(data)
+        self._complete_length += len(data)
 
     def fileno(self) -> int:
         return self._handle
@@ -92,23 +93,24 @@ class DurableFile:
 def open_file(
     path: str, flags: int, *, mode: int = 0o600, group: Optional[int] = None, directory: Optional[int] = None
 ) -> int:
-    """A regular file by that very name, and no other name of another one.
+    """Open a regular file, rejecting symlinks and files with more than one hard link.
 
-    :param mode: of a file that is made, whatever the umask; ``group``: its group, the process's own by default.
+    :param mode: the mode of a new file, regardless of the umask.
+    :param group: the group of a new file; by default the group of the process.
     :raises OSError:
     """
-    made = -1
+    created = -1
     if flags & os.O_CREAT:
         with contextlib.suppress(FileExistsError):
-            made = os.open(path, flags | os.O_EXCL | _SAFE, 0o600, dir_fd=directory)
-    # Without blocking, for what was put there may be a pipe that nobody writes to.
-    handle = made if made >= 0 else os.open(path, flags | _SAFE | os.O_NONBLOCK, dir_fd=directory)
+            created = os.open(path, flags | os.O_EXCL | _SAFE, 0o600, dir_fd=directory)
+    # Open without blocking: the path may be a FIFO that has no writer.
+    handle = created if created >= 0 else os.open(path, flags | _SAFE | os.O_NONBLOCK, dir_fd=directory)
     try:
-        if made >= 0:
-            give(made, mode, group)
-        about = os.fstat(handle)
-        if not stat.S_ISREG(about.st_mode) or about.st_nlink > 1:
-            raise OSError(errno.EMLINK, "no file of this name alone", path)
+        if created >= 0:
+            give(created, mode, group)
+        info = os.fstat(handle)
+        if not stat.S_ISREG(info.st_mode) or info.st_nlink > 1:
+            raise OSError(errno.EMLINK, "not a regular file with a single hard link", path)
     except OSError:
         os.close(handle)
         raise
@@ -116,11 +118,11 @@ def open_file(
 
 
 def lock_file(path: str, *, mode: int = 0o600) -> int:
-    """A file, made if need be, that only one process at a time has locked; until the handle is closed.
+    """Lock a file exclusively until the returned handle is closed. Create the file if it is missing.
 
-    One of another user that may only be read is locked as well, where the file system can do that.
+    A file of another user that is only readable is locked too, if the file system supports that.
 
-    :raises BlockingIOError: another process has locked it.
+    :raises BlockingIOError: another process holds the lock.
     :raises OSError:
     """
     try:
@@ -136,41 +138,42 @@ def lock_file(path: str, *, mode: int = 0o600) -> int:
 
 
 def give(handle: int, mode: int, group: Optional[int]) -> None:
-    """Mode and group of one's own file or directory. The mode has no setgid bit, which a hardened service may not set:
-    the group is set instead of inherited.
+    """Set the mode and group of a file or directory that this process owns.
+
+    The mode has no setgid bit, which a hardened service may not set: the group is set explicitly instead of inherited.
 
     :raises OSError:
     """
-    about = os.fstat(handle)
-    if group is not None and about.st_gid != group:
+    info = os.fstat(handle)
+    if group is not None and info.st_gid != group:
         os.fchown(handle, -1, group)
-    if stat.S_IMODE(about.st_mode) & 0o777 != mode:
+    if stat.S_IMODE(info.st_mode) & 0o777 != mode:
         os.fchmod(handle, mode)
 
 
 def replace(path: str, text: str, *, mode: int = 0o600) -> DurableFile:
-    """A file of these lines in the place of another, all or nothing; open for appending.
+    """Atomically replace a file with ``text``, and return the new file open for appending.
 
-    :raises OSError: the old one is still there; or, when only the directory could not be synced, one of the two.
+    :raises OSError: the old file is still in place. If only the directory sync failed, either file may be.
     """
-    fresh = f"{path}.new"
+    temporary = f"{path}.new"
     with contextlib.suppress(FileNotFoundError):
-        os.unlink(fresh)
-    made = DurableFile.open(fresh, mode=mode)
+        os.unlink(temporary)
+    created = DurableFile.open(temporary, mode=mode)
     try:
-        made.append(text)
-        os.rename(fresh, path)
+        created.append(text)
+        os.rename(temporary, path)
         sync_directory(os.path.dirname(path))
     except OSError:
-        made.close()
+        created.close()
         raise
-    return made
+    return created
 
 
 def whole_lines(handle: int) -> Iterator[str]:
-    """The lines of an open file, without their ends; a last one that was cut off by a crash never happened.
+    """Yield the lines of an open file without line endings, ignoring a last line that a crash left incomplete.
 
-    The handle is taken over, and closed when all is read.
+    This function takes ownership of the handle, and closes it after the last line.
 
     :raises OSError:
     """
@@ -182,22 +185,23 @@ def whole_lines(handle: int) -> Iterator[str]:
 
 
 def make_directory(path: str, *, mode: int = 0o700) -> None:
-    """Make a directory and those above it that are missing; each is in the one above it for good.
+    """Create a directory and its missing parents, and sync each new directory entry.
 
     :raises OSError:
     """
     missing = []
-    above = os.path.abspath(path)
-    while not os.path.lexists(above):
-        missing.append(above)
-        above = os.path.dirname(above)
+    parent = os.path.abspath(path)
+    while not os.path.lexists(parent):
+        missing.append(parent)
+        parent = os.path.dirname(parent)
     os.makedirs(path, mode=mode, exist_ok=True)
-    for made in reversed(missing):
-        sync_directory(os.path.dirname(made))
+    for created in reversed(missing):
+        sync_directory(os.path.dirname(created))
 
 
 def sync_directory(path: str) -> None:
-    """
+    """Sync a directory's entries to disk.
+
     :raises OSError:
     """
     handle = os.open(path or ".", os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
@@ -214,8 +218,8 @@ def _sync_parent(path: str, directory: Optional[int]) -> None:
         os.fsync(directory)
 
 
-def _whole(handle: int, size: int) -> int:
-    """How many bytes of the file are whole lines."""
+def _complete_length(handle: int, size: int) -> int:
+    """Return the length of the file in bytes, up to the end of its last complete line."""
     end = size
     while end > 0:
         begin = max(end - 4096, 0)
@@ -227,6 +231,6 @@ def _whole(handle: int, size: int) -> int:
 
 
 def _write(handle: int, data: bytes) -> None:
-    """A file system that fills up takes a part and says so only by the count."""
+    """Write all of ``data``. A file system that fills up reports a short write only through the byte count."""
     while data:
         data = data[os.write(handle, data) :]

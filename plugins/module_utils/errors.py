@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The one error type of the collection. Pure.
+"""The collection's error type. Pure.
 
-An error says four things: a stable ``code``, one sentence for a person, the evidence it rests on, and what to do next.
-Business answers ("this may not be promoted") are not errors but values: see ``Refusal`` in ``failover/plan.py``.
+An error has four parts: a stable ``code``, a one-sentence message, the evidence, and the next step for the operator. An
+expected negative decision ("this server cannot be promoted") is a value, not an error: see ``Refusal`` in
+``refusal.py``.
 """
 
 from __future__ import annotations
@@ -11,12 +12,12 @@ from typing import Any, Mapping, Optional, Sequence
 
 
 class HaError(Exception):
-    """Something that stops the work at hand.
+    """An error that stops the current operation.
 
     :param code: stable lower-case identifier (``gtid_mode_off``); tests and alerting rely on it.
-    :param message: one sentence: what is wrong, where.
-    :param evidence: JSON-able facts the statement rests on; never a secret.
-    :param next_step: what a person does now.
+    :param message: one sentence that states what is wrong, and where.
+    :param evidence: JSON-serializable facts that support the message; never a secret.
+    :param next_step: what the operator should do.
     """
 
     def __init__(
@@ -34,7 +35,7 @@ class HaError(Exception):
         self.next_step = next_step
 
     def as_result(self) -> dict[str, Any]:
-        """The error as a module result: ``{code, msg, evidence, next_step}``."""
+        """Return the error as a module result: ``{code, msg, evidence, next_step}``."""
         return {
             "code": self.code,
             "msg": self.message,
@@ -47,7 +48,7 @@ class HaError(Exception):
 
 
 def together(errors: Sequence[HaError]) -> HaError:
-    """Several failures as one: the first one's code and next step, all of them in the message and the evidence."""
+    """Combine errors into one, with the first error's code and next step, and all messages and evidence."""
     if len(errors) == 1:
         return errors[0]
     return HaError(
@@ -59,9 +60,9 @@ def together(errors: Sequence[HaError]) -> HaError:
 
 
 def defect(what: str) -> HaError:
-    """A state that the code rules out was met. Stops the work, as every error does, instead of going on blindly."""
+    """Build the error for a state that the code rules out, so that the operation stops instead of continuing."""
     return HaError(
         "defect",
-        f"this should be impossible: {what}",
-        next_step="Report this with the journal and the evidence; running again is safe.",
+        f"internal error: {what}",
+        next_step="Report this bug, and include the journal and the evidence. It is safe to run again.",
     )

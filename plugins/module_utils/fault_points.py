@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Named fault points: where a drill may kill the acting process. Inert unless asked for by the environment.
+"""Named fault injection points, at which a drill can kill the process. Inactive unless set in the environment.
 
-``LOSSLESS_MYSQL_HA_FAULT=freeze:after`` kills the process with SIGKILL at that point: no clean-up runs, as with a
-power loss of its host.
+``LOSSLESS_MYSQL_HA_FAULT=freeze:after`` kills the process with SIGKILL at that point. No clean-up runs, as if the host
+had lost power.
 """
 
 from __future__ import annotations
@@ -14,6 +14,6 @@ VARIABLE = "LOSSLESS_MYSQL_HA_FAULT"
 
 
 def reach(point: str) -> None:
-    """Die here if this point was asked for."""
+    """Kill this process if the environment selects this fault point."""
     if os.environ.get(VARIABLE) == point:
         os.kill(os.getpid(), signal.SIGKILL)

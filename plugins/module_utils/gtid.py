@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Sets of global transaction identifiers, with tags.
+"""GTID sets, including tagged GTIDs.
 
-A set maps an origin ``(server_uuid, tag)`` to disjoint, ascending, non-touching closed intervals. Everything else is
-algebra on those: union, difference, intersection, containment. The text form is the one MySQL prints and accepts
-(reference manual, "GTID Sets"): ``uuid:1-5:9,uuid2:3:sometag:1-4``; origins with a tag (8.3 and later) follow the
-untagged intervals of their server. The empty tag is the ordinary, untagged origin.
+A set maps an origin ``(server_uuid, tag)`` to disjoint, ascending, non-adjacent closed intervals, and supports union,
+difference, intersection and containment. The text form is the one that MySQL prints and accepts (reference manual,
+"GTID Sets"): ``uuid:1-5:9,uuid2:3:sometag:1-4``. Tagged intervals (8.3 and later) follow the untagged intervals of
+their server. The empty tag stands for untagged GTIDs.
 
-Pure: no clock, no network. The integration tests compare it with ``GTID_SUBSET`` and ``GTID_SUBTRACT`` of a server.
+Pure: no clock, no network. The integration tests compare it with a server's ``GTID_SUBSET`` and ``GTID_SUBTRACT``.
 """
 
 from __future__ import annotations
@@ -23,22 +23,22 @@ Interval = tuple[int, int]
 
 _UUID = re.compile(r"[0-9a-f]{8}-?[0-9a-f]{4}-?[0-9a-f]{4}-?[0-9a-f]{4}-?[0-9a-f]{12}")
 _TAG = re.compile(r"[a-z_][a-z0-9_]{0,31}")
-# Forty digits are out of range already; Python refuses to read thousands of them with an error of its own.
+# Forty digits are already out of range. Without a limit, int() would raise its own error on thousands of digits.
 _INTERVAL = re.compile(r"([0-9]{1,40})(?:-([0-9]{1,40}))?")
 _LAST_NUMBER = 2**63 - 2
 
 
-def _bad(text: str, part: str, why: str) -> HaError:
+def _parse_error(text: str, part: str, why: str) -> HaError:
     return HaError(
         "gtid_set_invalid",
-        f"not a GTID set: {why}",
+        f"invalid GTID set: {why}",
         evidence={"part": part[:200], "text": text[:200]},
-        next_step="Give the set as MySQL prints it, for example in @@GLOBAL.gtid_executed.",
+        next_step="Specify the set as MySQL prints it, for example in @@GLOBAL.gtid_executed.",
     )
 
 
 def _normalise(intervals: Iterable[Interval]) -> tuple[Interval, ...]:
-    """Sort, and merge what overlaps or touches."""
+    """Sort the intervals, and merge those that overlap or are adjacent."""
     merged: list[Interval] = []
     for first, last in sorted(intervals):
         if merged and first <= merged[-1][1] + 1:
@@ -49,18 +49,18 @@ def _normalise(intervals: Iterable[Interval]) -> tuple[Interval, ...]:
 
 
 def _subtract(left: tuple[Interval, ...], right: tuple[Interval, ...]) -> tuple[Interval, ...]:
-    """What is in ``left`` and not in ``right``; both normalised. Linear in the number of intervals."""
+    """Return ``left`` minus ``right``, both normalised. Linear in the number of intervals."""
     kept: list[Interval] = []
     position = 0
     for first, last in left:
         while position < len(right) and right[position][1] < first:
             position += 1
-        look = position
-        while look < len(right) and right[look][0] <= last:
-            if right[look][0] > first:
-                kept.append((first, right[look][0] - 1))
-            first = max(first, right[look][1] + 1)
-            look += 1
+        index = position
+        while index < len(right) and right[index][0] <= last:
+            if right[index][0] > first:
+                kept.append((first, right[index][0] - 1))
+            first = max(first, right[index][1] + 1)
+            index += 1
         if first <= last:
             kept.append((first, last))
     return tuple(kept)
@@ -83,16 +83,16 @@ class GtidSet:
         self._hash: int | None = None
 
     @classmethod
-    def _made(cls, origins: dict[Origin, tuple[Interval, ...]]) -> GtidSet:
-        """Of what is as ``__init__`` would leave it: origins in order, none without intervals, those normalised."""
-        made = cls.__new__(cls)
-        made._origins = origins
-        made._hash = None
-        return made
+    def _from_normalised(cls, origins: dict[Origin, tuple[Interval, ...]]) -> GtidSet:
+        """Build a set from origins that are already sorted, non-empty and normalised, as ``__init__`` leaves them."""
+        instance = cls.__new__(cls)
+        instance._origins = origins
+        instance._hash = None
+        return instance
 
     @classmethod
     def parse(cls, text: str) -> GtidSet:
-        """Read the text form. White space and newlines are ignored, as the server does; no text is the empty set.
+        """Parse the text form. Like the server, ignore white space and newlines. An empty string is the empty set.
 
         :raises HaError: ``gtid_set_invalid``.
         """
@@ -102,9 +102,9 @@ class GtidSet:
                 continue
             pieces = part.split(":")
             if not _UUID.fullmatch(pieces[0]):
-                raise _bad(text, part, "does not begin with a server UUID")
+                raise _parse_error(text, part, "does not begin with a server UUID")
             if len(pieces) == 1:
-                raise _bad(text, part, "a server UUID without transaction numbers")
+                raise _parse_error(text, part, "a server UUID without transaction numbers")
             plain = pieces[0].replace("-", "")
             uuid = "-".join((plain[:8], plain[8:12], plain[12:16], plain[16:20], plain[20:]))
             tag = ""
@@ -115,8 +115,8 @@ class GtidSet:
                     first = int(interval.group(1))
                     last = int(interval.group(2) or first)
                     if not 1 <= first <= _LAST_NUMBER or last > _LAST_NUMBER:
-                        raise _bad(text, part, "a transaction number out of range")
-                    # The server accepts a reversed interval as empty; so do we.
+                        raise _parse_error(text, part, "a transaction number out of range")
+                    # Like the server, treat a reversed interval as empty.
                     if first <= last:
                         origins.setdefault((uuid, tag), []).append((first, last))
                     numbers_expected = False
@@ -124,9 +124,9 @@ class GtidSet:
                     tag = piece
                     numbers_expected = True
                 else:
-                    raise _bad(text, part, "neither an interval nor a tag")
+                    raise _parse_error(text, part, "neither an interval nor a tag")
             if numbers_expected:
-                raise _bad(text, part, "a tag without transaction numbers")
+                raise _parse_error(text, part, "a tag without transaction numbers")
         return cls(origins)
 
     def __str__(self) -> str:
@@ -165,14 +165,16 @@ class GtidSet:
             own = origins.get(origin, ())
             if own != intervals:
                 origins[origin] = _normalise(own + intervals) if own else intervals
-        return GtidSet._made(origins if len(origins) == len(self._origins) else dict(sorted(origins.items())))
+        return GtidSet._from_normalised(
+            origins if len(origins) == len(self._origins) else dict(sorted(origins.items()))
+        )
 
     def __sub__(self, other: GtidSet) -> GtidSet:
         left = (
             (origin, _subtract(intervals, other._origins.get(origin, ())))
             for origin, intervals in self._origins.items()
         )
-        return GtidSet._made({origin: intervals for origin, intervals in left if intervals})
+        return GtidSet._from_normalised({origin: intervals for origin, intervals in left if intervals})
 
     def __and__(self, other: GtidSet) -> GtidSet:
         return self - (self - other)
@@ -194,27 +196,29 @@ class GtidSet:
         return other < self
 
     def __iter__(self) -> Iterator[tuple[Origin, Interval]]:
-        """Every interval with its origin, in text order."""
+        """Yield every interval with its origin, in text order."""
         for origin, intervals in self._origins.items():
             for interval in intervals:
                 yield origin, interval
 
     @property
     def uuids(self) -> frozenset[str]:
-        """The servers that transactions of this set come from."""
+        """Return the UUIDs of the servers on which the transactions originated."""
         return frozenset(uuid for uuid, _tag in self._origins)
 
     def of(self, uuids: Iterable[str]) -> GtidSet:
-        """The part of the set that comes from these servers, whatever its tag."""
-        wanted = {uuid.lower() for uuid in uuids}
-        return GtidSet._made({origin: intervals for origin, intervals in self._origins.items() if origin[0] in wanted})
+        """Return the subset that originated on the given servers, with any tag."""
+        selected = {uuid.lower() for uuid in uuids}
+        return GtidSet._from_normalised(
+            {origin: intervals for origin, intervals in self._origins.items() if origin[0] in selected}
+        )
 
 
 EMPTY = GtidSet()
 
 
 def union(sets: Iterable[GtidSet]) -> GtidSet:
-    """The union of any number of sets."""
+    """Return the union of any number of sets."""
     result = EMPTY
     for each in sets:
         result = result | each

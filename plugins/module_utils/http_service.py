@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Answers HTTP inside a process that has other work: a bounded number of threads, a deadline for each request as a
-whole, one request for each connection. Who comes when all threads are taken is told so.
+"""Embedded HTTP server for the services.
 
-What is asked and answered is a function, ``Site.answer``. Errors are JSON: ``{code, message, evidence, next_step}``.
+It has a bounded number of threads, one deadline for each whole request, and one request per connection. When all
+threads are busy, it returns 503.
+
+``Site.answer`` handles the requests. Errors are JSON: ``{code, message, evidence, next_step}``.
 """
 
 from __future__ import annotations
@@ -25,9 +27,9 @@ from typing import Any, Callable, Mapping, Optional
 from .errors import HaError
 
 POLL_S = 0.2
-"""How soon a listener notices that it is to end."""
+"""Interval in seconds at which a listener checks for shutdown."""
 READ_S, WRITE_S, DRAIN_S = 5.0, 10.0, 1.0
-"""Seconds for the whole request to arrive, for the reply to leave, and for a body that is not read."""
+"""Timeouts in seconds for reading the whole request, sending the reply, and draining an unread body."""
 DRAIN_LIMIT = 1 << 20
 BODY_LIMIT = 64 * 1024
 JSON = "application/json; charset=utf-8"
@@ -39,7 +41,7 @@ HEADERS: Mapping[str, str] = {
     "X-Content-Type-Options": "nosniff",
     "X-Frame-Options": "DENY",
 }
-"""On every reply."""
+"""Headers sent with every reply."""
 
 _STATUS: Mapping[str, int] = {
     "request_invalid": 400,
@@ -54,12 +56,12 @@ _STATUS: Mapping[str, int] = {
 }
 
 Say = Callable[[int, str], None]
-"""A priority as syslog counts them, and a line."""
+"""A function that logs one line with a syslog priority."""
 
 
 @dataclasses.dataclass(frozen=True)
 class Request:
-    """``target``: path and query as they came. ``trusted``: it came through the unix socket."""
+    """An HTTP request. ``target``: the raw path and query. ``trusted``: it arrived through the Unix socket."""
 
     method: str
     target: str
@@ -82,7 +84,7 @@ def as_json(value: Any, status: int = 200, headers: tuple[tuple[str, str], ...] 
 
 
 def failure(error: HaError, status: Optional[int] = None) -> Reply:
-    """An error as JSON, with the status that fits."""
+    """Build the JSON reply for an error, with the matching HTTP status."""
     status = status or _STATUS.get(error.code, 409)
     body = {"code": error.code, "message": error.message, "evidence": error.evidence, "next_step": error.next_step}
     headers = [("Allow", str(error.evidence["allowed"]))] if status == 405 else []
@@ -91,28 +93,30 @@ def failure(error: HaError, status: Optional[int] = None) -> Reply:
 
 
 def check_token(authorization: str, token: str, what: str, next_step: str) -> None:
-    """Whether a request brings the token. ``what``: "a change", say.
+    """Check the bearer token of a request. ``what`` names the operation in the error, for example "a change".
 
     :raises HaError: ``token_missing``, ``token_wrong``.
     """
     scheme, _space, given = authorization.partition(" ")
     if scheme.lower() != "bearer" or not given.strip():
-        raise HaError("token_missing", f"{what} needs the token", next_step=next_step)
+        raise HaError("token_missing", f"{what} requires the token", next_step=next_step)
     if not hmac.compare_digest(given.strip().encode("utf-8", "replace"), token.encode("utf-8")):
-        raise HaError("token_wrong", "the token is not the one that is configured", next_step="Check the token file.")
+        raise HaError("token_wrong", "the token does not match the configured token", next_step="Check the token file.")
 
 
 @dataclasses.dataclass(frozen=True)
 class Site:
-    """What a listener serves. ``whose``: of whom a defect is. ``read_s``: seconds in which a request has to arrive.
+    """The request handler and limits of a listener.
 
-    ``evict_slow``: when all threads are taken, close the oldest connection instead of refusing the new one. To a load
+    ``service_name``: names the service in internal errors. ``read_s``: timeout in seconds for reading a request.
+
+    ``evict_slow``: when all threads are busy, close the oldest connection instead of refusing the new one. To a load
     balancer, a refusal would mean that the server is down.
     """
 
     answer: Callable[[Request], Reply]
-    say: Say
-    whose: str
+    log: Say
+    service_name: str
     threads: int
     headers: Mapping[str, str] = dataclasses.field(default_factory=lambda: HEADERS)
     trusted: bool = False
@@ -121,7 +125,7 @@ class Site:
 
 
 class _Deadline(io.RawIOBase):
-    """Reads from a socket until a moment, however slowly the bytes come."""
+    """A socket reader with an absolute deadline, however slowly the bytes arrive."""
 
     def __init__(self, connection: socket.socket, within: float) -> None:
         self._connection = connection
@@ -139,7 +143,7 @@ class _Deadline(io.RawIOBase):
 
 
 class _Handler(http.server.BaseHTTPRequestHandler):
-    """One connection, one request."""
+    """Handler for one connection with one request."""
 
     protocol_version = "HTTP/1.1"
     server: Bounded
@@ -150,23 +154,23 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         self.rfile = io.BufferedReader(_Deadline(self.connection, self.server.site.read_s))
 
     def handle(self) -> None:
-        # What parse_request does not get to set and a reply reads.
+        # A reply reads these attributes, and parse_request may fail before it sets them.
         self.command, self.request_version, self.requestline = "", self.protocol_version, ""
         try:
             self.raw_requestline = self.rfile.readline(65537)
             if not self.raw_requestline:
                 return
             if len(self.raw_requestline) > 65536:
-                self._fail("request_too_large", "the first line of the request is too long")
+                self._fail("request_too_large", "the request line is too long")
             elif self.parse_request():
                 self._reply(self.server.site.answer(self._request()))
         except HaError as error:
             self._reply(failure(error))
             self._drain()
         except socket.timeout:
-            self._fail("request_timed_out", "the request did not arrive in time")
+            self._fail("request_timed_out", "timed out reading the request")
         except ConnectionError:
-            return  # nobody is there to be told
+            return  # the client has disconnected
 
     def _request(self) -> Request:
         return Request(
@@ -181,24 +185,26 @@ class _Handler(http.server.BaseHTTPRequestHandler):
     def _body(self) -> bytes:
         if "Transfer-Encoding" in self.headers:
             raise HaError(
-                "request_invalid", "the body needs a Content-Length", next_step="Send it whole, not in chunks."
+                "request_invalid", "the body requires a Content-Length", next_step="Send it without chunked encoding."
             )
         given = self.headers.get("Content-Length", "0").strip()
         if not (given.isascii() and given.isdigit()):
-            raise HaError("request_invalid", "the Content-Length is no number", next_step="Correct it.")
+            raise HaError("request_invalid", "the Content-Length is not a number", next_step="Correct the header.")
         if len(given) > 9 or int(given) > BODY_LIMIT:
             raise HaError(
                 "request_too_large",
-                f"a body has at most {BODY_LIMIT} bytes",
-                next_step="Send who, why and until when, nothing more.",
+                f"the request body exceeds the limit of {BODY_LIMIT} bytes",
+                next_step="Send only the operator's name, the reason and the expiry time.",
             )
         body = self.rfile.read(int(given))
         if len(body) < int(given):
-            raise HaError("request_invalid", "the body is shorter than its Content-Length", next_step="Send all of it.")
+            raise HaError(
+                "request_invalid", "the body is shorter than its Content-Length", next_step="Send the whole body."
+            )
         return body
 
     def _reply(self, reply: Reply) -> None:
-        # Without it a request of no known version would be answered without a head.
+        # Otherwise a request with an unknown HTTP version would get a reply without headers.
         self.request_version = self.protocol_version
         self.connection.settimeout(WRITE_S)
         self.send_response(reply.status)
@@ -215,10 +221,10 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         try:
             self._reply(failure(HaError(code, message, next_step="Send the request again, as HTTP/1.1.")))
         except OSError:
-            return  # the client is gone, or does not read either
+            return  # the client has disconnected or is not reading
 
     def _drain(self) -> None:
-        """Read what is left of the request: a connection closed on unread bytes loses the reply on its way."""
+        """Read the rest of the request. Closing a connection with unread data would discard the reply in transit."""
         self.connection.shutdown(socket.SHUT_WR)
         rest = _Deadline(self.connection, DRAIN_S)
         buffer = bytearray(65536)
@@ -230,18 +236,18 @@ class _Handler(http.server.BaseHTTPRequestHandler):
             left -= got
 
     def send_error(self, code: int, message: Optional[str] = None, explain: Optional[str] = None) -> None:
-        """What the standard library finds wrong with a request, in our form."""
+        """Report a request error that the standard library detected, in the JSON error format."""
         self._fail("request_too_large" if code in (414, 431) else "request_invalid", str(message or explain or code))
 
     def version_string(self) -> str:
         return "lossless-mysql-ha"
 
     def log_message(self, format: str, *args: Any) -> None:
-        """Nothing: changes are logged where they are made, and reads are many."""
+        """Log nothing: changes are logged where they are made, and reads are too frequent."""
 
 
 class Bounded(socketserver.ThreadingMixIn, socketserver.TCPServer):
-    """A server that has at most so many threads, and answers 503 beyond them."""
+    """A server with a limited number of threads. It returns 503 when all of them are busy."""
 
     daemon_threads = True
     block_on_close = False
@@ -262,7 +268,7 @@ class Bounded(socketserver.ThreadingMixIn, socketserver.TCPServer):
         super().server_bind()
 
     def _evict_oldest(self) -> bool:
-        """Shut the oldest connection down, and take its thread's place."""
+        """Shut down the oldest connection, and acquire its thread slot."""
         with self._connections_lock:
             oldest = next(iter(self._connections), None)
             if oldest is not None:
@@ -278,7 +284,7 @@ class Bounded(socketserver.ThreadingMixIn, socketserver.TCPServer):
 
     def process_request(self, request: Any, client_address: Any) -> None:
         if not (self._free.acquire(blocking=False) or (self.site.evict_slow and self._evict_oldest())):
-            self._send(request, HaError("too_busy", "all threads are taken", next_step="Ask again in a moment."))
+            self._send(request, HaError("too_busy", "all request threads are busy", next_step="Retry in a moment."))
             self.shutdown_request(request)
             return
         with self._connections_lock:
@@ -296,21 +302,22 @@ class Bounded(socketserver.ThreadingMixIn, socketserver.TCPServer):
             self._free.release()
 
     def handle_error(self, request: Any, client_address: Any) -> None:
-        """A request ended in an error that nobody expected. Type and place only: its text may hold anything."""
+        """Log an unexpected exception. Log only its type and location, because its message may contain secrets."""
         error = sys.exc_info()[1]
         if error is None or isinstance(error, OSError):
-            return  # the client went away
+            return  # the client has disconnected
         trace = error.__traceback__
         while trace is not None and trace.tb_next is not None:
             trace = trace.tb_next
         place = f" at {Path(trace.tb_frame.f_code.co_filename).name}:{trace.tb_lineno}" if trace else ""
-        self.site.say(3, f"HTTP: a defect: {type(error).__name__}{place}")
+        self.site.log(3, f"HTTP: internal error: {type(error).__name__}{place}")
         self._send(
-            request, HaError("defect", f"the request met a defect of {self.site.whose}", next_step="See its log.")
+            request,
+            HaError("defect", f"internal error in {self.site.service_name}", next_step="See the service's log."),
         )
 
     def _send(self, connection: socket.socket, error: HaError) -> None:
-        """A short reply without a thread: it fits into the socket's buffer, or it is not sent."""
+        """Send a short error reply without a thread. It is dropped if it does not fit into the socket buffer."""
         reply = failure(error)
         head = (
             f"HTTP/1.1 {reply.status} {http.HTTPStatus(reply.status).phrase}\r\nContent-Type: {reply.content_type}\r\n"
@@ -319,19 +326,19 @@ class Bounded(socketserver.ThreadingMixIn, socketserver.TCPServer):
         try:
             connection.settimeout(0.0)
             connection.sendall(head.encode() + reply.body)
-            connection.recv(65536)  # closed on unread bytes, the connection would lose the reply on its way
+            connection.recv(65536)  # closing with unread data would discard the reply in transit
         except OSError:
             return
 
 
 class Listeners:
-    """The listeners of a process, each in a thread of its own."""
+    """The listeners of a process, each in its own thread."""
 
     def __init__(self) -> None:
         self._running: list[tuple[Bounded, threading.Thread]] = []
 
     def listen(self, address: str, port: int, site: Site) -> int:
-        """Listen on TCP. The port: with 0 any that is free is taken.
+        """Listen on TCP and return the port. Port 0 selects any free port.
 
         :raises HaError: ``listen_failed``.
         """
@@ -349,7 +356,7 @@ class Listeners:
         thread.start()
 
     def close(self) -> None:
-        """Listen no longer. Requests under way are not waited for."""
+        """Stop listening, without waiting for requests in progress."""
         while self._running:
             listener, thread = self._running.pop()
             listener.shutdown()
@@ -358,7 +365,7 @@ class Listeners:
 
 
 def resolve(address: str, port: int) -> tuple[int, Any]:
-    """The family and the address to bind to. An empty address means all addresses, IPv4 and IPv6.
+    """Return the address family and the address to bind to. An empty address means all addresses, IPv4 and IPv6.
 
     :raises OSError:
     """
@@ -375,5 +382,5 @@ def not_listening(where: str, why: str) -> HaError:
         "listen_failed",
         f"the HTTP service cannot listen on {where}: {why}",
         evidence={"where": where},
-        next_step="Stop what listens there, or give another address, port or path.",
+        next_step="Stop the process that listens there, or configure another address, port or path.",
     )

@@ -1,16 +1,16 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The journal of one run: what it is about to do, on disk before it does it.
+"""The failover journal: a write-ahead log of the steps of one run.
 
-One file a run, ``<directory>/<cluster>/<run_id>.jsonl``; one JSON object a line; each line is on disk (fsync) before
-the call returns. A run has ended when its last record is ``end``. A run that was killed leaves a journal without one:
-the next run reads it, for two things that cannot be seen on the servers any more: which receivers were stopped by us,
-and the evidence of the proof that the promotion itself wipes out.
+Each run has one file, ``<directory>/<cluster>/<run_id>.jsonl``, with one JSON object per line. Each line is synced to
+disk before the call returns. A run is finished when its last record is ``end``. A killed run leaves a journal without
+that record. The next run reads it for two facts that the servers no longer show: which receivers the run stopped, and
+the evidence for the proof, which the promotion itself erases.
 
-Two runs on one host are kept apart by a lock on a file; runs on several hosts by the locks on the servers.
+A file lock serializes runs on one host. Locks on the MySQL servers serialize runs on different hosts.
 
-Runs on one host may be of different users: the manager has one of its own, and a module runs as whoever Ansible
-becomes. What one of them left is taken up by the other, so a directory with the setgid bit is shared with its group,
-and so is all that is made below it. Without that bit it is of its owner alone.
+Runs on one host can belong to different users: the manager has its own, and a module runs as Ansible's become user.
+Each must be able to resume the other's run, so a directory with the setgid bit, and everything created below it, is
+shared with its group. Without that bit, only the owner has access.
 """
 
 from __future__ import annotations
@@ -35,13 +35,13 @@ TESTIMONY = "testimony"
 LOCK = "lock"
 SUFFIX = ".jsonl"
 
-_LOOK_EVERY = 0.05
-"""Seconds between two looks whether another run has ended."""
+_POLL_INTERVAL = 0.05
+"""Interval in seconds between attempts to take the lock file."""
 
 
 @dataclasses.dataclass(frozen=True)
 class Unfinished:
-    """A run that was interrupted. ``records`` in the order they were written."""
+    """An interrupted run. ``records`` are in the order in which they were written."""
 
     run_id: str
     path: str
@@ -57,12 +57,12 @@ class Unfinished:
 
     @property
     def term(self) -> int:
-        """The term that it set out to end; 0 when the journal does not say."""
+        """Return the term that the run intended to end, or 0 if the journal does not record it."""
         begin = self.last(BEGIN)
         return int(begin.get("term", 0)) if begin else 0
 
     def stopped_receivers(self) -> tuple[str, ...]:
-        """The members whose receivers that run meant to stop."""
+        """Return the members whose receivers the run intended to stop."""
         names: set[str] = set()
         for record in self.records:
             if record["what"] == "freeze":
@@ -71,15 +71,15 @@ class Unfinished:
 
 
 def new_run_id() -> str:
-    """Sortable by time, and unique: ``20261121T031500.123Z-1f2e3d4c``."""
+    """Return a unique run ID that sorts by time: ``20261121T031500.123Z-1f2e3d4c``."""
     now = time.time()
     return f"{time.strftime('%Y%m%dT%H%M%S', time.gmtime(now))}.{int(now * 1000) % 1000:03d}Z-{uuid.uuid4().hex[:8]}"
 
 
 def _lock(handle: int, until: float) -> None:
-    """flock has no time limit, so it is asked again and again.
+    """Take the lock by polling, because flock has no timeout.
 
-    :raises BlockingIOError: another process has it until then.
+    :raises BlockingIOError: another process still holds it at ``until``.
     """
     while True:
         try:
@@ -87,38 +87,38 @@ def _lock(handle: int, until: float) -> None:
         except BlockingIOError:
             if time.monotonic() >= until:
                 raise
-        time.sleep(_LOOK_EVERY)
+        time.sleep(_POLL_INTERVAL)
 
 
 class Journal:
-    """Use as ``with Journal.open(...) as journal``. Not for two threads."""
+    """The journal of the current run. Call ``acquire`` first and ``release`` last. Not thread-safe."""
 
     def __init__(self, directory: str, cluster: str, run_id: str) -> None:
-        self._top = directory
+        self._root = directory
         self.directory = place_of(directory, cluster)
         self.run_id = run_id
         self._name = f"{_file_name(run_id)}{SUFFIX}"
         self.path = os.path.join(self.directory, self._name)
-        self._place: Optional[int] = None
+        self._directory_fd: Optional[int] = None
         self._lock: Optional[int] = None
         self._file: Optional[DurableFile] = None
         self._mode = 0o600
         self._group: Optional[int] = None
 
     def acquire(self, wait: float = 0.0) -> None:
-        """Make the directory, and keep other runs on this host out.
+        """Create the directory, and lock out other runs on this host.
 
-        :param wait: seconds for another run to end: a manager that is refused tries again and again.
-        :raises HaError: ``journal_unwritable``, or ``locked_here`` with who holds it.
+        :param wait: seconds to wait for another run to end; a manager whose failover is refused keeps retrying.
+        :raises HaError: ``journal_unwritable``, or ``locked_here`` with the lock holder.
         """
         path = os.path.join(self.directory, LOCK)
         try:
             durable_file.make_directory(self.directory)
-            # What is opened in it later is in this directory, whatever is put in its place meanwhile.
-            self._place = os.open(self.directory, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC)
+            # Files are opened relative to this descriptor, so replacing the directory later has no effect.
+            self._directory_fd = os.open(self.directory, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC)
             self._share()
             self._lock = durable_file.open_file(
-                LOCK, os.O_RDWR | os.O_CREAT, mode=self._mode, group=self._group, directory=self._place
+                LOCK, os.O_RDWR | os.O_CREAT, mode=self._mode, group=self._group, directory=self._directory_fd
             )
             _lock(self._lock, time.monotonic() + wait)
             since = time.strftime("%FT%TZ", time.gmtime())
@@ -130,30 +130,30 @@ class Journal:
             self.release()
             raise HaError(
                 "locked_here",
-                f"another run on this host is at work on this cluster: {holder or 'unknown'}",
+                f"another run on this host holds the lock for this cluster: {holder or 'unknown'}",
                 evidence={"holder": holder, "path": path},
-                next_step="Wait for it to end, then run again.",
+                next_step="Wait for it to finish, then run again.",
             ) from error
         except OSError as error:
             self.release()
             raise HaError(
                 "journal_unwritable",
-                f"the journal directory {self.directory} cannot be used: {error.strerror}",
+                f"cannot use the journal directory {self.directory}: {error.strerror}",
                 evidence={"path": self.directory, "errno": error.errno},
-                next_step="Make room, or mend its permissions; without a journal nothing is touched.",
+                next_step="Free disk space or fix the directory's permissions. Nothing is changed without a journal.",
             ) from error
 
     def _share(self) -> None:
-        """With the group, where the directory of all journals is shared."""
-        top = os.stat(self._top)
-        if self._place is None or not top.st_mode & stat.S_ISGID:
+        """Share the directory with the group if the root journal directory has the setgid bit."""
+        root = os.stat(self._root)
+        if self._directory_fd is None or not root.st_mode & stat.S_ISGID:
             return
-        self._mode, self._group = 0o660, top.st_gid
-        if os.fstat(self._place).st_uid == os.geteuid():
-            durable_file.give(self._place, 0o770, self._group)
+        self._mode, self._group = 0o660, root.st_gid
+        if os.fstat(self._directory_fd).st_uid == os.geteuid():
+            durable_file.give(self._directory_fd, 0o770, self._group)
 
     def unfinished(self) -> Optional[Unfinished]:
-        """The newest interrupted run of this cluster, if any. Run ids sort by time.
+        """Return the newest interrupted run of this cluster, if any. Run IDs sort by time.
 
         :raises HaError: ``journal_damaged``, ``journal_unreadable``.
         """
@@ -164,21 +164,21 @@ class Journal:
         return None
 
     def testimony(self) -> Optional[Mapping[str, Any]]:
-        """What the last run before this one had been told of the old primary, however that run ended.
+        """Return the old primary's last reported semi-sync state from the previous run, however that run ended.
 
-        A refused run goes back on all that it did, but who testified may have forgotten it since.
+        A refused run rolls back all its changes, but the replicas may have lost that information since.
         """
         records = [r for name in self._others()[:1] for r in _read(os.path.join(self.directory, name))]
         return next((r for r in reversed(records) if r["what"] == TESTIMONY), None)
 
     def _others(self) -> list[str]:
-        """The journals of the other runs on this cluster, newest first."""
+        """Return the journal file names of the other runs on this cluster, newest first."""
         return [name for name in names_of_runs(self.directory) if name != self._name]
 
     def write(self, what: str, **values: Any) -> None:
-        """Append one record and put it on disk.
+        """Append one record and sync it to disk.
 
-        :raises HaError: ``journal_unwritable``: the caller must not act.
+        :raises HaError: ``journal_unwritable``; the caller must not perform the step.
         """
         place = self._opened()
         record = json.dumps({"what": what, "at": time.time(), **values}, sort_keys=True, default=str) + "\n"
@@ -190,7 +190,7 @@ class Journal:
             raise unwritable(self.path, error) from error
 
     def close_other(self, unfinished: Unfinished, how: str) -> None:
-        """Mark an interrupted run as dealt with by this one.
+        """Mark an interrupted run as handled by this run.
 
         :raises HaError: ``journal_unwritable``.
         """
@@ -207,30 +207,30 @@ class Journal:
 
     @property
     def begun(self) -> bool:
-        """Whether this run has written anything."""
+        """Return whether this run has written any record."""
         return self._file is not None
 
     def _opened(self) -> int:
-        if self._place is None:
-            raise defect("a journal that was not acquired is written to")
-        return self._place
+        if self._directory_fd is None:
+            raise defect("write to a journal that was not acquired")
+        return self._directory_fd
 
     def release(self) -> None:
         if self._file is not None:
             self._file.close()
-        for handle in (self._lock, self._place):
+        for handle in (self._lock, self._directory_fd):
             if handle is not None:
                 os.close(handle)
-        self._file = self._lock = self._place = None
+        self._file = self._lock = self._directory_fd = None
 
 
 def place_of(directory: str, cluster: str) -> str:
-    """Where the journals of one cluster are."""
+    """Return the directory that holds the journals of one cluster."""
     return os.path.join(directory, _file_name(cluster))
 
 
 def names_of_runs(place: str) -> list[str]:
-    """The journals in a cluster's directory, newest first.
+    """Return the journal file names in a cluster's directory, newest first.
 
     :raises HaError: ``journal_unreadable``.
     """
@@ -241,7 +241,7 @@ def names_of_runs(place: str) -> list[str]:
 
 
 def read_run(place: str, name: str) -> Optional[Unfinished]:
-    """The run of that journal, or None when it has ended, or never begun.
+    """Return the interrupted run in a journal, or None if the run finished or never started.
 
     :raises HaError: ``journal_damaged``, ``journal_unreadable``.
     """
@@ -257,30 +257,30 @@ def _file_name(text: str) -> str:
 
 
 def unwritable(path: str, error: OSError) -> HaError:
-    """What an ``OSError`` at writing means."""
+    """Convert an ``OSError`` from writing a journal."""
     return HaError(
         "journal_unwritable",
-        f"the journal {path} cannot be written: {error.strerror}",
+        f"cannot write the journal {path}: {error.strerror}",
         evidence={"path": path, "errno": error.errno},
-        next_step="Make room on that file system, or mend its permissions, then run again.",
+        next_step="Free disk space on that file system or fix the file's permissions, then run again.",
     )
 
 
 def unreadable(path: str, error: OSError) -> HaError:
-    """What an ``OSError`` on a journal of another run means."""
+    """Convert an ``OSError`` from reading another run's journal."""
     return HaError(
         "journal_unreadable",
-        f"the journal {path} cannot be read: {error.strerror}",
+        f"cannot read the journal {path}: {error.strerror}",
         evidence={"path": path, "errno": error.errno},
-        next_step="What that run did is not known without it. Mend its permissions (the role manager shares the"
-        " directory with its group), then run again.",
+        next_step="The journal is needed to determine what that run did. Fix its permissions (the manager role shares"
+        " the directory with its group), then run again.",
     )
 
 
 def _read(path: str) -> tuple[Mapping[str, Any], ...]:
-    """The whole records of a journal; a last line that was cut off by a crash never happened.
+    """Read the complete records of a journal, ignoring a last line that a crash left incomplete.
 
-    :raises HaError: ``journal_damaged``, ``journal_unreadable``: what that run did is not known.
+    :raises HaError: ``journal_damaged``, ``journal_unreadable``: what that run did is unknown.
     """
     records = []
     try:
@@ -290,9 +290,9 @@ def _read(path: str) -> tuple[Mapping[str, Any], ...]:
             except ValueError as error:
                 raise HaError(
                     "journal_damaged",
-                    f"line {len(records) + 1} of the journal {path} is no record",
+                    f"line {len(records) + 1} of the journal {path} is not a valid record",
                     evidence={"path": path, "line": len(records) + 1},
-                    next_step="See by hand how far that run came, then move the file away and run again.",
+                    next_step="Check manually how far that run got, then move the file away and run again.",
                 ) from error
     except OSError as error:
         raise unreadable(path, error) from error

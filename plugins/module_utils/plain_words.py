@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Values of a document that may be anything, for pages and terminals: read without trust, and said in words. Pure."""
+"""Coercion and formatting of untrusted JSON values for pages and terminals. Pure."""
 
 from __future__ import annotations
 
@@ -8,17 +8,17 @@ from typing import Any, Mapping, Optional, Sequence
 
 
 def mapping(value: Any) -> Mapping[str, Any]:
-    """The value if it is a mapping, else an empty one."""
+    """Return the value if it is a mapping, otherwise an empty mapping."""
     return value if isinstance(value, Mapping) else {}
 
 
 def sequence(value: Any) -> Sequence[Any]:
-    """The value if it is a list or a tuple, else an empty one."""
+    """Return the value if it is a list or a tuple, otherwise an empty tuple."""
     return value if isinstance(value, (list, tuple)) else ()
 
 
 def real(value: Any) -> Optional[float]:
-    """A finite number, or None."""
+    """Return the value as a finite float, or None."""
     if isinstance(value, bool) or not isinstance(value, (int, float)):
         return None
     try:
@@ -29,17 +29,17 @@ def real(value: Any) -> Optional[float]:
 
 
 def utc(moment: Any) -> str:
-    """Seconds since the epoch as ``2026-01-31 03:12:04 UTC``, ``-`` when there is none."""
+    """Format epoch seconds as ``2026-01-31 03:12:04 UTC``, or ``-`` if the value is not a valid time."""
     value = real(moment)
     if value is None or abs(value) > 2e11:
         return "-"
     days, rest = divmod(math.floor(value), 86400)
-    year, month, day = _civil(days)
+    year, month, day = _date_from_days(days)
     return f"{year:04d}-{month:02d}-{day:02d} {rest // 3600:02d}:{rest // 60 % 60:02d}:{rest % 60:02d} UTC"
 
 
-def _civil(days: int) -> tuple[int, int, int]:
-    """Days since 1970-01-01 as year, month, day. A year that begins in March has its leap day last."""
+def _date_from_days(days: int) -> tuple[int, int, int]:
+    """Convert days since 1970-01-01 to year, month and day. Years start in March here, so the leap day is last."""
     era, day_of_era = divmod(days + 719468, 146097)
     year_of_era = (day_of_era - day_of_era // 1460 + day_of_era // 36524 - day_of_era // 146096) // 365
     day_of_year = day_of_era - (365 * year_of_era + year_of_era // 4 - year_of_era // 100)

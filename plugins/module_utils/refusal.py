@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""A refusal: the business answer "this is not done, for these reasons". Pure.
+"""The result type for an operation that is refused, with its reasons. Pure.
 
-It is a value, not an error: deciders return it, and it names *all* reasons found, so that a person mends them in one
-go.
+A refusal is a value, not an error. Planners return it with *all* the reasons that they found, so that an operator can
+fix them in one pass.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from .errors import HaError
 
 @dataclasses.dataclass(frozen=True)
 class Reason:
-    """``code`` is stable; ``evidence`` holds the JSON-able facts it rests on, never a secret."""
+    """One reason for a refusal. ``code`` is stable; ``evidence`` holds JSON-serializable facts, never a secret."""
 
     code: str
     message: str
@@ -33,7 +33,7 @@ class Reason:
 
 @dataclasses.dataclass(frozen=True)
 class Refusal:
-    """At least one reason; the first one is what a person mends first."""
+    """One or more reasons. The operator should fix the first one first."""
 
     reasons: tuple[Reason, ...]
 
@@ -50,7 +50,7 @@ class Refusal:
         return tuple(reason.code for reason in self.reasons)
 
     def as_result(self) -> dict[str, Any]:
-        """``{code, msg, reasons, next_step}``: the first reason's code and next step, every reason in full."""
+        """Return ``{code, msg, reasons, next_step}``: the first reason's code and next step, and all reasons."""
         first = self.reasons[0]
         more = f" (and {len(self.reasons) - 1} more)" if len(self.reasons) > 1 else ""
         return {
@@ -61,7 +61,7 @@ class Refusal:
         }
 
     def as_error(self) -> HaError:
-        """The refusal as the error that ends a module: all reasons are in its evidence."""
+        """Convert the refusal to the error that fails a module, with all reasons in its evidence."""
         result = self.as_result()
         return HaError(
             result["code"],
@@ -71,9 +71,12 @@ class Refusal:
         )
 
 
-_NOBODY = frozenset(("yes", "no", "true", "false", "on", "off", "y", "n", "t", "f", "1", "0", "none", "null"))
+_NOT_A_NAME = frozenset(("yes", "no", "true", "false", "on", "off", "y", "n", "t", "f", "1", "0", "none", "null"))
 
 
 def names_a_person(text: str) -> bool:
-    """Whether somebody can accept a loss by that name. ``accept_data_loss: false`` arrives as the text ``False``."""
-    return any(c.isalnum() for c in text) and text.strip().lower() not in _NOBODY
+    """Return whether the text can name the operator who accepts a data loss.
+
+    Booleans and nulls cannot: ``accept_data_loss: false`` arrives as the string ``False``.
+    """
+    return any(c.isalnum() for c in text) and text.strip().lower() not in _NOT_A_NAME

@@ -1,30 +1,30 @@
 #!/usr/bin/python
 # GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""One account of the collection, with the grants of its duty."""
+"""Ansible module that manages one of the collection's MySQL accounts."""
 
 from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: mysql_account
-short_description: Makes an account that does one duty, with the least grants for it
+short_description: Manage a least-privilege MySQL account for one duty
 version_added: 0.1.0
 author: lossless.mysql_ha maintainers (@lossless-mysql-ha)
 description:
-  - Creates an account for one of the duties of this collection, or mends its grants, password and TLS requirement.
+  - Creates an account for one of the duties of this collection, or fixes its grants, password and TLS requirement.
     Grants that the duty does not need are revoked.
-  - Runs on the database host and logs in as a local account through the Unix socket.
-  - The server's role decides how the change is made. On a writable server it is logged and replicates. On a read-only
-    server that replicates from nobody (a new one) it is made without the binary log, so that the server gets no
-    transaction of its own; C(super_read_only) is off for that moment, C(read_only) stays on. On a replica nothing is
-    changed, for the account comes from its source; only one that has expired there is let in again, without the binary
-    log.
-  - The account of a service never expires, whatever C(default_password_lifetime) says, and wrong passwords of others do
-    not lock it (C(FAILED_LOGIN_ATTEMPTS)). One that has expired has its password set again.
-  - Where replicas are missing that would have to acknowledge the change, an account is changed without the binary log,
-    so that they can log in again; the result is RV(pending) then, and the next run logs it. Logged, the change would
-    wait and keep everybody from logging in, these replicas too.
-  - An account's lock is left alone. Failover locks accounts out, and this module does not let them in again.
+  - Runs on the database host and logs in with a local account through the Unix socket.
+  - The server's role determines how the change is made. On a writable server, it is written to the binlog and
+    replicates. On a read-only server without a source (a new server), it is made with binary logging off, so that the
+    server gets no errant transaction; C(super_read_only) is off for that moment, and C(read_only) stays on. On a
+    replica nothing is changed, because the account comes from the source. The exception is an account that has expired
+    on the replica, whose login is restored with binary logging off.
+  - A service account never expires, regardless of C(default_password_lifetime), and failed logins do not lock it
+    (C(FAILED_LOGIN_ATTEMPTS)). An expired password is set again.
+  - If too few semi-sync replicas are connected to acknowledge the change, the account is changed with binary logging
+    off, so that the replicas can log in again. RV(pending) is then true, and the next run writes the account to the
+    binlog. A logged change would wait for its acknowledgement and block all logins, including those of the replicas.
+  - The account lock (C(ACCOUNT LOCK)) is left unchanged. Failover locks accounts, and this module does not unlock them.
 options:
   user:
     description:
@@ -33,35 +33,35 @@ options:
     required: true
   host:
     description:
-      - From where the account may connect.
+      - The host from which the account may connect.
     type: str
     default: "%"
   duty:
     description:
-      - What the account is for, which decides its grants. The notes say what each grant is needed for.
+      - The purpose of the account, which determines its grants. The notes explain why each grant is needed.
     type: str
     required: true
     choices:
       [admin, manager, monitor, reconcile, keeper, clone, replication, backup, stream, drill, group, recovery, router]
   password:
     description:
-      - The password. Whether an existing account has it is found out by logging in with it.
-      - Without it the password of an existing account is left alone, and a missing account is an error.
+      - The password. The module tests the password of an existing account by logging in with it.
+      - If omitted, the password of an existing account is left unchanged, and a missing account is an error.
     type: str
   keep_old_password:
     description:
-      - Whether the password before this one works as well, so that whoever uses the account is not logged out before it
-        knows the new one. A run without it ends that.
+      - Whether to retain the previous password (MySQL dual passwords), so that clients can log in until they have the
+        new one. A run without this option discards the previous password.
     type: bool
     default: false
   require_tls:
     description:
-      - Whether the account may connect with TLS only.
+      - Whether the account must connect with TLS.
     type: bool
     default: true
   state:
     description:
-      - The account is to be there. Removing accounts is left to a person.
+      - The account must exist. The module does not remove accounts; an operator must do that.
     type: str
     choices: [present]
     default: present
@@ -72,110 +72,111 @@ options:
     default: root
   login_unix_socket:
     description:
-      - The socket that the server listens on.
+      - The path of the server's Unix socket.
     type: path
     default: /run/mysqld/mysqld.sock
   ca_cert:
     description:
-      - The file with the certificate of the authority that signed the server's certificate, on the database host.
-        The password is tried over TLS.
+      - Path to the certificate of the CA that signed the server certificate, on the database host. The password is
+        tested over TLS.
     type: path
   check_host:
     description:
-      - The address at which the password is tried. The default is the server's C(admin_address).
+      - The address at which the password is tested. The default is the server's C(admin_address).
     type: str
   check_port:
     description:
-      - The port at which the password is tried. The default is the server's C(admin_port).
+      - The port at which the password is tested. The default is the server's C(admin_port).
     type: int
   timeout:
     description:
-      - How many seconds one statement may take.
+      - Timeout in seconds for one statement.
     type: float
     default: 10.0
 extends_documentation_fragment:
   - lossless.mysql_ha.attributes
 notes:
-  - Each duty and what it needs the privileges for follows.
-  - "V(admin): it switches roles, freezes, promotes, registers members and seeds by clone.
-    SYSTEM_VARIABLES_ADMIN and CONNECTION_ADMIN set C(super_read_only), C(offline_mode) and the sides of semi-sync
-    replication, write while C(read_only) is on, and end other sessions (C(KILL)); SERVICE_CONNECTION_ADMIN opens the
-    admin port; REPLICATION_SLAVE_ADMIN is for C(STOP REPLICA) and C(CHANGE REPLICATION SOURCE); RELOAD for
-    C(RESET REPLICA) and C(RESET BINARY LOGS AND GTIDS); REPLICATION CLIENT for C(SHOW REPLICA STATUS); PROCESS for the
-    sessions of others; CREATE USER for C(ALTER USER ... ACCOUNT LOCK); SESSION_VARIABLES_ADMIN for C(sql_log_bin);
-    EVENT with SET_ANY_DEFINER (SET_USER_ID before 8.2) enables events and keeps their definers; CLONE_ADMIN for
-    C(CLONE INSTANCE) and BACKUP_ADMIN for the donor's side of it; SHOW VIEW shows the names and keys of all tables
-    without a row of them; SELECT on C(performance_schema), C(mysql) and C(mysql_innodb_cluster_metadata) reads state
-    and accounts; ALL on C(lossless_ha)
-    for its own tables. C(GET_LOCK) needs nothing. It can read no application's rows and grant nothing."
-  - "V(manager): what V(admin) needs for failing over and for M(lossless.mysql_ha.mysql_member), and for nothing else.
-    SYSTEM_VARIABLES_ADMIN and CONNECTION_ADMIN set C(super_read_only), C(offline_mode) and the sides of semi-sync
-    replication, write while C(read_only) is on, and end other sessions (C(KILL)): those of applications on a primary
-    whose replication is cut, and the dump thread of a replica that is taken out; SERVICE_CONNECTION_ADMIN opens the
-    admin port; REPLICATION_SLAVE_ADMIN is for C(STOP REPLICA) and C(CHANGE REPLICATION SOURCE); RELOAD for
-    C(RESET REPLICA ALL); REPLICATION CLIENT for C(SHOW REPLICA STATUS); PROCESS for open transactions and the sessions
-    of others; EVENT with SET_ANY_DEFINER (SET_USER_ID before 8.2) enables events, in whatever schema they are, and
-    keeps their definers; CREATE USER is for C(ALTER USER ... ACCOUNT LOCK) on the account of a replica that is taken
-    out, for which MySQL has no smaller privilege; SELECT (Host), SELECT (User) and SELECT (account_locked) on
-    C(mysql.user) see whether it is locked, and no password's hash; SELECT (User), SELECT (Db), SELECT (Table_name) and
-    SELECT (Table_priv) on C(mysql.tables_priv) see who may testify for a primary; SELECT on C(performance_schema) and
-    C(lossless_ha) reads state; INSERT on C(lossless_ha.term) appends a term and can change none; INSERT and UPDATE on
-    C(lossless_ha.heartbeat) write the first heartbeat of a term. It cannot seed by clone, create tables, read an
-    application's rows or grant. Guard its password like that of V(admin) all the same, for MySQL gives more with these:
-    CREATE USER can give any account without C(SYSTEM_USER) another password, EVENT with a definer of its choice acts
-    as such an account, and SYSTEM_VARIABLES_ADMIN includes the variables of a session, C(sql_log_bin) too."
-  - "V(monitor): PROCESS and REPLICATION CLIENT with SELECT on C(performance_schema) and C(lossless_ha) read the
-    state; SERVICE_CONNECTION_ADMIN opens the admin port, which answers when all other connections are taken."
-  - "V(reconcile): SELECT on everything reads the rows that two servers are compared by, whatever table they are in, and
-    the definitions of tables; SHOW VIEW those of views; PROCESS reads which transactions are open, prepared XA
-    transactions too, so that a window of recent rows misses none; REPLICATION CLIENT reads who follows whom;
-    SERVICE_CONNECTION_ADMIN opens the admin port. It can change
-    nothing and end nobody's session. But it reads every application's rows, and in C(mysql) the hashes of passwords:
-    guard its password like those rows."
-  - "V(keeper): INSERT and UPDATE on C(lossless_ha.heartbeat) with SELECT on C(lossless_ha) write the heartbeat; on
-    C(lossless_ha.rejoin) they write down how a server returned;
-    REPLICATION CLIENT with SELECT on C(performance_schema) reads the state, who is connected, and what the peers'
-    receivers do; SERVICE_CONNECTION_ADMIN opens the admin port; CONNECTION_ADMIN keeps it connected under
-    C(offline_mode), and ends application sessions (C(KILL)) when the lease has run out; SYSTEM_VARIABLES_ADMIN with it
-    sets C(offline_mode) and C(super_read_only) when it fences a deposed primary, and is used for nothing else."
-  - "V(clone): BACKUP_ADMIN lets a new server copy the data from this one."
-  - "V(replication): REPLICATION SLAVE lets one replica follow this server. Every replica has an account of its
-    own, so that one can be locked out alone."
-  - "V(backup): BACKUP_ADMIN lets a backup host copy the data from this server, and keeps definitions from being changed
-    while rows are written out (C(LOCK INSTANCE FOR BACKUP)); SELECT, SHOW VIEW, TRIGGER and EVENT read everything that
-    belongs into a copy; FLUSH_TABLES holds commits for an instant, so that the copy's transactions are known exactly;
-    PROCESS sees that the copying program has its snapshot; REPLICATION CLIENT whether a replica is late;
-    SERVICE_CONNECTION_ADMIN opens the admin port. It can change nothing. But it reads every row and every password's
-    hash: guard its password like those."
-  - "V(stream): REPLICATION SLAVE receives the binary log, with every row that is changed; REPLICATION CLIENT reads what
-    the server has of it; SELECT on C(lossless_ha) and on two tables of C(performance_schema) who is primary;
-    SERVICE_CONNECTION_ADMIN opens the admin port."
-  - "V(drill): SELECT, INSERT, UPDATE, CREATE, ALTER, INDEX and DROP on C(lossless_drill) let the writer of a
-    failover drill work, and its checker read."
-  - "V(group): for M(lossless.mysql_ha.mysql_cluster). GROUP_REPLICATION_ADMIN starts, stops and changes the group;
-    INSERT on C(mysql.plugin) installs it; SYSTEM_VARIABLES_ADMIN with PERSIST_RO_VARIABLES_ADMIN persists its settings;
-    REPLICATION_SLAVE_ADMIN and RELOAD set and remove channels; CLONE_ADMIN and BACKUP_ADMIN clone; CREATE USER locks
-    accounts; CONNECTION_ADMIN stays connected under C(offline_mode); SERVICE_CONNECTION_ADMIN opens the admin port;
-    REFERENCES shows keys and columns of all tables without a row of them; PROCESS, REPLICATION CLIENT and SELECT on
-    C(performance_schema) and C(mysql) read state and accounts; ALL on C(mysql_innodb_cluster_metadata) keeps the
-    metadata; INSERT and UPDATE on C(lossless_ha) name the primary when the cluster is dissolved."
-  - "V(recovery): one member of a group logs in at the others. GROUP_REPLICATION_STREAM for the group's messages,
-    REPLICATION SLAVE and BACKUP_ADMIN to catch up or be cloned, CONNECTION_ADMIN under C(offline_mode)."
-  - "V(router): SELECT on C(mysql_innodb_cluster_metadata) and on three tables of C(performance_schema) tells MySQL
-    Router where the members are; with INSERT, UPDATE and DELETE on its own tables there, and UPDATE on that of the
-    cluster, it registers itself. That is enough to bootstrap it."
-  - An event whose definer holds SYSTEM_USER (as C(root) does) can only be enabled by an account that holds it too.
+  - The following notes list the privileges of each duty, and why they are needed.
+  - "V(admin): switches roles, stops receivers, promotes, registers members and seeds servers by cloning.
+    SYSTEM_VARIABLES_ADMIN and CONNECTION_ADMIN set C(super_read_only), C(offline_mode) and both sides of semi-sync
+    replication, write while C(read_only) is on, and kill other sessions (C(KILL)). SERVICE_CONNECTION_ADMIN allows the
+    admin port. REPLICATION_SLAVE_ADMIN is for C(STOP REPLICA) and C(CHANGE REPLICATION SOURCE); RELOAD for
+    C(RESET REPLICA) and C(RESET BINARY LOGS AND GTIDS); REPLICATION CLIENT for C(SHOW REPLICA STATUS); PROCESS for
+    listing other sessions; CREATE USER for C(ALTER USER ... ACCOUNT LOCK); SESSION_VARIABLES_ADMIN for C(sql_log_bin).
+    EVENT with SET_ANY_DEFINER (SET_USER_ID before 8.2) enables events and keeps their definers. CLONE_ADMIN is for
+    C(CLONE INSTANCE), and BACKUP_ADMIN for its donor side. SHOW VIEW shows the names and keys of all tables, but no
+    rows. SELECT on C(performance_schema), C(mysql) and C(mysql_innodb_cluster_metadata) reads state and accounts. ALL
+    on C(lossless_ha) is for the collection's own tables. C(GET_LOCK) needs no privilege. The account cannot read
+    application rows or grant privileges."
+  - "V(manager): only the part of V(admin) that failover and M(lossless.mysql_ha.mysql_member) need.
+    SYSTEM_VARIABLES_ADMIN and CONNECTION_ADMIN set C(super_read_only), C(offline_mode) and both sides of semi-sync
+    replication, write while C(read_only) is on, and kill other sessions (C(KILL)): application sessions on a primary
+    that is partitioned from its replicas, and the dump thread of a replica that is taken out of service.
+    SERVICE_CONNECTION_ADMIN allows the admin port. REPLICATION_SLAVE_ADMIN is for C(STOP REPLICA) and
+    C(CHANGE REPLICATION SOURCE); RELOAD for C(RESET REPLICA ALL); REPLICATION CLIENT for C(SHOW REPLICA STATUS);
+    PROCESS for listing open transactions and other sessions. EVENT with SET_ANY_DEFINER (SET_USER_ID before 8.2)
+    enables events in any schema and keeps their definers. CREATE USER is for C(ALTER USER ... ACCOUNT LOCK) on the
+    account of a replica that is taken out of service; MySQL has no narrower privilege for that. SELECT (Host),
+    SELECT (User) and SELECT (account_locked) on C(mysql.user) show whether it is locked, but no password hash.
+    SELECT (User), SELECT (Db), SELECT (Table_name) and SELECT (Table_priv) on C(mysql.tables_priv) show which accounts
+    may report a primary's semi-sync state. SELECT on C(performance_schema) and C(lossless_ha) reads state. INSERT on
+    C(lossless_ha.term) appends membership records but cannot change them. INSERT and UPDATE on
+    C(lossless_ha.heartbeat) write the first heartbeat of a term. The account cannot clone, create tables, read
+    application rows or grant privileges. Still, protect its password like that of V(admin), because these privileges
+    allow more: CREATE USER can change the password of any account without C(SYSTEM_USER), EVENT with a chosen definer
+    can act as such an account, and SYSTEM_VARIABLES_ADMIN covers session variables, including C(sql_log_bin)."
+  - "V(monitor): PROCESS and REPLICATION CLIENT, with SELECT on C(performance_schema) and C(lossless_ha), read the
+    state. SERVICE_CONNECTION_ADMIN allows the admin port, which stays available when all other connections are in use."
+  - "V(reconcile): SELECT on all schemas reads table definitions and the rows that a consistency check compares, in any
+    table. SHOW VIEW reads view definitions. PROCESS lists open transactions, including prepared XA transactions, so
+    that a check of recent rows misses none. REPLICATION CLIENT reads the replication topology.
+    SERVICE_CONNECTION_ADMIN allows the admin port. The account cannot change anything or kill sessions. But it can read
+    all application rows, and the password hashes in C(mysql): protect its password like that data."
+  - "V(keeper): for the fencing agent. INSERT and UPDATE on C(lossless_ha.heartbeat), with SELECT on C(lossless_ha),
+    write the heartbeat; on C(lossless_ha.rejoin) they record the result of a rejoin. REPLICATION CLIENT with SELECT on
+    C(performance_schema) reads the state, the connected clients, and the status of the peers' receivers.
+    SERVICE_CONNECTION_ADMIN allows the admin port. CONNECTION_ADMIN keeps it connected under C(offline_mode), and kills
+    application sessions (C(KILL)) when the lease has expired. Together with it, SYSTEM_VARIABLES_ADMIN sets
+    C(offline_mode) and C(super_read_only) to fence a demoted primary, and is used for nothing else."
+  - "V(clone): BACKUP_ADMIN lets a new server clone this one."
+  - "V(replication): REPLICATION SLAVE lets one replica replicate from this server. Each replica has its own account, so
+    that it can be locked out alone."
+  - "V(backup): BACKUP_ADMIN lets a backup host clone this server, and blocks DDL during a dump
+    (C(LOCK INSTANCE FOR BACKUP)). SELECT, SHOW VIEW, TRIGGER and EVENT read everything that belongs in a backup.
+    FLUSH_TABLES blocks commits briefly, so that the backup's GTID set is exact. PROCESS confirms that the dump program
+    has its snapshot. REPLICATION CLIENT reads replication lag. SERVICE_CONNECTION_ADMIN allows the admin port. The
+    account cannot change anything. But it can read every row and every password hash: protect its password like that
+    data."
+  - "V(stream): for the binlog archiver. REPLICATION SLAVE receives the binlog, which contains every changed row.
+    REPLICATION CLIENT lists the server's binlogs. SELECT on C(lossless_ha) and on two tables of C(performance_schema)
+    identifies the primary. SERVICE_CONNECTION_ADMIN allows the admin port."
+  - "V(drill): SELECT, INSERT, UPDATE, CREATE, ALTER, INDEX and DROP on C(lossless_drill) are for the writer and the
+    checker of a failover drill."
+  - "V(group): for M(lossless.mysql_ha.mysql_cluster). GROUP_REPLICATION_ADMIN starts, stops and reconfigures Group
+    Replication. INSERT on C(mysql.plugin) installs the plugin. SYSTEM_VARIABLES_ADMIN with PERSIST_RO_VARIABLES_ADMIN
+    persists its settings. REPLICATION_SLAVE_ADMIN and RELOAD configure and remove channels. CLONE_ADMIN and
+    BACKUP_ADMIN are for cloning. CREATE USER locks accounts. CONNECTION_ADMIN keeps it connected under C(offline_mode).
+    SERVICE_CONNECTION_ADMIN allows the admin port. REFERENCES shows the keys and columns of all tables, but no rows.
+    PROCESS, REPLICATION CLIENT and SELECT on C(performance_schema) and C(mysql) read state and accounts. ALL on
+    C(mysql_innodb_cluster_metadata) maintains the metadata. INSERT and UPDATE on C(lossless_ha) record the primary when
+    the cluster is dissolved."
+  - "V(recovery): used by a group member to log in to the others. GROUP_REPLICATION_STREAM is for group communication,
+    REPLICATION SLAVE and BACKUP_ADMIN for catching up or cloning, and CONNECTION_ADMIN for C(offline_mode)."
+  - "V(router): SELECT on C(mysql_innodb_cluster_metadata) and on three tables of C(performance_schema) lets MySQL
+    Router discover the members. It registers itself with INSERT, UPDATE and DELETE on its own metadata tables, and
+    UPDATE on the cluster table. These privileges are enough to bootstrap it."
+  - An event whose definer has SYSTEM_USER (as C(root) does) can be enabled only by an account that also has it.
 """
 
 EXAMPLES = r"""
-- name: The account of the monitoring
+- name: Create the monitoring account
   lossless.mysql_ha.mysql_account:
     user: lossless_monitor
     password: "{{ vault_mysql_monitor_password }}"
     duty: monitor
     ca_cert: /etc/lossless-mysql-ha/tls/ca.pem
 
-- name: The account of one replica
+- name: Create the replication account of one replica
   lossless.mysql_ha.mysql_account:
     user: "lossless_repl_{{ server_id }}"
     host: 10.0.0.%
@@ -187,33 +188,33 @@ EXAMPLES = r"""
 RETURN = r"""
 via:
   description:
-    - How changes are made on this server. V(primary) means logged, V(local) without the binary log, V(replication) not
-      here but by its source.
+    - How changes are made on this server. V(primary) means written to the binlog, V(local) means with binary logging
+      off, and V(replication) means on its source instead of on this server.
   type: str
   returned: success
   sample: primary
 changes:
-  description: What was, or in check mode would be, done.
+  description: The changes that were made, or would be made in check mode.
   type: list
   elements: str
   returned: success
   sample: ["set the password"]
 pending:
-  description: The replicas do not have the account as it is here. Run again when enough of them are connected.
+  description: Whether the account is not replicated yet. Run again when enough semi-sync replicas are connected.
   type: bool
   returned: success
   sample: false
 code:
-  description: A stable name of what went wrong, for example V(password_missing) or V(left_writable).
+  description: A stable error code, for example V(password_missing) or V(left_writable).
   type: str
   returned: failure
   sample: password_missing
 evidence:
-  description: The facts that the message rests on.
+  description: The facts that support the error message.
   type: dict
   returned: failure
 next_step:
-  description: What a person does now.
+  description: What the operator should do next.
   type: str
   returned: failure
 """
@@ -259,7 +260,7 @@ SPEC: dict[str, Any] = {
 }
 
 
-def work(params: Mapping[str, Any], check_mode: bool, warn: Callable[[str], None]) -> Outcome:
+def converge_account(params: Mapping[str, Any], check_mode: bool, warn: Callable[[str], None]) -> Outcome:
     done = account_change.converge(
         Login(params["login_user"], unix_socket=params["login_unix_socket"]),
         accounts.Account(params["user"], params["host"], params["duty"], params["require_tls"]),
@@ -271,15 +272,15 @@ def work(params: Mapping[str, Any], check_mode: bool, warn: Callable[[str], None
     )
     if done.pending:
         warn(
-            f"{params['user']}: the replicas do not have this yet, for too few of them are connected to acknowledge it."
-            " Run again when they are; the playbook lossless.mysql_ha.site does so by itself."
+            f"{params['user']}: the change is not replicated yet, because too few semi-sync replicas are connected to"
+            " acknowledge it. Run again when they are; the playbook lossless.mysql_ha.site does this automatically."
         )
     result = {"via": done.via, "changes": list(done.changes), "pending": done.pending}
     return Outcome(done.changed, result, done.before, done.after)
 
 
 def main() -> None:
-    run(SPEC, work)
+    run(SPEC, converge_account)
 
 
 if __name__ == "__main__":

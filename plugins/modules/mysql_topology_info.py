@@ -8,26 +8,27 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: mysql_topology_info
-short_description: What a MySQL cluster is now, and what it would survive
+short_description: Report the topology, health and durability of a MySQL cluster
 version_added: 0.1.0
 description:
-  - Asks all members at once, under one deadline, and judges what they say.
+  - Queries all members in parallel under one deadline, and diagnoses the cluster.
   - >-
-    Returns who is primary, the term in force, receivers and appliers, GTID sets received and executed, true lag,
-    semi-sync on both sides, errant transactions, drift from what every server should carry, a verdict for the whole
-    and for each server, and the durability statement: what may be lost with the primary and still be proven, per
-    disaster level.
-  - Reads only. A member that does not answer is part of the answer, not an error.
+    Returns the primary, the current term, receiver and applier status, received and executed GTID sets,
+    heartbeat-based replication lag, semi-sync source and replica status, errant transactions, drift from the required
+    settings, and a verdict for the cluster and for each server. It also returns the durability statement: for each
+    failure domain, what can fail together with the primary while a lossless failover can still be proven.
+  - The module is read-only. An unreachable member is reported in the result and is not an error.
 options:
   acknowledgement:
     description:
-      - What the cluster is meant to promise while no term row says it; V(disk) expects C(sync_relay_log=1).
+      - The intended acknowledgement mode, used while there is no membership record. V(disk) expects
+        C(sync_relay_log=1).
     type: str
     choices: [disk, memory]
     default: disk
   deadline:
     description:
-      - Seconds after which a member counts as silent.
+      - Number of seconds after which a member that has not responded is considered unreachable.
     type: float
     default: 2.0
 extends_documentation_fragment:
@@ -36,8 +37,8 @@ extends_documentation_fragment:
   - lossless.mysql_ha.login
   - lossless.mysql_ha.members
 notes:
-  - "Grants: C(PROCESS), C(REPLICATION CLIENT), C(SERVICE_CONNECTION_ADMIN) on C(*.*), C(SELECT) on
-    C(performance_schema.*) and C(lossless_ha.*): the account C(lossless_monitor)."
+  - "Requires C(PROCESS), C(REPLICATION CLIENT) and C(SERVICE_CONNECTION_ADMIN) on C(*.*), and C(SELECT) on
+    C(performance_schema.*) and C(lossless_ha.*). The account C(lossless_monitor) has these privileges."
 seealso:
   - module: lossless.mysql_ha.mysql_failover
   - module: lossless.mysql_ha.mysql_replication
@@ -46,7 +47,7 @@ author:
 """
 
 EXAMPLES = r"""
-- name: See what the cluster is
+- name: Read the cluster status
   lossless.mysql_ha.mysql_topology_info:
     cluster: ledger
     members: "{{ query('lossless.mysql_ha.members') }}"
@@ -56,11 +57,11 @@ EXAMPLES = r"""
   register: topology
   run_once: true
 
-- name: Say it in a few lines
+- name: Print the summary
   ansible.builtin.debug:
     var: topology.summary
 
-- name: Stop a change when the loss of a zone would lose data
+- name: Fail if losing a zone would lose data
   ansible.builtin.assert:
     that: (topology.durability.levels | selectattr('level', 'equalto', 'zone') | first).survived
 """
@@ -68,20 +69,20 @@ EXAMPLES = r"""
 RETURN = r"""
 verdict:
   description:
-    - The whole in one word, V(lossless), V(lossless_at_risk), V(lossless_uncertain), V(asynchronous), V(blocked),
+    - The cluster verdict, one of V(lossless), V(lossless_at_risk), V(lossless_uncertain), V(asynchronous), V(blocked),
       V(primary_dead), V(primary_dead_uncertain), V(primary_unreachable_from_here), V(no_writes),
       V(several_writable), V(no_primary), V(fresh) or V(no_answer).
-    - Of an InnoDB Cluster its status in lower case, after V(group_), such as V(group_ok) or V(group_no_quorum).
+    - For an InnoDB Cluster, V(group_) followed by its status in lower case, such as V(group_ok) or V(group_no_quorum).
   returned: always
   type: str
   sample: lossless
 reasons:
-  description: Why it is not V(lossless), for a person.
+  description: The reasons why the verdict is not V(lossless).
   returned: always
   type: list
   elements: str
 primary:
-  description: The name of the primary of record, also when it is dead.
+  description: The name of the primary of record, even if it is down.
   returned: always
   type: str
   sample: db1
@@ -90,12 +91,12 @@ primary_uuid:
   returned: always
   type: str
 term:
-  description: The term row in force, with its members, C(k) and C(n).
+  description: The current membership record, with its members, C(k) and C(n).
   returned: always
   type: dict
 durability:
-  description: What the loss of the primary's host, zone and city means with this n and k.
-  returned: when a term is in force
+  description: The effect of losing the primary's host, zone or city, for the current n and k.
+  returned: when there is a membership record
   type: dict
   sample:
     n: 2
@@ -108,48 +109,49 @@ durability:
 servers:
   description:
     - Each member by name, with its verdict, reasons, GTID sets, receiver, applier, semi-sync, lag and drift.
-    - C(lag_s) is null where it is not known, as when no keeper writes heartbeats.
-    - A member that did not answer has C(kind), C(error), C(errno) and C(next_step) instead.
+    - C(lag_s) is null if the lag is unknown, for example when no keeper writes heartbeats.
+    - An unreachable member has C(kind), C(error), C(errno) and C(next_step) instead.
   returned: always
   type: dict
 innodb_cluster:
   description:
-    - What C(cluster.status) of MySQL Shell shows. RV(term) and RV(durability) are null then.
-    - Tables that the group cannot write, and members that the metadata lack, are seen by C(lossless_admin), not by
-      C(lossless_monitor).
+    - The equivalent of C(cluster.status) in MySQL Shell. RV(term) and RV(durability) are null in this case.
+    - Tables that the group cannot write, and members that are missing from the metadata, are visible to
+      C(lossless_admin) but not to C(lossless_monitor).
   returned: when the members are a replication group
   type: dict
 errant:
-  description: GTID sets that only one server has, by the server's name.
+  description: The errant GTID set of each server that has one, by server name.
   returned: always
   type: dict
 routing_problems:
   description:
     - What the keepers report about VIPs, write ports, health checks and hooks, and members whose keeper is not running.
-    - RV(verdict) is about the data, and does not include these. The account C(lossless_monitor) may not read them.
+    - RV(verdict) covers data safety and does not include these problems. The account C(lossless_monitor) cannot read
+      them.
   returned: always
   type: list
   elements: str
   sample: ["db1: vip_hook fails: exit code 1"]
 summary:
-  description: The same in a few lines.
+  description: A short text summary of the result.
   returned: always
   type: list
   elements: str
 msg:
-  description: The verdict and its reasons in one line, which Ansible shows when a task has waited for another in vain.
+  description: The verdict and its reasons in one line. Ansible shows it when a wait for another verdict times out.
   returned: always
   type: str
 observed_at:
-  description: When the members were asked, in seconds since the epoch.
+  description: The time at which the members were queried, in seconds since the epoch.
   returned: always
   type: float
 elapsed_ms:
-  description: How long all answers together took.
+  description: The time taken to query all members, in milliseconds.
   returned: always
   type: float
 slowest_ms:
-  description: How long the slowest single answer took.
+  description: The response time of the slowest member, in milliseconds.
   returned: always
   type: float
 """
@@ -170,8 +172,8 @@ SPEC = dict(
 )
 
 
-def look(params, check_mode, warn):
-    """Observe, judge, and say it; the same in check mode."""
+def read_topology(params, check_mode, warn):
+    """Observe and diagnose the cluster. Check mode makes no difference."""
     pool = Members(glue.members(params), glue.login(params), connect_within=params["connect_timeout"])
     try:
         observation = pool.observe(within=params["deadline"])
@@ -190,7 +192,7 @@ def look(params, check_mode, warn):
 
 
 def main():
-    glue.run(SPEC, look)
+    glue.run(SPEC, read_topology)
 
 
 if __name__ == "__main__":

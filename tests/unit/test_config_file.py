@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Private JSON, and the line of everything in it."""
+"""Tests of the JSON configuration parser and its line numbers."""
 
 from __future__ import annotations
 
@@ -28,13 +28,13 @@ def places(value: Any, place: tuple[Any, ...] = ()) -> list[tuple[Any, ...]]:
 
 
 @given(st.dictionaries(st.text(), JSON, max_size=4), st.sampled_from([None, 1]))
-def test_everything_has_a_line_and_they_grow(data: dict[str, Any], indent: int | None) -> None:
+def test_every_value_has_a_line_in_ascending_order(data: dict[str, Any], indent: int | None) -> None:
     document = Document(json.dumps(data, indent=indent), "/x", "")
     assert document.data == data
     lines = [document.line(place) for place in places(data)]
     assert lines == sorted(lines)
     if indent:
-        # With one value a line, everything but what opens the file has a line of its own.
+        # With one value per line, everything except the root has its own line.
         assert len(set(lines)) == len(lines)
     else:
         assert set(lines) == {1}
@@ -49,18 +49,18 @@ def test_the_same_key_in_two_places_has_two_lines() -> None:
 @pytest.mark.parametrize(
     ("text", "line", "why"),
     [
-        ('{"a": 1,\n"b": {"c": 1,\n"c": 2}}', 3, "'c' is there twice"),
+        ('{"a": 1,\n"b": {"c": 1,\n"c": 2}}', 3, "duplicate key 'c'"),
         ("[1]", 1, "one JSON object"),
         ('{"a": 1\n"b": 2}', 2, "delimiter"),
         ("", 1, "Expecting value"),
     ],
 )
-def test_what_is_no_such_file_is_refused(text: str, line: int, why: str) -> None:
+def test_invalid_file_is_rejected_with_its_line(text: str, line: int, why: str) -> None:
     with pytest.raises(HaError) as caught:
-        Document(text, "/x", "mend it")
+        Document(text, "/x", "fix it")
     assert caught.value.code == "config_invalid"
     assert caught.value.message.startswith(f"/x, line {line}: ") and why in caught.value.message
-    assert caught.value.next_step == "mend it"
+    assert caught.value.next_step == "fix it"
 
 
 @pytest.mark.parametrize(
@@ -74,7 +74,7 @@ def test_what_is_no_such_file_is_refused(text: str, line: int, why: str) -> None
         (1, (int, float), True),
     ],
 )
-def test_true_is_no_number(value: Any, kind: Any, fits: bool) -> None:
+def test_boolean_is_not_a_number(value: Any, kind: Any, fits: bool) -> None:
     document = Document(json.dumps({"a": value}), "/x", "")
     if fits:
         assert document.fields(document.data, (), {"a": kind}, {}) == {"a": value}

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A line is on disk, whole, when ``append`` returns, or it is not in the file at all."""
+"""Tests that a line is either completely on disk when ``append`` returns, or not in the file at all."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def path(tmp_path: Path) -> str:
 
 @pytest.fixture
 def calls(monkeypatch: pytest.MonkeyPatch) -> Iterator[list[tuple[str, str]]]:
-    """What was put on disk and given a name, in order, by the names of the files."""
+    """Record the sync and rename calls in order, with their file names."""
     seen: list[tuple[str, str]] = []
 
     def named(handle: Any) -> str:
@@ -55,8 +55,8 @@ def refuse(*_arguments: Any, **_options: Any) -> int:
     raise OSError(errno.ENOSPC, "No space left on device")
 
 
-# --- what is on disk -------------------------------------------------------------------------------------------------
-def test_a_new_file_is_in_its_directory_before_a_line_is_in_it(path: str, calls: list[tuple[str, str]]) -> None:
+# --- durability ------------------------------------------------------------------------------------------------------
+def test_directory_is_synced_before_the_first_append(path: str, calls: list[tuple[str, str]]) -> None:
     directory = os.path.basename(os.path.dirname(path))
     file = DurableFile.open(path)
     assert calls == [("fsync", directory)]
@@ -66,13 +66,11 @@ def test_a_new_file_is_in_its_directory_before_a_line_is_in_it(path: str, calls:
     file.close()
     calls.clear()
     DurableFile.open(path).close()
-    assert calls == [], "a file that was there is in its directory already"
+    assert calls == [], "an existing file needs no directory sync"
     assert read(path) == ["one", "two"]
 
 
-def test_a_file_that_replaces_another_is_on_disk_before_it_has_the_name(
-    path: str, calls: list[tuple[str, str]]
-) -> None:
+def test_replacement_is_synced_before_the_rename(path: str, calls: list[tuple[str, str]]) -> None:
     directory = os.path.basename(os.path.dirname(path))
     Path(path).write_text("old\n")
     Path(f"{path}.new").write_text("of a run that was killed\n")
@@ -84,7 +82,7 @@ def test_a_file_that_replaces_another_is_on_disk_before_it_has_the_name(
 
 
 @pytest.mark.parametrize("call", ["open", "write", "fdatasync", "rename"])
-def test_a_file_that_can_not_be_replaced_is_as_it_was(path: str, monkeypatch: pytest.MonkeyPatch, call: str) -> None:
+def test_failed_replace_leaves_the_file_unchanged(path: str, monkeypatch: pytest.MonkeyPatch, call: str) -> None:
     Path(path).write_text("old\n")
     with monkeypatch.context() as patch:
         patch.setattr(durable_file.os, call, refuse)
@@ -95,7 +93,7 @@ def test_a_file_that_can_not_be_replaced_is_as_it_was(path: str, monkeypatch: py
     assert read(path) == ["new"]
 
 
-def test_every_directory_that_was_made_is_in_the_one_above_it(tmp_path: Path, calls: list[tuple[str, str]]) -> None:
+def test_every_created_directory_is_synced_in_its_parent(tmp_path: Path, calls: list[tuple[str, str]]) -> None:
     durable_file.make_directory(str(tmp_path / "a" / "b" / "c"))
     assert calls == [("fsync", tmp_path.name), ("fsync", "a"), ("fsync", "b")]
     calls.clear()
@@ -105,9 +103,7 @@ def test_every_directory_that_was_made_is_in_the_one_above_it(tmp_path: Path, ca
     assert stat.S_IMODE(os.stat(tmp_path / "a" / "b" / "d").st_mode) == 0o700
 
 
-def test_a_directory_whose_entry_can_not_be_synced_is_no_place_for_a_file(
-    tmp_path: Path, path: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_failed_directory_sync_is_an_error(tmp_path: Path, path: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(durable_file.os, "fsync", refuse)
     for make in (lambda: durable_file.make_directory(str(tmp_path / "a")), lambda: DurableFile.open(path)):
         with pytest.raises(OSError, match="No space left"):
@@ -120,9 +116,7 @@ LONG = "x" * 9000
 
 @pytest.mark.parametrize("torn", ["", "{", "t" * 4096, LONG, "\0\0\0"])
 @pytest.mark.parametrize("before", ["", "one\n", f"one\n{LONG}\n"])
-def test_what_a_crash_left_of_a_line_never_happened_and_nothing_is_glued_to_it(
-    path: str, before: str, torn: str
-) -> None:
+def test_partial_line_after_a_crash_is_ignored_and_overwritten(path: str, before: str, torn: str) -> None:
     Path(path).write_text(before + torn)
     assert read(path) == before.splitlines()
     file = DurableFile.open(path)
@@ -149,10 +143,10 @@ def test_a_crash_anywhere_leaves_the_lines_before_it(tmp_path_factory: Any, line
     assert read(str(path)) == [*lines[:kept], "after"]
 
 
-# --- no room ---------------------------------------------------------------------------------------------------------
+# --- disk full -------------------------------------------------------------------------------------------------------
 @pytest.mark.parametrize("call", ["write", "fdatasync"])
-def test_what_is_not_on_disk_is_not_in_the_file(path: str, monkeypatch: pytest.MonkeyPatch, call: str) -> None:
-    """A line that only the cache took must not be read at the next start: its writer did not act on it."""
+def test_failed_append_is_rolled_back(path: str, monkeypatch: pytest.MonkeyPatch, call: str) -> None:
+    """A line that reached only the page cache must not be read at the next start: its writer did not act on it."""
     file = DurableFile.open(path)
     file.append("one\n")
     with monkeypatch.context() as patch:
@@ -165,9 +159,7 @@ def test_what_is_not_on_disk_is_not_in_the_file(path: str, monkeypatch: pytest.M
     assert read(path) == ["one", "three"]
 
 
-def test_half_a_line_that_could_not_be_taken_back_is_taken_back_before_the_next(
-    path: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_failed_rollback_is_retried_before_the_next_append(path: str, monkeypatch: pytest.MonkeyPatch) -> None:
     file = DurableFile.open(path)
     file.append("one\n")
     real = os.write
@@ -190,7 +182,7 @@ def test_half_a_line_that_could_not_be_taken_back_is_taken_back_before_the_next(
     assert Path(path).read_text() == "one\nthree\n"
 
 
-def test_a_line_that_is_taken_in_pieces_is_whole(path: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_short_writes_produce_a_complete_line(path: str, monkeypatch: pytest.MonkeyPatch) -> None:
     real = os.write
     monkeypatch.setattr(durable_file.os, "write", lambda handle, data: real(handle, data[:3]))
     file = DurableFile.open(path)
@@ -199,9 +191,9 @@ def test_a_line_that_is_taken_in_pieces_is_whole(path: str, monkeypatch: pytest.
     assert read(path) == ["a long line"]
 
 
-# --- whose file it is ------------------------------------------------------------------------------------------------
+# --- ownership and permissions ---------------------------------------------------------------------------------------
 def test_a_link_is_not_followed(path: str, tmp_path: Path) -> None:
-    """Who may write in the directory could have it point anywhere, and the writer may be root."""
+    """A user with write access to the directory could point the link anywhere, and the writer may be root."""
     target = tmp_path / "precious"
     target.write_text("precious")
     os.symlink(target, path)
@@ -211,7 +203,7 @@ def test_a_link_is_not_followed(path: str, tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("mode", [0o600, 0o660])
-def test_the_mode_is_what_was_asked_for_whatever_the_umask(path: str, mode: int) -> None:
+def test_mode_ignores_the_umask(path: str, mode: int) -> None:
     before = os.umask(0o077)
     try:
         DurableFile.open(path, mode=mode).close()
@@ -220,7 +212,7 @@ def test_the_mode_is_what_was_asked_for_whatever_the_umask(path: str, mode: int)
     assert stat.S_IMODE(os.stat(path).st_mode) == mode
 
 
-def test_a_file_is_opened_in_the_directory_that_was_opened(tmp_path: Path) -> None:
+def test_file_is_opened_relative_to_the_directory_descriptor(tmp_path: Path) -> None:
     (tmp_path / "here").mkdir()
     directory = os.open(tmp_path / "here", os.O_RDONLY | os.O_DIRECTORY)
     os.rename(tmp_path / "here", tmp_path / "there")
@@ -229,13 +221,13 @@ def test_a_file_is_opened_in_the_directory_that_was_opened(tmp_path: Path) -> No
     assert (tmp_path / "there" / "lines").exists()
 
 
-def test_a_file_that_must_be_there_is_not_made(path: str) -> None:
+def test_missing_file_is_not_created_without_create(path: str) -> None:
     with pytest.raises(FileNotFoundError):
         DurableFile.open(path, create=False)
     assert not os.path.exists(path)
 
 
-def test_no_child_inherits_it(path: str) -> None:
+def test_descriptor_is_not_inherited(path: str) -> None:
     file = DurableFile.open(path)
     assert not os.get_inheritable(file.fileno())
     file.close()

@@ -39,7 +39,7 @@ def members(gtids: GtidSet) -> Model:
 
 
 @given(raw_sets, raw_sets)
-def test_algebra_is_that_of_sets_of_transactions(one: dict, other: dict) -> None:
+def test_set_operations_match_the_model(one: dict, other: dict) -> None:
     left, right = GtidSet(one), GtidSet(other)
     a, b = model(one), model(other)
     assert members(left | right) == a | b
@@ -66,7 +66,7 @@ def test_equal_sets_have_one_text_and_one_hash(one: dict, other: dict) -> None:
 
 
 @given(raw_sets)
-def test_text_and_set_turn_into_each_other(raw: dict) -> None:
+def test_text_form_round_trips(raw: dict) -> None:
     gtids = GtidSet(raw)
     assert GtidSet.parse(str(gtids)) == gtids
     assert eval(repr(gtids), {"GtidSet": GtidSet}) == gtids  # noqa: S307 - repr promises to be this
@@ -150,16 +150,16 @@ def test_text_is_read_and_printed_as_the_server_does(text: str, printed: str) ->
         f"{A}:\u0661",
     ],
 )
-def test_what_is_no_gtid_set_is_an_error_with_a_code(text: str) -> None:
+def test_invalid_gtid_set_is_an_error_with_a_code(text: str) -> None:
     with pytest.raises(HaError) as caught:
         GtidSet.parse(text)
     assert caught.value.code == "gtid_set_invalid"
     assert caught.value.next_step
-    assert len(str(caught.value.evidence)) < 600, "a result is no place for a megabyte of text"
+    assert len(str(caught.value.evidence)) < 600, "the evidence must be truncated"
 
 
 @given(st.text(alphabet="0123456789abcdef:-, \nxT_", max_size=60))
-def test_any_text_is_read_or_refused_by_name(text: str) -> None:
+def test_any_text_is_parsed_or_rejected_with_a_code(text: str) -> None:
     for candidate in (text, f"{A}:{text}"):
         try:
             gtids = GtidSet.parse(candidate)
@@ -181,12 +181,12 @@ def test_the_empty_set_is_false_and_contained_in_every_set() -> None:
     assert GtidSet.parse(f"{A}:1") > EMPTY
 
 
-def test_an_origin_without_intervals_is_no_origin() -> None:
+def test_origin_without_intervals_is_dropped() -> None:
     assert GtidSet({(A, ""): []}) == EMPTY
 
 
 def _seconds(count: int) -> float:
-    """The fastest of three: every operation on two interleaved sets of ``count`` intervals."""
+    """Time all operations on two interleaved sets of ``count`` intervals, and return the best of three runs."""
     left = GtidSet({(A, ""): [(n, n) for n in range(1, 4 * count, 4)]})
     right = GtidSet({(A, ""): [(n, n + 1) for n in range(2, 4 * count, 4)]})
     text = str(left)
@@ -202,6 +202,6 @@ def _seconds(count: int) -> float:
     return min(once() for _attempt in range(3))
 
 
-def test_sets_of_many_intervals_cost_in_proportion() -> None:
-    """Ten times the intervals may cost ten times the time, with room for a busy machine; squared it would be 100."""
+def test_operations_are_linear_in_the_number_of_intervals() -> None:
+    """Ten times the intervals may take ten times as long, plus a margin for load. Quadratic would be 100 times."""
     assert _seconds(20_000) < 40 * max(_seconds(2_000), 0.002)

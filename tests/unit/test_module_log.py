@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What a module says in the log of the host that it runs on: how it was called, and nothing of anybody's rows."""
+"""Tests that a module logs its invocation on its host, but never row data."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ NEEDED: dict[str, dict[str, Any]] = {
     "mysql_restored_rows": {"state": "described", "table": "bank.account", "copy": "/srv/copy"},
     "mysql_restored_table": {"table": "bank.account"},
 }
-"""Modules that go on from part to part, and the arguments that they cannot do without."""
+"""The modules that carry state between calls, and their required arguments."""
 
 
 def module(name: str) -> Any:
@@ -44,7 +44,7 @@ def module(name: str) -> Any:
 
 @pytest.fixture(params=["syslog", "journal"])
 def logged(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    """All that reaches the host's log, as the text of each call."""
+    """Capture the text of every call that writes to the host's log."""
     found: list[str] = []
 
     def keep(*given: Any, **fields: Any) -> None:
@@ -57,7 +57,7 @@ def logged(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> l
 
 
 @pytest.mark.parametrize("name", sorted(NEEDED))
-def test_what_is_handed_over_is_not_logged_and_is_in_the_result(
+def test_carried_state_is_returned_but_not_logged(
     name: str, logged: list[str], monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     real = glue.run
@@ -78,7 +78,7 @@ def test_what_is_handed_over_is_not_logged_and_is_in_the_result(
     assert CANARY not in everything and "under_way" not in everything.lower()
 
 
-def test_every_module_that_is_handed_something_is_looked_at_here() -> None:
+def test_every_module_with_carried_state_is_covered() -> None:
     every = {path.stem for path in MODULES.glob("mysql_*.py")}
     assert {name for name in every if not glue.HANDED_OVER.isdisjoint(getattr(module(name), "SPEC", {}))} == set(NEEDED)
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What pages and terminals say of values that may be anything."""
+"""Tests of coercing and formatting untrusted values."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ from hypothesis import strategies as st
 
 
 @given(st.floats(min_value=-6.2e10, max_value=2e11))
-def test_utc_is_what_the_system_says(moment: float) -> None:
+def test_utc_matches_the_standard_library(moment: float) -> None:
     assert utc(moment) == time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(moment // 1)).zfill(23)
 
 
 @pytest.mark.parametrize(
     "value", [None, "", "soon", float("nan"), float("inf"), True, 1e300, 10**400, -(10**400), 3e11, [], {}]
 )
-def test_what_is_no_time_is_a_dash(value: Any) -> None:
+def test_invalid_time_is_a_dash(value: Any) -> None:
     assert utc(value) == "-"
 
 
@@ -28,11 +28,11 @@ def test_what_is_no_time_is_a_dash(value: Any) -> None:
     ("value", "number"),
     [(1, 1.0), (0.5, 0.5), (-0.0, 0.0), (True, None), ("1", None), (10**400, None), (float("nan"), None), (None, None)],
 )
-def test_only_a_finite_number_is_one(value: Any, number: Any) -> None:
+def test_real_accepts_only_finite_numbers(value: Any, number: Any) -> None:
     assert real(value) == number
 
 
 @pytest.mark.parametrize("value", [None, 1, "text", b"octets", {1, 2}])
-def test_what_is_of_another_kind_is_empty(value: Any) -> None:
+def test_wrong_type_becomes_an_empty_collection(value: Any) -> None:
     assert not mapping(value) and not sequence(value)
     assert mapping({"a": value}) == {"a": value} and sequence([value]) == [value]

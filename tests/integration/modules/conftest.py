@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The modules on one lossless cluster that they share, and a server that is not part of it."""
+"""Fixtures for the module tests: one shared lossless cluster, and a server outside it."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ _made: dict[str, int] = {}
 
 @pytest.fixture
 def stray(lossless: Any) -> scratch.Server:
-    """A server beside the cluster: empty, read-only, without GTIDs; made again only when others used the servers."""
+    """Return an empty, read-only server without GTIDs outside the cluster; recreated only after other tests used it."""
     server: scratch.Server = lossless.farm.servers[4]
     if _made.get("layout") != lossless.farm.layout:
         server.create(extra="gtid_mode=OFF")

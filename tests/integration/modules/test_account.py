@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""``mysql_account`` on the database host, through its socket: what SHOW GRANTS says, and who can log in."""
+"""Tests of ``mysql_account`` through the local socket: the resulting grants and logins."""
 
 from __future__ import annotations
 
@@ -64,25 +64,27 @@ def exists(server: scratch.Server, duty: str) -> bool:
     return bool(server.value(f"(SELECT COUNT(*) FROM mysql.user WHERE User = 't_{duty}')"))
 
 
-def apart(privileges: str) -> set[str]:
-    """Not at the commas between columns."""
+def split_privileges(privileges: str) -> set[str]:
+    """Split a privilege list, but not at the commas of a column list."""
     return {each.strip() for each in re.split(r",(?![^(]*\))", privileges.replace("`", ""))}
 
 
 def granted(server: scratch.Server, duty: str) -> dict[str, set[str]]:
-    """What SHOW GRANTS says, by object."""
+    """Return the privileges in SHOW GRANTS, by object."""
     held: dict[str, set[str]] = {}
     for row in server.sql(f"SHOW GRANTS FOR t_{duty}@'%'"):
         line = next(iter(row.values()))
         assert "GRANT OPTION" not in line
         privileges, _on, subject = line.removeprefix("GRANT ").rpartition(" TO ")[0].partition(" ON ")
-        held.setdefault(subject.replace("`", ""), set()).update(apart(privileges))
+        held.setdefault(subject.replace("`", ""), set()).update(split_privileges(privileges))
     held[ALL].discard("USAGE")
     return {subject: privileges for subject, privileges in held.items() if privileges}
 
 
-def wanted(server: scratch.Server, duty: str) -> dict[str, set[str]]:
-    return {subject: apart(server.farm.in_its_words(privileges)) for subject, privileges in GRANTS[duty].items()}
+def expected_grants(server: scratch.Server, duty: str) -> dict[str, set[str]]:
+    return {
+        subject: split_privileges(server.farm.in_its_words(privileges)) for subject, privileges in GRANTS[duty].items()
+    }
 
 
 def logs_in(server: scratch.Server, duty: str, password: str, *, tls: bool = True) -> bool:
@@ -97,7 +99,7 @@ def logs_in(server: scratch.Server, duty: str, password: str, *, tls: bool = Tru
 
 @pytest.fixture
 def servers(lossless: Any) -> Any:
-    """Without accounts of a test before."""
+    """Return the servers, with the accounts of earlier tests removed."""
     for duty in GRANTS:
         lossless.servers[0].sql(f"DROP USER IF EXISTS t_{duty}@'%'")
     return lossless.servers
@@ -112,22 +114,22 @@ def test_each_duty_gets_exactly_its_grants_and_a_second_run_changes_nothing(serv
     results, printed = play(*calls, *calls, call(primary, "monitor"))
     made, again = results[: len(GRANTS)], results[len(GRANTS) : -1]
     assert "canary" not in printed
-    assert not results[-1]["failed"] and not results[-1]["changed"], "without a password the one it has is left alone"
+    assert not results[-1]["failed"] and not results[-1]["changed"], "omitting the password must leave it unchanged"
     for duty, plan, done, second in zip(GRANTS, planned, made, again, strict=True):
         assert plan["changed"] and done["changed"], (duty, done)
         assert (plan["via"], plan["changes"]) == (done["via"], done["changes"]) == ("primary", ["create the account"])
         assert plan["diff"] == done["diff"]
         assert done["diff"]["before"] == "" and f"duty: {duty}" in done["diff"]["after"]
         assert not second["failed"] and not second["changed"], second
-        assert granted(primary, duty) == wanted(primary, duty)
+        assert granted(primary, duty) == expected_grants(primary, duty)
         assert logs_in(primary, duty, PASSWORD)
         assert not logs_in(primary, duty, PASSWORD, tls=False), "TLS is required"
         assert not logs_in(primary, duty, "wrong")
     eventually(lambda: all(exists(replica, duty) for duty in GRANTS))
-    assert granted(replica, "drill") == wanted(replica, "drill")
+    assert granted(replica, "drill") == expected_grants(replica, "drill")
 
 
-def test_a_password_is_changed_grants_are_mended_and_a_removed_account_comes_back(servers: Any) -> None:
+def test_account_password_and_grants_are_fixed_and_dropped_account_is_recreated(servers: Any) -> None:
     primary = servers[0]
     play(call(primary, "monitor", password=PASSWORD))
     primary.sql("GRANT SELECT ON *.* TO t_monitor@'%'", "REVOKE PROCESS ON *.* FROM t_monitor@'%'")
@@ -140,9 +142,9 @@ def test_a_password_is_changed_grants_are_mended_and_a_removed_account_comes_bac
     assert {"change the TLS requirement", "revoke SELECT on *.*"} < set(done["changes"])
     assert any(change.startswith("grant PROCESS") for change in done["changes"])
     assert not again["changed"]
-    assert granted(primary, "monitor") == wanted(primary, "monitor")
+    assert granted(primary, "monitor") == expected_grants(primary, "monitor")
     locked = primary.sql("SELECT account_locked AS l, ssl_type AS t FROM mysql.user WHERE User = 't_monitor'")[0]
-    assert locked["l"] == "Y", "a lock is left alone"
+    assert locked["l"] == "Y", "the account lock must be left unchanged"
     assert locked["t"], "TLS is required again"
     assert "canary" not in printed
 
@@ -160,13 +162,11 @@ def test_a_password_is_changed_grants_are_mended_and_a_removed_account_comes_bac
         call(primary, "monitor", password=NEW),
     )
     assert (missing["failed"], missing["code"]) == (True, "password_missing") and missing["next_step"]
-    assert refused["failed"] and "state" in refused["msg"], "removing is left to a person"
+    assert refused["failed"] and "state" in refused["msg"], "the module must not remove accounts"
     assert back["changes"] == ["create the account"] and logs_in(primary, "monitor", NEW)
 
 
-def test_a_replica_is_left_to_its_source_and_a_new_server_gets_no_transaction(
-    servers: Any, stray: scratch.Server
-) -> None:
+def test_replica_is_unchanged_and_new_server_gets_no_errant_transaction(servers: Any, stray: scratch.Server) -> None:
     replica = servers[1]
     untouched = scratch.everything([*servers, stray])
     logged = stray.sql(stray.farm.dialect.binary_log_status)
@@ -178,22 +178,20 @@ def test_a_replica_is_left_to_its_source_and_a_new_server_gets_no_transaction(
     assert scratch.everything([*servers, stray]) == untouched
     (made, again), _printed = play(*[call(stray, "clone", password=PASSWORD)] * 2)
     assert made["changed"] and not again["changed"]
-    assert stray.sql(stray.farm.dialect.binary_log_status) == logged, "it was logged"
+    assert stray.sql(stray.farm.dialect.binary_log_status) == logged, "the change was written to the binlog"
     assert (stray.variable("super_read_only"), stray.variable("read_only")) == ("ON", "ON")
-    assert granted(stray, "clone") == wanted(stray, "clone") and logs_in(stray, "clone", PASSWORD)
+    assert granted(stray, "clone") == expected_grants(stray, "clone") and logs_in(stray, "clone", PASSWORD)
     assert not exists(replica, "clone")
 
 
 def expired(servers: Any, duty: str) -> list[tuple[Any, ...]]:
-    """On each server: the flag, and the days for which a password lasts."""
+    """Return the password_expired flag and the password lifetime in days on each server."""
     asked = f"SELECT password_expired AS flag, password_lifetime AS days FROM mysql.user WHERE User = 't_{duty}'"
     return [tuple(server.sql(asked)[0].values()) for server in servers]
 
 
 @pytest.mark.parametrize("by_hand", ["N", "Y"])
-def test_replicas_whose_accounts_have_expired_come_back_and_nothing_waits_for_them(
-    lossless: Any, servers: Any, by_hand: str
-) -> None:
+def test_expired_replication_accounts_are_restored_without_blocking(lossless: Any, servers: Any, by_hand: str) -> None:
     primary, *replicas = servers
     play(call(primary, "monitor", password=PASSWORD))
     eventually(lambda: all(exists(replica, "monitor") for replica in replicas))
@@ -218,7 +216,7 @@ def test_replicas_whose_accounts_have_expired_come_back_and_nothing_waits_for_th
         everywhere = [call(server, "monitor", password=PASSWORD) for server in servers]
         results, printed = play(*everywhere, *(replication(replica.number) for replica in replicas))
         assert all(done["changed"] for done in results), results
-        # The last one may find the first replica back, which acknowledges it.
+        # The first replica may have reconnected in time to acknowledge the last change.
         assert [done["via"] for done in results[:-1]] == ["local"] * 4
         assert [done["pending"] for done in results[:-1]] == [True, False, False, True]
         assert "canary" not in printed

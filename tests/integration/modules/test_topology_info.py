@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""``mysql_topology_info`` on a real cluster, whole and hurt: what it says is what the servers say when asked."""
+"""Tests of ``mysql_topology_info`` on a real cluster, healthy and degraded, against direct queries."""
 
 from __future__ import annotations
 
@@ -17,8 +17,8 @@ from waiting import eventually
 MODULE = "mysql_topology_info"
 
 
-def seen(cluster: Any) -> dict[str, Any]:
-    """What the module says. Check mode says the same, and neither reports nor makes a change."""
+def topology_info(cluster: Any) -> dict[str, Any]:
+    """Return the module's result. Check that check mode returns the same, and that neither changes anything."""
     before = settings(cluster)
     arguments = cluster.arguments(MODULE)
     (result, checked), _printed = play(Call(MODULE, arguments), Call(MODULE, arguments, check=True))
@@ -31,7 +31,7 @@ def seen(cluster: Any) -> dict[str, Any]:
 
 
 def settings(cluster: Any) -> list[Any]:
-    """What reading must not change. Heartbeats go on meanwhile, so GTID sets are compared by who made them."""
+    """Return the state that reading must not change. Heartbeats continue, so GTID sets are compared by origin."""
     return [
         [server.split(":")[0] for server in str(what[0]).split(",")] + list(what[1:])
         for what in scratch.everything([s for s in cluster.servers if s.name not in cluster.paused])
@@ -40,7 +40,7 @@ def settings(cluster: Any) -> list[Any]:
 
 @contextmanager
 def paused(cluster: Any, server: scratch.Server) -> Iterator[None]:
-    """Hung: it keeps its connections and says nothing."""
+    """Simulate a hung server: its connections stay open, but it does not respond."""
     cluster.paused = {server.name}
     scratch.docker("pause", server.container)
     try:
@@ -50,49 +50,49 @@ def paused(cluster: Any, server: scratch.Server) -> Iterator[None]:
         cluster.paused = set()
 
 
-def test_it_says_what_the_servers_say_whole_and_hurt(lossless: Any) -> None:
+def test_topology_info_matches_servers_when_healthy_and_degraded(lossless: Any) -> None:
     lossless.paused = set()
     s1, s2, s3 = lossless.servers
     number = int(s1.value("(SELECT MAX(term) FROM lossless_ha.term)"))
     heart = Heart(lossless, 1, number)
     try:
-        whole(lossless, seen(lossless), number)
+        assert_healthy(lossless, topology_info(lossless), number)
 
         s2.sql("STOP REPLICA")
-        hurt = seen(lossless)
-        assert hurt["verdict"] == "lossless_at_risk"
-        assert hurt["servers"]["s2"]["verdict"] == "replica_stopped"
-        assert any("s2" in reason for reason in hurt["reasons"])
-        assert hurt["servers"]["s2"]["lag_s"] > hurt["servers"]["s3"]["lag_s"]
+        degraded = topology_info(lossless)
+        assert degraded["verdict"] == "lossless_at_risk"
+        assert degraded["servers"]["s2"]["verdict"] == "replica_stopped"
+        assert any("s2" in reason for reason in degraded["reasons"])
+        assert degraded["servers"]["s2"]["lag_s"] > degraded["servers"]["s3"]["lag_s"]
         s2.sql("START REPLICA")
         eventually(lambda: s1.status("Rpl_semi_sync_source_clients") == "2")
 
         with paused(lossless, s3):
-            hurt = seen(lossless)
-        assert hurt["verdict"] == "lossless_at_risk"
-        silent = hurt["servers"]["s3"]
-        assert (silent["verdict"], silent["answered"], silent["kind"]) == ("silent", False, "timed_out")
-        assert s3.address in silent["error"] and "network" in silent["next_step"]
-        assert [hurt["servers"][name]["verdict"] for name in ("s1", "s2")] == ["primary", "replica"]
+            degraded = topology_info(lossless)
+        assert degraded["verdict"] == "lossless_at_risk"
+        unreachable = degraded["servers"]["s3"]
+        assert (unreachable["verdict"], unreachable["answered"], unreachable["kind"]) == ("silent", False, "timed_out")
+        assert s3.address in unreachable["error"] and "network" in unreachable["next_step"]
+        assert [degraded["servers"][name]["verdict"] for name in ("s1", "s2")] == ["primary", "replica"]
 
         s1.sql("SET GLOBAL sync_binlog = 0")
-        hurt = seen(lossless)
+        degraded = topology_info(lossless)
         s1.sql("SET GLOBAL sync_binlog = 1")
-        assert hurt["verdict"] == "lossless_uncertain"
-        assert [(d["name"], d["actual"]) for d in hurt["servers"]["s1"]["drift"]] == [("sync_binlog", "0")]
-        assert any("sync_binlog is 0, not 1" in reason for reason in hurt["reasons"])
+        assert degraded["verdict"] == "lossless_uncertain"
+        assert [(d["name"], d["actual"]) for d in degraded["servers"]["s1"]["drift"]] == [("sync_binlog", "0")]
+        assert any("sync_binlog is 0, not 1" in reason for reason in degraded["reasons"])
     finally:
         heart.stop()
 
     age = "(SELECT TIMESTAMPDIFF(MICROSECOND, MAX(written_at), NOW(6)) FROM lossless_ha.heartbeat)"
     eventually(lambda: int(s1.value(age)) > 3_100_000)
-    alone = seen(lossless)
+    alone = topology_info(lossless)
     assert alone["verdict"] == "lossless_uncertain"
     assert ["s1 writes no heartbeat" in reason for reason in alone["reasons"]] == [True]
     assert [alone["servers"][s.name]["lag_s"] for s in lossless.servers] == [None, None, None]
 
 
-def test_a_filter_is_named_as_long_as_it_is_there(lossless: Any) -> None:
+def test_replication_filter_is_reported_until_removed(lossless: Any) -> None:
     lossless.paused = set()
     s2 = lossless.servers[1]
 
@@ -101,7 +101,7 @@ def test_a_filter_is_named_as_long_as_it_is_there(lossless: Any) -> None:
         s2.sql("STOP REPLICA SQL_THREAD", change, "START REPLICA SQL_THREAD")
 
     def drift() -> list[tuple[str, str, bool]]:
-        return [(d["name"], d["actual"], d["safety"]) for d in seen(lossless)["servers"]["s2"]["drift"]]
+        return [(d["name"], d["actual"], d["safety"]) for d in topology_info(lossless)["servers"]["s2"]["drift"]]
 
     ignore("big, small")
     try:
@@ -115,7 +115,7 @@ def test_a_filter_is_named_as_long_as_it_is_there(lossless: Any) -> None:
     lossless.converge()
 
 
-def whole(cluster: Any, result: dict[str, Any], number: int) -> None:
+def assert_healthy(cluster: Any, result: dict[str, Any], number: int) -> None:
     s1, s2, s3 = cluster.servers
     assert (result["verdict"], result["reasons"], result["errant"]) == ("lossless", [], {})
     assert result["msg"] == "lossless"
@@ -129,17 +129,17 @@ def whole(cluster: Any, result: dict[str, Any], number: int) -> None:
         "city": False,
     }
     for server in cluster.servers:
-        said = result["servers"][server.name]
-        assert said["answered"] and said["server_uuid"] == server.uuid() and said["drift"] == []
-        assert said["version"] == server.value("@@version")
-        assert said["super_read_only"] == (server.variable("super_read_only") == "ON")
+        reported = result["servers"][server.name]
+        assert reported["answered"] and reported["server_uuid"] == server.uuid() and reported["drift"] == []
+        assert reported["version"] == server.value("@@version")
+        assert reported["super_read_only"] == (server.variable("super_read_only") == "ON")
         executed = server.value("@@GLOBAL.gtid_executed")
-        assert server.value(f"GTID_SUBSET('{said['gtid_executed']}', '{executed}')") == 1
-        assert said["gtid_executed"]
+        assert server.value(f"GTID_SUBSET('{reported['gtid_executed']}', '{executed}')") == 1
+        assert reported["gtid_executed"]
     assert result["servers"]["s1"]["writable"] and result["servers"]["s1"]["lag_s"] is None
     assert result["servers"]["s1"]["semi_sync"]["clients"] == 2
     for server in (s2, s3):
-        said = result["servers"][server.name]
-        assert (said["verdict"], said["writable"]) == ("replica", False)
-        assert said["receiver"]["source_host"] == server.replica()["Source_Host"] == s1.address
-        assert 0 <= said["lag_s"] < 3
+        reported = result["servers"][server.name]
+        assert (reported["verdict"], reported["writable"]) == ("replica", False)
+        assert reported["receiver"]["source_host"] == server.replica()["Source_Host"] == s1.address
+        assert 0 <= reported["lag_s"] < 3
