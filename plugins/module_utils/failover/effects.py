@@ -477,7 +477,7 @@ class LiveEffects:
         )
 
     def executed(self, name: str) -> GtidSet:
-        row = self._session(name).repoint_one("SELECT @@GLOBAL.gtid_executed AS gtids", within=self._deadline)
+        row = self._session(name).one("SELECT @@GLOBAL.gtid_executed AS gtids", within=self._deadline)
         return GtidSet.parse(str(row["gtids"]))
 
     def write_term(self, name: str, row: TermRow, wait: float) -> None:

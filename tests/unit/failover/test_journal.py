@@ -298,10 +298,10 @@ def test_disk_full_in_the_middle_of_a_record_stops_the_run(journal: Journal, mon
     """write() stores as much as fits and returns that count. A partial write is not a record."""
     journal.write("begin")
     real = os.write
-    effects_module = iter([10])
+    free_bytes = iter([10])
 
     def short_write(handle: int, data: bytes) -> int:
-        left = next(effects_module, 0)
+        left = next(free_bytes, 0)
         return real(handle, data[:left]) if left else full()
 
     with monkeypatch.context() as patch:

@@ -116,12 +116,12 @@ def test_failed_repoint_in_rollback_does_not_keep_the_primary_read_only(tmp_path
 
         def repoint_replicas(self, states, target, *, acknowledge):  # type: ignore[no-untyped-def]
             if target.name == "db1":
-                return {s.name: HaError("deadline_exceeded", f"{s.name}: not done in time") for s in states}
+                return {s.name: HaError("deadline_exceeded", f"{s.name}: the operation timed out") for s in states}
             return super().repoint_replicas(states, target, acknowledge=acknowledge)
 
     cluster = Cluster()
     error = interrupted_switchover(cluster, tmp_path, RepointBackFails)
-    assert error.code == "writes_not_blocked" and error.evidence["not_undone"] == ["db3: not done in time"]
+    assert error.code == "writes_not_blocked" and error.evidence["not_undone"] == ["db3: the operation timed out"]
     assert cluster.servers["db1"].writable and cluster.servers["db3"].source == "db2"
     report = run(cluster, Request(PLANNED, primary="db2"), tmp_path)
     assert report.resumed
