@@ -1,6 +1,6 @@
 # GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""How far a restore is, on the screen while it goes on; it is done by a process of its own."""
+"""Action plugin that shows the progress of a restore, which runs in a background process."""
 
 from __future__ import annotations
 
@@ -8,6 +8,6 @@ from ansible_collections.lossless.mysql_ha.plugins.plugin_utils.followed import 
 
 
 class ActionModule(Followed):
-    """Calls the module until the copy is there."""
+    """Calls the module repeatedly until the restored copy is ready."""
 
     WORD = "restore"

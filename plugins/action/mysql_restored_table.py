@@ -1,6 +1,6 @@
 # GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""How far a restored table is, on the screen while it goes on."""
+"""Action plugin that shows progress while a restored table is compared or merged."""
 
 from __future__ import annotations
 
@@ -8,6 +8,6 @@ from ansible_collections.lossless.mysql_ha.plugins.plugin_utils.followed import 
 
 
 class ActionModule(Followed):
-    """Calls the module until it has ended."""
+    """Calls the module repeatedly until it has finished."""
 
     WORD = "recover"

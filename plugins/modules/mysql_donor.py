@@ -8,111 +8,111 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: mysql_donor
-short_description: Restore the newest backup as a server that new members are cloned from
+short_description: Restore the newest backup as a clone donor for new members
 version_added: 0.2.0
 description:
   - >-
-    Restores the newest full backup by clone, with everything that the stream has after it, and lets other servers copy
-    it over the network (M(lossless.mysql_ha.mysql_clone), option O(lossless.mysql_ha.mysql_clone#module:restored)). So
-    no member of the cluster is slow while a new one gets its data.
+    Restores the newest full backup taken by clone, replays all archived binlogs after it, and lets other servers clone
+    it over the network (M(lossless.mysql_ha.mysql_clone), option O(lossless.mysql_ha.mysql_clone#module:restored)).
+    Provisioning a new member then puts no load on the existing members.
   - >-
-    The server is no member. It follows nobody, takes no writes, speaks TLS alone, and has the accounts of the cluster.
-    Remove it once it was copied.
-  - Shows how far it is while it restores. The repository is only read.
+    The donor is not a cluster member. It has no replication source, is read-only, requires TLS and has the cluster's
+    accounts. Remove it after it has been cloned.
+  - Shows progress during the restore. The backup repository is only read.
 options:
   state:
     description:
-      - With V(present) the server is there, and runs. One that does already is left as it is.
-      - With V(absent) nothing is left of it.
+      - V(present) creates and starts the donor. A donor that is already running is left unchanged.
+      - V(absent) stops and removes it.
     type: str
     choices: [present, absent]
     default: present
   into:
     description:
       - >-
-        A directory for it that is empty or not there yet. It needs room for the data, and for what the stream has after
-        the full backup.
+        Directory for the donor; it must be empty or not exist. It needs disk space for the data and for the archived
+        binlogs after the full backup.
     type: path
     required: true
   directory:
     description:
-      - The repository; needed for O(state=present).
+      - The backup repository. Required for O(state=present).
     type: path
   cluster:
     description:
-      - Whose repository it has to be; by default it may be anybody's.
+      - The cluster that the repository must belong to. By default any cluster is accepted.
     type: str
   backup:
     description:
-      - The full backup; by default the newest one that was taken by clone.
+      - Name of the full backup. The default is the newest one taken by clone.
     type: str
   port:
     description:
-      - Where it is reached.
+      - The port that the donor listens on.
     type: int
     default: 3306
   certificate:
     description:
-      - This host's certificate, with the address by which the others reach it; needed for O(state=present).
+      - This host's TLS certificate, valid for the address that recipients connect to. Required for O(state=present).
     type: path
   certificate_key:
     description:
-      - Its key; needed for O(state=present).
+      - The certificate's private key. Required for O(state=present).
     type: path
   ca:
     description:
-      - The certificate of the authority that has signed it; needed for O(state=present).
+      - The CA certificate. Required for O(state=present).
     type: path
   key_file:
     description:
-      - The file with the key, where the repository is encrypted.
+      - The encryption key file, if the repository is encrypted.
     type: path
   workers:
     description:
-      - How many threads read, and how many appliers execute.
+      - Number of reader threads and of applier threads.
     type: int
     default: 4
   program:
     description:
-      - The path of C(mysqld). By default it is found by its name.
+      - Path of C(mysqld). By default it is looked up by name.
     type: path
   progress_every:
     description:
-      - Seconds between two lines that say how far it is; V(0) for none.
+      - Seconds between progress lines; V(0) disables them.
     type: float
     default: 5.0
   statement_timeout:
     description:
-      - Seconds for one statement.
+      - Timeout in seconds for one statement.
     type: float
     default: 60.0
   start_timeout:
     description:
-      - Seconds for the server to start, and to shut down.
+      - Timeout in seconds for starting and for stopping the server.
     type: float
     default: 600.0
   still_timeout:
     description:
-      - Seconds in which not one transaction is executed, after which it is given up.
+      - Fail if no transaction is applied for this many seconds.
     type: float
     default: 3600.0
   pause_after:
     description:
-      - Seconds after which the module returns while the restore goes on; V(0) for not before its end.
-      - It is between the action plugin and the module, and is set by the plugin.
+      - Seconds after which the module returns while the restore continues; V(0) waits until it ends.
+      - Internal; set by the action plugin.
     type: float
     default: 0.0
   under_way:
     description:
-      - What the module returned when it paused, to go on from there. Likewise set by the plugin.
+      - The state that the module returned when it paused, used to resume. Internal; set by the action plugin.
     type: dict
 extends_documentation_fragment:
   - lossless.mysql_ha.attributes
 notes:
-  - Run it on the backup host, as the user whom the repository belongs to.
+  - Run it on the backup host, as the owner of the repository.
   - >-
-    In check mode it names everything that speaks against it. Whether C(mysqld) may write there (AppArmor, SELinux) is
-    found out by making an empty server, which is removed at once.
+    Check mode reports every reason for a refusal. It tests whether AppArmor or SELinux lets C(mysqld) write to the
+    location by initializing an empty server, which it removes immediately.
 seealso:
   - module: lossless.mysql_ha.mysql_clone
   - module: lossless.mysql_ha.mysql_restore
@@ -121,7 +121,7 @@ author:
 """
 
 EXAMPLES = r"""
-- name: A server made of the newest backup
+- name: Create a clone donor from the newest backup
   lossless.mysql_ha.mysql_donor:
     directory: /var/lib/lossless-mysql-ha-backup
     into: /var/lib/lossless-mysql-ha-restored/donor
@@ -132,7 +132,7 @@ EXAMPLES = r"""
   become: true
   become_user: lossless-mysql-backup
 
-- name: It was copied
+- name: Remove the donor after cloning
   lossless.mysql_ha.mysql_donor:
     into: /var/lib/lossless-mysql-ha-restored/donor
     state: absent
@@ -144,7 +144,7 @@ EXAMPLES = r"""
 RETURN = r"""
 donor:
   description:
-    - What the server is, or in check mode will be. M(lossless.mysql_ha.mysql_clone) takes it as C(foretold).
+    - The donor's state, predicted in check mode. Pass it to M(lossless.mysql_ha.mysql_clone) as C(foretold).
   returned: with O(state=present)
   type: dict
   sample:
@@ -153,12 +153,12 @@ donor:
     bytes: 5153960755
     settings: {lower_case_table_names: "0"}
 backup:
-  description: The full backup that it is made of.
+  description: The full backup that was restored.
   returned: with O(state=present)
   type: str
   sample: 20261223T011500Z-clone
 moment:
-  description: When the last transaction that it holds was committed.
+  description: Commit time of the donor's last transaction.
   returned: with O(state=present), and not in check mode
   type: str
   sample: 2026-12-23 11:59:58 UTC
@@ -167,13 +167,13 @@ plan:
   returned: in check mode
   type: list
   elements: str
-  sample: ["restore 20261223T011500Z-clone (4.8 GiB), then 3 files of the stream"]
+  sample: ["restore 20261223T011500Z-clone (4.8 GiB), then 3 archived binlog files"]
 finished:
-  description: Always true with the action plugin, which does not return before.
+  description: Always true when called through the action plugin, which waits for completion.
   returned: success
   type: bool
 progress:
-  description: The last line that was shown, as C(line).
+  description: The last progress line, as C(line).
   returned: success
   type: dict
   sample: {line: ""}
@@ -183,11 +183,11 @@ code:
   type: str
   sample: no_backup
 evidence:
-  description: On failure, what it rests on; on a refusal C(reasons) holds all reasons.
+  description: On failure, the supporting data. On a refusal, C(reasons) lists all reasons.
   returned: failure
   type: dict
 next_step:
-  description: On failure, what to do now.
+  description: On failure, the recommended action.
   returned: failure
   type: str
 """
@@ -219,7 +219,7 @@ SPEC = {
 
 
 def work(params, check_mode, _warn):
-    """A restored backup that others can copy; see ``restore/lend.py``."""
+    """Create or remove the clone donor; see ``restore/donor.py``."""
     if params["state"] == "absent":
         gone = run.removed(params["into"], check_only=check_mode, within=params["start_timeout"])
         return glue.Outcome(gone, {"finished": True, "progress": {"line": ""}})
@@ -236,7 +236,7 @@ def work(params, check_mode, _warn):
             key=stored.read_key(params["key_file"]) if params["key_file"] else None,
             workers=params["workers"],
             program=params["program"] or "",
-            patience=run.Patience(params["statement_timeout"], params["start_timeout"], params["still_timeout"]),
+            timeouts=run.Patience(params["statement_timeout"], params["start_timeout"], params["still_timeout"]),
         ),
         check_only=check_mode,
         pause_after=params["pause_after"],

@@ -8,134 +8,134 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: mysql_restore
-short_description: Bring any second of a cluster's past back, into a server of its own
+short_description: Point-in-time recovery (PITR) of a cluster into a separate server
 version_added: 0.2.0
 description:
   - >-
-    Takes the full backup from which it goes fastest, and executes what the stream has after it, up to a moment or a
-    transaction. What is there afterwards is proven to be exactly that, transaction by transaction.
+    Restores the full backup that reaches the target fastest, then replays the archived binlogs up to a point in time
+    or a GTID. It verifies that the result has exactly the expected GTID set.
   - >-
-    The copy is a server on the backup host that nobody reaches but by its socket, and that reaches nobody. It follows
-    no source, runs no event, and its prompt says what it is. No server of the cluster is asked anything.
-  - Shows how far it is while it runs. The repository is only read.
+    The restored copy is an isolated server on the backup host. It accepts only socket connections, opens none, has no
+    replication source and runs no scheduled events. Its client prompt identifies it. No cluster member is contacted.
+  - Shows progress while it runs. The backup repository is only read.
 options:
   state:
     description:
-      - With V(present) the copy is there, and runs.
-      - With V(absent) nothing is left of it.
+      - V(present) restores and starts the copy.
+      - V(absent) stops and removes it.
     type: str
     choices: [present, absent]
     default: present
   into:
     description:
       - >-
-        A directory for the copy, that is empty or not there yet. It needs room for the data, and for what the stream
-        has after the full backup.
+        Directory for the copy; it must be empty or not exist. It needs disk space for the data and for the archived
+        binlogs after the full backup.
     type: path
     required: true
   directory:
     description:
-      - The repository; needed for O(state=present).
+      - The backup repository. Required for O(state=present).
     type: path
   cluster:
     description:
-      - Whose repository it has to be; by default it may be anybody's.
+      - The cluster that the repository must belong to. By default any cluster is accepted.
     type: str
   until:
     description:
       - >-
-        A moment: everything that was committed up to then is there, such as V(2026-12-23 14:00:00) (UTC) or
+        Restore everything committed up to this time, such as V(2026-12-23 14:00:00) (UTC) or
         V(2026-12-23 14:00:00.250+01:00).
-      - Without any of O(until), O(through) and O(before) everything is restored that there is.
+      - Without O(until), O(through) or O(before), everything available is restored.
     type: str
   through:
     description:
-      - The last transaction that is to be there, as C(uuid:number).
+      - The last transaction to include, as C(uuid:number).
     type: str
   before:
     description:
-      - The first transaction that is not to be there any more, such as the one that dropped a table.
-      - M(lossless.mysql_ha.mysql_binlog_stream) finds it, with the state V(searched).
+      - The first transaction to exclude, such as the one that dropped a table.
+      - Find it with M(lossless.mysql_ha.mysql_binlog_stream) and state V(searched).
     type: str
   without:
     description:
       - >-
-        Transactions that are left out, as GTID sets; what came after them is executed all the same. Whatever rests on
-        them fails then, and names itself.
-      - In check mode RV(plan) names the tables of these that later transactions touch as well.
+        GTID sets to skip. Later transactions are still applied; if one depends on a skipped transaction, it fails and
+        the error gives its GTID.
+      - In check mode, RV(plan) lists the tables of skipped transactions that later transactions also change.
     type: list
     elements: str
     default: []
   tables:
     description:
       - >-
-        Tables that are enough, as V(schema.table). Where the full backup has files for each table (C(mydumper)) and
-        nothing else is needed for them, only these are restored, and the copy says so. Otherwise it is a copy of
-        everything.
+        The only tables needed, as V(schema.table). If the full backup has per-table files (C(mydumper)) and the tables
+        have no dependencies, only they are restored and the copy is marked as partial. Otherwise everything is
+        restored.
     type: list
     elements: str
     default: []
   backup:
     description:
-      - The full backup to begin with; by default it is chosen.
+      - Name of the full backup to start from. By default it is chosen automatically.
     type: str
   replay:
     description:
-      - With V(relay_logs) the copy's own appliers execute the stream, several at once.
+      - V(relay_logs) replays the archived binlogs with the copy's parallel applier threads.
       - >-
-        V(mysqlbinlog) is the plain way, C(mysqlbinlog | mysql): the same transactions, one after the other. It needs
-        both programs, restores all tables, and takes no statement whose rows are larger than about 750 MB.
+        V(mysqlbinlog) replays the same transactions serially with C(mysqlbinlog | mysql). It needs both programs,
+        always restores all tables, and cannot replay a statement whose rows exceed about 750 MB.
     type: str
     choices: [relay_logs, mysqlbinlog]
     default: relay_logs
   key_file:
     description:
-      - The file with the key, where the repository is encrypted.
+      - The encryption key file, if the repository is encrypted.
     type: path
   workers:
     description:
-      - How many threads read, and how many appliers execute.
+      - Number of reader threads and of applier threads.
     type: int
     default: 4
   program:
     description:
-      - The path of C(mysqld). By default it is found by its name.
+      - Path of C(mysqld). By default it is looked up by name.
     type: path
   progress_every:
     description:
-      - Seconds between two lines that say how far it is; V(0) for none.
+      - Seconds between progress lines; V(0) disables them.
     type: float
     default: 5.0
   statement_timeout:
     description:
-      - Seconds for one statement.
+      - Timeout in seconds for one statement.
     type: float
     default: 60.0
   start_timeout:
     description:
-      - Seconds for the copy's server to start, and to shut down.
+      - Timeout in seconds for starting and for stopping the copy's server.
     type: float
     default: 600.0
   still_timeout:
     description:
-      - Seconds in which not one transaction is executed, after which it is given up.
+      - Fail if no transaction is applied for this many seconds.
     type: float
     default: 3600.0
   pause_after:
     description:
-      - Seconds after which the module returns while the restore goes on; V(0) for not before its end.
-      - It is between the action plugin and the module, and is set by the plugin.
+      - Seconds after which the module returns while the restore continues; V(0) waits until it ends.
+      - Internal; set by the action plugin.
     type: float
     default: 0.0
   under_way:
     description:
-      - What the module returned when it paused, to go on from there. Likewise set by the plugin.
+      - The state that the module returned when it paused, used to resume. Internal; set by the action plugin.
     type: dict
 extends_documentation_fragment:
   - lossless.mysql_ha.attributes
 notes:
-  - Run it on the backup host, as the user whom the repository belongs to.
-  - In check mode it looks, names everything that speaks against it, and returns the plan.
+  - Run it on the backup host, as the owner of the repository.
+  - Check mode reports every reason for a refusal, or returns the plan.
 seealso:
   - module: lossless.mysql_ha.mysql_backup
   - module: lossless.mysql_ha.mysql_binlog_stream
@@ -144,7 +144,7 @@ author:
 """
 
 EXAMPLES = r"""
-- name: The cluster as it was before somebody dropped a table
+- name: Restore the cluster to just before a DROP TABLE
   lossless.mysql_ha.mysql_restore:
     directory: /var/lib/lossless-mysql-ha-backup
     into: /var/lib/lossless-mysql-ha-restored/before-the-drop
@@ -154,11 +154,11 @@ EXAMPLES = r"""
   become_user: lossless-mysql-backup
   register: past
 
-- name: How to look at it
+- name: Show how to connect to the copy
   ansible.builtin.debug:
     msg: "sudo -u lossless-mysql-backup mysql --defaults-file={{ past.restored.login }}"
 
-- name: Nobody needs it any more
+- name: Remove the copy
   lossless.mysql_ha.mysql_restore:
     into: /var/lib/lossless-mysql-ha-restored/before-the-drop
     state: absent
@@ -170,19 +170,19 @@ EXAMPLES = r"""
 RETURN = r"""
 restored:
   description:
-    - What the copy is; empty in check mode, and with O(state=absent).
+    - Metadata of the copy; empty in check mode and with O(state=absent).
     - >-
-      C(resting_on_it) names the tables of what was left out that later transactions touched as well, with the first of
-      these: somebody has to look whether they make sense without it.
-    - C(inexact) names the tables of a dump in which some value is not what the source had, such as a rounded FLOAT.
-    - C(ends_early) says why a copy without a target lacks what came later, such as a gap in the stream.
-    - C(tables) is empty, unless it is a copy of some tables alone.
+      C(resting_on_it) lists the tables of skipped transactions that later transactions also changed, with the first
+      such GTID. Check whether their data is still consistent.
+    - C(inexact) lists the tables of a dump in which some value differs from the source, such as a rounded FLOAT.
+    - C(ends_early) gives the reason why a restore without a target lacks later transactions, such as a binlog gap.
+    - C(tables) lists the tables of a partial copy, and is otherwise empty.
     - >-
-      C(accounts_failed) counts the statements about accounts that the copy did not take, such as those of a way to log
-      in that is not installed there; it is 0 except with a dump.
+      C(accounts_failed) counts the account statements that failed on the copy, for example because an authentication
+      plugin is not installed. It can be nonzero only with a dump.
     - >-
-      C(login) is an option file for C(mysql) and C(mysqldump). Use it as the user that the copy belongs to, or after
-      C(export MYSQL_TEST_LOGIN_FILE=/dev/null): your own C(~/.mylogin.cnf) would outdo it, and lead you elsewhere.
+      C(login) is an option file for C(mysql) and C(mysqldump). Use it as the owner of the copy, or after
+      C(export MYSQL_TEST_LOGIN_FILE=/dev/null): your own C(~/.mylogin.cnf) would override it and connect elsewhere.
   returned: success
   type: dict
   sample:
@@ -206,13 +206,13 @@ plan:
   returned: in check mode
   type: list
   elements: str
-  sample: ["restore 20261223T011500Z-clone (4.8 GiB), then 3 files of the stream"]
+  sample: ["restore 20261223T011500Z-clone (4.8 GiB), then 3 archived binlog files"]
 finished:
-  description: Always true with the action plugin, which does not return before.
+  description: Always true when called through the action plugin, which waits for completion.
   returned: success
   type: bool
 progress:
-  description: The last line that was shown, as C(line).
+  description: The last progress line, as C(line).
   returned: success
   type: dict
   sample: {line: ""}
@@ -222,11 +222,11 @@ code:
   type: str
   sample: restore_unreachable
 evidence:
-  description: On failure, what it rests on; on a refusal C(reasons) holds all reasons.
+  description: On failure, the supporting data. On a refusal, C(reasons) lists all reasons.
   returned: failure
   type: dict
 next_step:
-  description: On failure, what to do now.
+  description: On failure, the recommended action.
   returned: failure
   type: str
 """
@@ -262,7 +262,7 @@ SPEC = {
 
 
 def work(params, check_mode, warn):
-    """A copy of the past; see ``restore/run.py``."""
+    """Create or remove a restored copy; see ``restore/run.py``."""
     if params["state"] == "absent":
         gone = run.removed(params["into"], check_only=check_mode, within=params["start_timeout"])
         return glue.Outcome(gone, {"restored": {}, "finished": True, "progress": {"line": ""}})
@@ -281,7 +281,7 @@ def work(params, check_mode, warn):
             key=stored.read_key(params["key_file"]) if params["key_file"] else None,
             workers=params["workers"],
             program=params["program"] or "",
-            patience=run.Patience(params["statement_timeout"], params["start_timeout"], params["still_timeout"]),
+            timeouts=run.Patience(params["statement_timeout"], params["start_timeout"], params["still_timeout"]),
         ),
         check_only=check_mode,
         pause_after=params["pause_after"],

@@ -8,31 +8,31 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: mysql_restored_rows
-short_description: Take one table out of a restored copy
+short_description: Describe, send or export one table of a restored copy
 version_added: 0.2.0
 description:
   - >-
-    Reads a table of a copy that M(lossless.mysql_ha.mysql_restore) has made, on the host where that is, and says what
-    it is, sends its rows to the primary, or writes them into a file of SQL.
+    Reads a table from a copy created by M(lossless.mysql_ha.mysql_restore), on the host of that copy. Returns the
+    table's definition, sends its rows to the primary, or writes them to an SQL file.
   - >-
-    Rows are sent in small transactions, each compared after it has arrived, and no faster than the replicas apply them.
-    Whatever the size of the table, one piece of it is in memory.
-  - The playbook C(recover_table) is made of this module and M(lossless.mysql_ha.mysql_restored_table).
+    Rows are sent in small transactions, no faster than the replicas apply them, and each batch is verified on arrival.
+    Only one batch is in memory, whatever the size of the table.
+  - The C(recover_table) playbook uses this module and M(lossless.mysql_ha.mysql_restored_table).
 options:
   state:
     description:
-      - With V(described) it is only said what the table is like.
+      - V(described) only returns the table's definition.
       - >-
-        With V(sent) its rows are in the table that M(lossless.mysql_ha.mysql_restored_table) has made for them on the
+        V(sent) copies the rows to the staging table that M(lossless.mysql_ha.mysql_restored_table) created on the
         primary.
-      - With V(exported) they are in a file, which makes the table under another name than the live one has.
+      - V(exported) writes them to a file that creates the table under a name different from the live table's.
     type: str
     choices: [described, sent, exported]
     required: true
   table:
     description:
       - >-
-        The table, as V(schema.table); in backticks where a schema's name has a dot.
+        The table, as V(schema.table). Use backticks if the schema name contains a dot.
     type: str
     required: true
   copy:
@@ -42,24 +42,24 @@ options:
     required: true
   directory:
     description:
-      - Where the file goes; needed for O(state=exported).
+      - The directory for the export file. Required for O(state=exported).
     type: path
   primary:
     description:
-      - The member that is primary; needed for O(state=sent).
+      - Name of the primary. Required for O(state=sent).
     type: str
   servers:
     description:
-      - Every server of the cluster; needed for O(state=sent). Those that are not the primary are waited for.
+      - All cluster members. Required for O(state=sent). The transfer waits for the replicas among them.
     type: list
     elements: dict
     suboptions:
       name:
-        description: Its name.
+        description: The member's name.
         type: str
         required: true
       host:
-        description: The address at which clients reach it.
+        description: The address that clients connect to.
         type: str
         required: true
       replication_port:
@@ -68,54 +68,54 @@ options:
         default: 3306
   login_user:
     description:
-      - The account that may write that table alone; M(lossless.mysql_ha.mysql_restored_table) makes and names it.
+      - The temporary account for the staging table, as returned by M(lossless.mysql_ha.mysql_restored_table).
     type: str
   login_password:
     description:
-      - Its password.
+      - The password of that account.
     type: str
   ca_cert:
     description:
-      - The file with the certificate of the authority that signed the servers' certificates.
+      - Path of the CA certificate that signed the servers' certificates.
     type: path
   program:
     description:
-      - The path of C(mysqld), should the copy not run. By default it is found by its name.
+      - Path of C(mysqld), used if the copy is not running. By default it is looked up by name.
     type: path
   replica_patience:
     description:
-      - Seconds after which a replica that does not catch up is waited for no more.
+      - Timeout in seconds for a replica to catch up. After a timeout, that replica is no longer waited for.
     type: float
     default: 60.0
   statement_timeout:
     description:
-      - Seconds for one statement.
+      - Timeout in seconds for one statement.
     type: float
     default: 60.0
   start_timeout:
     description:
-      - Seconds for the copy's server to start.
+      - Timeout in seconds for starting the copy's server.
     type: float
     default: 600.0
   progress_every:
     description:
-      - Seconds between two lines that say how far it is; V(0) for none.
+      - Seconds between progress lines; V(0) disables them.
     type: float
     default: 5.0
   pause_after:
     description:
-      - Seconds after which the module returns before its end; V(0) for not before it.
-      - It is between the action plugin and the module, and is set by the plugin.
+      - Seconds after which the module pauses and returns; V(0) runs to the end.
+      - Internal; set by the action plugin.
     type: float
     default: 0.0
   under_way:
     description:
-      - What the module returned when it paused, to go on from there. Likewise set by the plugin.
+      - The state that the module returned when it paused, used to resume. Internal; set by the action plugin.
     type: dict
 extends_documentation_fragment:
   - lossless.mysql_ha.attributes
 notes:
-  - Run it as the user whom the copy belongs to.
+  - Run it as the owner of the restored copy.
 seealso:
   - module: lossless.mysql_ha.mysql_restore
   - module: lossless.mysql_ha.mysql_restored_table
@@ -124,7 +124,7 @@ author:
 """
 
 EXAMPLES = r"""
-- name: A table of the past as a file
+- name: Export a restored table to an SQL file
   lossless.mysql_ha.mysql_restored_rows:
     state: exported
     table: shop.orders
@@ -138,31 +138,31 @@ EXAMPLES = r"""
 RETURN = r"""
 definition:
   description:
-    - What M(lossless.mysql_ha.mysql_restored_table) needs to know of the table; empty where there is no copy.
+    - The table definition for M(lossless.mysql_ha.mysql_restored_table); empty if there is no copy.
   returned: with O(state=described)
   type: dict
 rows:
-  description: How many rows were sent or written.
+  description: Number of rows sent or written.
   returned: with O(state=sent), and when a file was written
   type: int
   sample: 48211
 not_waited_for:
-  description: Replicas that did not catch up in time, and were not waited for any more.
+  description: Replicas that did not catch up in time and were no longer waited for.
   returned: with O(state=sent)
   type: list
   elements: str
   sample: []
 path:
-  description: The file.
+  description: Path of the export file.
   returned: with O(state=exported)
   type: str
   sample: /var/lib/lossless-mysql-ha-restored/exports/shop.orders__restored_20261223_115958_3fa9c17b.sql
 finished:
-  description: Always true with the action plugin, which does not return before.
+  description: Always true when called through the action plugin, which waits for completion.
   returned: success
   type: bool
 progress:
-  description: The last line that was shown, as C(line).
+  description: The last progress line, as C(line).
   returned: success
   type: dict
   sample: {line: ""}
@@ -172,11 +172,11 @@ code:
   type: str
   sample: recover_table_unknown
 evidence:
-  description: On failure, what it rests on.
+  description: On failure, the supporting data.
   returned: failure
   type: dict
 next_step:
-  description: On failure, what to do now.
+  description: On failure, the recommended action.
   returned: failure
   type: str
 """
@@ -215,7 +215,7 @@ SPEC = {
 
 
 def work(params, check_mode, _warn):
-    """One table of the copy; see ``restore/table/run.py``."""
+    """Describe, send or export one table of the copy; see ``restore/table/run.py``."""
     request = run.CopyRequest(
         params["copy"],
         search.table_of(params["table"]),
@@ -236,7 +236,7 @@ def work(params, check_mode, _warn):
             params["servers"],
             login,
             pausing,
-            patience=params["replica_patience"],
+            catch_up_timeout=params["replica_patience"],
             check_only=check_mode,
         )
     return glue.Outcome(report.changed, report.values)

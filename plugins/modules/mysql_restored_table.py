@@ -8,70 +8,70 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: mysql_restored_table
-short_description: One table of the past beside the live one, compared, and swapped or merged on request
+short_description: Stage a restored table on the primary, then compare, swap or merge it
 version_added: 0.2.0
 description:
   - >-
-    Puts a table of a restored copy beside the live one on the primary, as C(orders__restored_TIME), and says which rows
-    differ. The live table is changed by V(swapped) and V(merged) alone.
+    Stages a table from a restored copy next to the live table on the primary, as C(orders__restored_TIME), and reports
+    which rows differ. Only V(swapped) and V(merged) change the live table.
   - >-
-    What a swap or a merge would lose or make wrong is refused, with what to do about it: foreign keys, triggers,
-    columns that have changed since.
+    Refuses a swap or a merge that would lose or corrupt data because of foreign keys, triggers or changed columns, and
+    reports how to proceed.
   - >-
-    Runs on the primary's own host and logs in through the Unix socket. It refuses to work on a server that the term in
-    force does not name as primary.
-  - The playbook C(recover_table) is made of this module and M(lossless.mysql_ha.mysql_restored_rows).
+    Runs on the primary's host and connects through the Unix socket. It refuses to run on a server that the current
+    membership record does not name as primary.
+  - The C(recover_table) playbook uses this module and M(lossless.mysql_ha.mysql_restored_rows).
 options:
   table:
     description:
       - >-
-        The live table, as V(schema.table); in backticks where a schema's name has a dot. It may have been dropped.
+        The live table, as V(schema.table). Use backticks if the schema name contains a dot. It may have been dropped.
     type: str
     required: true
   state:
     description:
       - >-
-        With V(expected) there is an empty table for the rows, and an account that may write it and nothing else, for a
-        day at most.
+        V(expected) creates the empty staging table and an account that can write only to it and expires after one
+        day.
       - >-
-        With V(present) all rows have arrived, the account is gone, and both tables were compared.
+        V(present) verifies that all rows have arrived, drops the account and compares the two tables.
       - >-
-        With V(swapped) the restored table is the live one. The one of before is kept as C(orders__before_TIME).
+        V(swapped) makes the restored table the live table. The previous table is kept as C(orders__before_TIME).
       - >-
-        With V(merged) the live table has each row that only the restored one had. No row that was there is changed.
-      - With V(absent) the restored table is gone. One that a swap has put aside stays.
+        V(merged) inserts the rows that only the restored table has into the live table. No existing row is changed.
+      - V(absent) drops the restored table. A previous table kept by a swap is not dropped.
       - >-
-        With V(given_up) nothing is left of rows that were still on their way, nor of the account. For whatever went
-        wrong.
+        V(given_up) aborts a transfer by dropping the incomplete staging table and the account. Use it to clean up
+        after a failure.
     type: str
     choices: [expected, present, swapped, merged, absent, given_up]
     default: present
   definition:
     description:
       - >-
-        What M(lossless.mysql_ha.mysql_restored_rows) returns with the state V(described). Needed for
-        O(state=expected). Without it that restored table is meant of which there is only one.
+        The definition that M(lossless.mysql_ha.mysql_restored_rows) returns with state V(described). Required for
+        O(state=expected). Without it, the primary must have exactly one restored version of the table.
     type: dict
   rows:
     description:
-      - How many rows were sent; for O(state=present), as long as the table is not complete.
+      - Number of rows sent. Used with O(state=present) while the staging table is not yet marked complete.
     type: int
     default: 0
   fire_triggers:
     description:
       - >-
-        Whether the live table's triggers may do with merged rows what they do with new ones. Otherwise such a table is
-        not merged into.
+        Whether the live table's INSERT triggers may fire for merged rows. If false, a merge into a table with such
+        triggers is refused.
     type: bool
     default: false
   account_host:
     description:
-      - From where the account may connect.
+      - The host pattern from which the temporary account may connect.
     type: str
     default: "%"
   account_password:
     description:
-      - Its password, for O(state=expected).
+      - The password of the temporary account, for O(state=expected).
     type: str
   login_user:
     description:
@@ -85,29 +85,29 @@ options:
     default: /run/mysqld/mysqld.sock
   statement_timeout:
     description:
-      - Seconds for one statement.
+      - Timeout in seconds for one statement.
     type: float
     default: 60.0
   progress_every:
     description:
-      - Seconds between two lines that say how far it is; V(0) for none.
+      - Seconds between progress lines; V(0) disables them.
     type: float
     default: 5.0
   pause_after:
     description:
-      - Seconds after which the module returns before its end; V(0) for not before it.
-      - It is between the action plugin and the module, and is set by the plugin.
+      - Seconds after which the module pauses and returns; V(0) runs to the end.
+      - Internal; set by the action plugin.
     type: float
     default: 0.0
   under_way:
     description:
-      - What the module returned when it paused, to go on from there. Likewise set by the plugin.
+      - The state that the module returned when it paused, used to resume. Internal; set by the action plugin.
     type: dict
 extends_documentation_fragment:
   - lossless.mysql_ha.attributes
 notes:
-  - Run it as the host's root, who gets in through the socket.
-  - In check mode it says what would be refused, and changes nothing.
+  - Run it as the host's root user, which authenticates through the socket.
+  - Check mode reports what would be refused, and changes nothing.
 seealso:
   - module: lossless.mysql_ha.mysql_restored_rows
   - module: lossless.mysql_ha.mysql_restore
@@ -116,14 +116,14 @@ author:
 """
 
 EXAMPLES = r"""
-- name: What is different, once more
+- name: Compare the restored table with the live table again
   lossless.mysql_ha.mysql_restored_table:
     table: shop.orders
   delegate_to: db1
   become: true
   register: orders
 
-- name: Put back what the live table lacks
+- name: Insert the rows that the live table lacks
   lossless.mysql_ha.mysql_restored_table:
     table: shop.orders
     state: merged
@@ -133,7 +133,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 account:
-  description: The account that may write the table; empty when all rows are there already.
+  description: The account that can write to the staging table; empty if the transfer is already complete.
   returned: with O(state=expected)
   type: str
   sample: lossless_recover_3fa9c17b
@@ -144,26 +144,26 @@ restored:
   sample: orders__restored_20261223_115958_3fa9c17b
 rows:
   description:
-    - How many rows are in both tables, in one of them alone, and different; and the keys of a few of them.
+    - Row counts of both tables, of rows in only one of them and of rows that differ, with a few example keys.
   returned: with O(state=present) and O(state=merged)
   type: dict
   sample: {restored: 949, live: 901, only_restored: 48, only_live: 0, different: 1, examples: {different: [id 7]}}
 against:
-  description: What speaks against C(swap) and C(merge) now, as reasons with code, message, evidence and next step.
+  description: The current reasons to refuse C(swap) and C(merge), each with code, message, evidence and next step.
   returned: with O(state=present) and O(state=merged)
   type: dict
   sample: {swap: [], merge: []}
 summary:
-  description: The same in a few lines, with what may be done next.
+  description: A short summary for the operator, with the possible next steps.
   returned: with O(state=present), O(state=swapped) and O(state=merged)
   type: list
   elements: str
 finished:
-  description: Always true with the action plugin, which does not return before.
+  description: Always true when called through the action plugin, which waits for completion.
   returned: success
   type: bool
 progress:
-  description: The last line that was shown, as C(line).
+  description: The last progress line, as C(line).
   returned: success
   type: dict
   sample: {line: ""}
@@ -173,11 +173,11 @@ code:
   type: str
   sample: recover_table_referenced
 evidence:
-  description: On failure, what it rests on; on a refusal C(reasons) holds all reasons.
+  description: On failure, the supporting data. On a refusal, C(reasons) lists all reasons.
   returned: failure
   type: dict
 next_step:
-  description: On failure, what to do now.
+  description: On failure, the recommended action.
   returned: failure
   type: str
 """
@@ -209,7 +209,7 @@ SPEC = {
 
 
 def work(params, check_mode, _warn):
-    """One table beside the live one; see ``restore/table/run.py``."""
+    """Bring the staging table to the requested state; see ``restore/table/run.py``."""
     request = run.BesideRequest(
         Login(params["login_user"], unix_socket=params["login_unix_socket"]),
         search.table_of(params["table"]),
@@ -219,7 +219,7 @@ def work(params, check_mode, _warn):
         fire_triggers=params["fire_triggers"],
     )
     pausing = run.Pausing(params["pause_after"], params["under_way"])
-    does = {
+    handlers = {
         "expected": lambda: run.expected(request, params["account_host"], params["account_password"]),
         "present": lambda: run.present(request, params["rows"], pausing),
         "swapped": lambda: run.swapped(request),
@@ -227,7 +227,7 @@ def work(params, check_mode, _warn):
         "absent": lambda: run.absent(request),
         "given_up": lambda: run.given_up(request),
     }
-    report = does[params["state"]]()
+    report = handlers[params["state"]]()
     return glue.Outcome(report.changed, report.values)
 
 

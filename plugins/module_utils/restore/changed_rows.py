@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What single transactions of a binary log did to the rows of a table.
+"""Summarize the row changes that individual binlog transactions made to a table.
 
-One event is held at a time, however large a transaction is.
+Only one event is in memory at a time, whatever the size of the transaction.
 """
 
 from __future__ import annotations
@@ -18,41 +18,44 @@ from ..binlog.statement_names import Named
 from ..errors import HaError
 
 MOST_ROWS = 500_000
-"""That are counted, of one transaction."""
+"""Maximum number of rows counted per transaction."""
 _PAYLOAD_FIELDS = 64
-"""Bytes before what is compressed, at most."""
+"""Maximum size of the fields that precede the compressed data in a transaction payload event."""
 
 
 class Log:
-    """A file, in which one goes from one transaction to a later one."""
+    """Forward-only reader of transactions in one binlog file."""
 
     def __init__(self, pieces: Iterable[bytes]) -> None:
         self._pieces = iter(pieces)
-        self._held = b""
+        self._buffer = b""
         self._base = 0
-        """Where the first byte that is held stands in the file."""
+        """File offset of the first buffered byte."""
         self._at = 0
 
     def _read(self, length: int) -> bytes:
-        """:raises EOFError:"""
-        while self._base + len(self._held) < self._at + length:
+        """Return the next ``length`` bytes.
+
+        :raises EOFError: the file ends first.
+        """
+        while self._base + len(self._buffer) < self._at + length:
             piece = next(self._pieces, b"")
             if not piece:
                 raise EOFError
-            passed = min(self._at - self._base, len(self._held))
-            parts, end = [self._held[passed:], piece], self._base + len(self._held) + len(piece)
+            passed = min(self._at - self._base, len(self._buffer))
+            parts, end = [self._buffer[passed:], piece], self._base + len(self._buffer) + len(piece)
             while self._at < end < self._at + length and (piece := next(self._pieces, b"")):
                 parts.append(piece)
                 end += len(piece)
-            self._base, self._held = self._base + passed, b"".join(parts)
+            self._base, self._buffer = self._base + passed, b"".join(parts)
         begin, self._at = self._at - self._base, self._at + length
-        return self._held[begin : begin + length]
+        return self._buffer[begin : begin + length]
 
     def transaction(self, offset: int, length: int, form: FormatDescription) -> Iterator[Content]:
-        """Its events; instead of a payload, those inside it.
+        """Yield the events of one transaction, expanding a compressed payload into the events inside it.
 
-        :raises EOFError: it is not all there.
-        :raises HaError: those of ``contents_of``.
+        :raises EOFError: the transaction is incomplete.
+        :raises HaError: see ``contents_of``.
         """
         end = offset + length
         while offset < end:
@@ -70,9 +73,10 @@ class Log:
 
 @dataclasses.dataclass
 class Changed:
-    """By one kind of change. ``size``: bytes of its row events; ``thread``: of the session that made it.
+    """Totals for one kind of row change in a transaction.
 
-    ``rows``: as many as were counted; ``all_rows``: there are no more.
+    ``size``: bytes of row events. ``thread``: thread ID of the originating session. ``rows``: rows counted.
+    ``all_rows``: the count is complete.
     """
 
     thread: int
@@ -83,13 +87,13 @@ class Changed:
 
 
 def changed(transaction: Iterable[Content], table: Optional[Named], *, count: bool = False) -> dict[str, Changed]:
-    """By ``write``, ``update`` and ``delete``.
+    """Return the totals of a transaction, keyed by ``write``, ``update`` and ``delete``.
 
-    :param table: None for any.
-    :param count: the rows, too, which takes many times as long.
+    :param table: the table to report on; None for all tables.
+    :param count: also count rows, which is many times slower.
     """
     found: dict[str, Changed] = {}
-    meant: dict[int, str] = {}
+    matching_tables: dict[int, str] = {}
     thread, decoder = 0, Decoder()
     for kind, body, form in transaction:
         if kind == Kind.QUERY:
@@ -97,21 +101,21 @@ def changed(transaction: Iterable[Content], table: Optional[Named], *, count: bo
         elif kind == Kind.TABLE_MAP:
             mapped = events.decode_table_map(body, form)
             if table is None or folded(Named(mapped.schema, mapped.table)) == folded(table):
-                meant[mapped.table_id] = f"{mapped.schema}.{mapped.table}"
-                count = count and _rows(decoder, Content(kind, body, form)) is not None
-        elif meant and kind in ROWS_KINDS:
+                matching_tables[mapped.table_id] = f"{mapped.schema}.{mapped.table}"
+                count = count and _count_rows(decoder, Content(kind, body, form)) is not None
+        elif matching_tables and kind in ROWS_KINDS:
             rows = events.decode_rows(body, kind, form)
-            if rows.table_id in meant:
-                one = found.setdefault(rows.operation, Changed(thread, count))
-                one.size += len(body)
-                one.tables.add(meant[rows.table_id])
-                number = _rows(decoder, Content(kind, body, form)) if count and one.rows < MOST_ROWS else None
-                one.rows, one.all_rows = one.rows + (number or 0), one.all_rows and number is not None
+            if rows.table_id in matching_tables:
+                totals = found.setdefault(rows.operation, Changed(thread, count))
+                totals.size += len(body)
+                totals.tables.add(matching_tables[rows.table_id])
+                number = _count_rows(decoder, Content(kind, body, form)) if count and totals.rows < MOST_ROWS else None
+                totals.rows, totals.all_rows = totals.rows + (number or 0), totals.all_rows and number is not None
     return found
 
 
-def _rows(decoder: Decoder, event: Content) -> Optional[int]:
-    """None: they are in a form that is not decoded."""
+def _count_rows(decoder: Decoder, event: Content) -> Optional[int]:
+    """Count the rows in an event; return None if the decoder does not support their format."""
     try:
         return sum(1 for _change in decoder.feed(*event))
     except HaError as error:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""MySQL's programs, at work on a copy. Each ends with this process, and with whatever goes wrong here."""
+"""Run MySQL client programs against a restored copy. Each is killed when this process exits or an error occurs."""
 
 from __future__ import annotations
 
@@ -12,62 +12,73 @@ from typing import IO, Iterable, Iterator, Sequence, Union
 from ..backup.programs import dies_with_us, environment, find
 from ..errors import HaError
 
-_SHOWN = 5
-"""Lines of what it says."""
+_MAX_ERROR_LINES = 5
+"""Number of stderr lines included in an error."""
 
 End = Union[int, IO[bytes], None]
 
 
 def mysql(socket: str, options: str = "") -> list[str]:
-    """The client, which hands on each byte as it is. Whatever option files say, it reaches no other server.
+    """Return the mysql command line, in binary mode. It connects only to ``socket``, whatever option files specify.
 
-    :param options: a file with the login; none: as root.
+    :param options: option file with the credentials; empty to connect as root.
     """
     login = [f"--defaults-file={options}"] if options else ["--no-defaults", "--user=root"]
-    way = ["--protocol=SOCKET", "--host=localhost", f"--socket={socket}", "--default-character-set=utf8mb4"]
-    return [find("mysql"), *login, *way, "--binary-mode", "--comments", "--loose-commands", "--max-allowed-packet=1G"]
+    connection = ["--protocol=SOCKET", "--host=localhost", f"--socket={socket}", "--default-character-set=utf8mb4"]
+    return [
+        find("mysql"),
+        *login,
+        *connection,
+        "--binary-mode",
+        "--comments",
+        "--loose-commands",
+        "--max-allowed-packet=1G",
+    ]
 
 
 class Client:
-    """One at work."""
+    """A running client program."""
 
-    def __init__(self, path: str, process: subprocess.Popen[bytes], said: IO[bytes]) -> None:
+    def __init__(self, path: str, process: subprocess.Popen[bytes], stderr: IO[bytes]) -> None:
         self._path = path
         self.process = process
-        self._said = said
+        self._stderr = stderr
 
-    def says(self) -> list[str]:
-        """Once it has ended."""
-        self._said.seek(0)
-        return self._said.read().decode(errors="replace").splitlines()
+    def stderr_lines(self) -> list[str]:
+        """Return the program's stderr lines. Call it after the program has exited."""
+        self._stderr.seek(0)
+        return self._stderr.read().decode(errors="replace").splitlines()
 
     def check(self) -> None:
-        """:raises HaError: ``restore_program_failed``: it has ended, and not well."""
+        """Check the exit status.
+
+        :raises HaError: ``restore_program_failed``: the program exited with a nonzero status.
+        """
         code = self.process.poll()
         if code:
-            said = self.says()[-_SHOWN:]
+            stderr = self.stderr_lines()[-_MAX_ERROR_LINES:]
             raise HaError(
                 "restore_program_failed",
-                f"{os.path.basename(self._path)} failed ({code}): {' '.join(said)}",
-                evidence={"program": self._path, "exit": code, "said": said},
-                next_step="See what it says. Nothing but the copy was touched.",
+                f"{os.path.basename(self._path)} failed ({code}): {' '.join(stderr)}",
+                evidence={"program": self._path, "exit": code, "said": stderr},
+                next_step="Fix the error that the program reports, then restore again. Only the copy was modified.",
             )
 
 
 @contextlib.contextmanager
-def running(command: Sequence[str], given: End = subprocess.DEVNULL, out: End = subprocess.DEVNULL) -> Iterator[Client]:
-    """:param given: its input, and ``out`` its output, as ``subprocess`` has them."""
-    with tempfile.TemporaryFile() as said:
+def running(command: Sequence[str], stdin: End = subprocess.DEVNULL, out: End = subprocess.DEVNULL) -> Iterator[Client]:
+    """Start a program, and kill it when the context exits. ``given`` and ``out`` are its stdin and stdout."""
+    with tempfile.TemporaryFile() as stderr:
         process = subprocess.Popen(
             command,
-            stdin=given,
+            stdin=stdin,
             stdout=out,
-            stderr=said,
+            stderr=stderr,
             env=environment(),
             preexec_fn=dies_with_us,  # noqa: PLW1509 - one call, of a library that is loaded
         )
         try:
-            yield Client(command[0], process, said)
+            yield Client(command[0], process, stderr)
         finally:
             process.kill()
             process.wait()
@@ -77,20 +88,20 @@ def running(command: Sequence[str], given: End = subprocess.DEVNULL, out: End = 
 
 
 def feed(command: Sequence[str], pieces: Iterable[bytes] = (), *, may_fail: bool = False) -> list[str]:
-    """Run it to its end.
+    """Run a program to completion with ``pieces`` as its input.
 
-    :returns: what it said.
-    :raises HaError: ``restore_program_failed``; those of ``pieces``.
+    :returns: its stderr lines.
+    :raises HaError: ``restore_program_failed``; any error raised by ``pieces``.
     """
     with running(command, subprocess.PIPE) as client:
-        given = client.process.stdin
-        if given is None:
-            raise AssertionError("it was asked for")
-        # Then it has ended, and says why.
+        stdin = client.process.stdin
+        if stdin is None:
+            raise AssertionError("stdin was opened as a pipe")
+        # A broken pipe means that the program has exited; its stderr gives the cause.
         with contextlib.suppress(BrokenPipeError):
-            given.writelines(pieces)
-            given.close()
+            stdin.writelines(pieces)
+            stdin.close()
         client.process.wait()
         if not may_fail:
             client.check()
-        return client.says()
+        return client.stderr_lines()

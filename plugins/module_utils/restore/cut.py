@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Where a file of a binary log is to end, so that it holds whole transactions up to some place and nothing else. Pure.
+"""Find where to truncate a binlog file so that it holds only complete transactions up to a target. Pure.
 
-Every byte goes by once, and only the first event of each transaction is looked at: it says how long the whole is.
+The file is read once. Only the GTID event of each transaction is decoded, since it gives the transaction's length.
 """
 
 from __future__ import annotations
@@ -14,86 +14,91 @@ from ..backup.stream.contents import CRC32, ENDS_WELL, gtid_event
 from ..binlog.events import CHECKSUM_LENGTH, GTID_KINDS, HEADER_LENGTH, MAGIC, GtidEvent, Kind
 
 _KIND_AND_LENGTH = struct.Struct("<4xB4xI6x")
-_NOBODY = 0xFFFFFFFF
-"""A server_id that is not the copy's."""
+_FOREIGN_SERVER_ID = 0xFFFFFFFF
+"""A server_id that differs from the restored copy's."""
 
 
 class Cut:
-    """``feed`` it the file's bytes in order, any number at a time; ``whole`` is then where to cut.
+    """Incremental truncation point finder. ``feed`` it the file in chunks of any size, then read ``keep_bytes``.
 
-    :param takes: whether a transaction belongs there. The first one that does not ends the file.
+    :param includes: returns whether to include a transaction. The file ends before the first one that is excluded.
     """
 
-    def __init__(self, takes: Callable[[GtidEvent], bool]) -> None:
-        self._takes = takes
-        self._held = b""
+    def __init__(self, includes: Callable[[GtidEvent], bool]) -> None:
+        self._includes = includes
+        self._buffer = b""
         self._offset = 0
-        """Of the first byte that is held."""
+        """File offset of the first buffered byte."""
         self._next = len(MAGIC)
-        """Where an event begins that has to be looked at."""
+        """File offset of the next event to examine."""
         self._begins = self._next
         self._trailer = CHECKSUM_LENGTH
         self._ended = False
         self._kind = 0
-        """Of the event that was looked at last."""
+        """Type of the last event examined."""
 
     @property
     def begins(self) -> int:
-        """Where the event begins that was looked at last."""
+        """Return the file offset of the last event examined."""
         return self._begins
 
     @property
-    def whole(self) -> int:
-        """Bytes from the beginning of the file."""
+    def keep_bytes(self) -> int:
+        """Return the length in bytes of the part of the file to keep."""
         return self._next if self.complete else self._begins
 
     @property
     def complete(self) -> bool:
-        """Whether the last transaction that was taken is there to its end."""
-        return self._ended or self._next <= self._offset + len(self._held)
+        """Return whether the last included transaction is complete."""
+        return self._ended or self._next <= self._offset + len(self._buffer)
 
     def rotate(self, following: str) -> bytes:
-        """The event that ends a file, unless it has one; that of a server that crashed or was replaced has not.
+        """Return a ROTATE event to end the file, unless it has one. A crashed or replaced server leaves none.
 
-        Transactions are numbered anew in each file, and the appliers of MySQL 8.0 know that by this event alone.
+        Transaction sequence numbers restart in each file, and MySQL 8.0 appliers detect that only from this event.
         """
         if self._kind in (0, Kind.ROTATE):
             return b""
         body = len(MAGIC).to_bytes(8, "little") + following.encode()
         length = HEADER_LENGTH + len(body) + self._trailer
-        event = struct.pack("<IBIIIH", 0, Kind.ROTATE, _NOBODY, length, (self.whole + length) & 0xFFFFFFFF, 0) + body
+        event = (
+            struct.pack(
+                "<IBIIIH", 0, Kind.ROTATE, _FOREIGN_SERVER_ID, length, (self.keep_bytes + length) & 0xFFFFFFFF, 0
+            )
+            + body
+        )
         return event + zlib.crc32(event).to_bytes(CHECKSUM_LENGTH, "little")[: self._trailer]
 
     def feed(self, piece: bytes) -> bool:
-        """:returns: whether more of the file is wanted."""
+        """Process the next chunk. Return whether more of the file is needed."""
         if self._ended:
             return False
-        buffer = self._held + piece if self._held else piece
+        buffer = self._buffer + piece if self._buffer else piece
         while True:
             at = self._next - self._offset
             if at >= len(buffer):
-                self._offset, self._held = self._offset + len(buffer), b""
+                self._offset, self._buffer = self._offset + len(buffer), b""
                 return True
             if len(buffer) - at < HEADER_LENGTH:
                 break
             kind, length = _KIND_AND_LENGTH.unpack_from(buffer, at)
             length = max(length, HEADER_LENGTH)
-            notable = kind in GTID_KINDS or kind == Kind.FORMAT_DESCRIPTION
-            if notable and len(buffer) - at < length:
+            needs_decoding = kind in GTID_KINDS or kind == Kind.FORMAT_DESCRIPTION
+            if needs_decoding and len(buffer) - at < length:
                 break
             self._begins, self._kind = self._next, kind
             if kind == Kind.FORMAT_DESCRIPTION:
                 self._trailer = CHECKSUM_LENGTH if buffer[at + length - CHECKSUM_LENGTH - 1] == CRC32 else 0
-            elif notable:
+            elif needs_decoding:
                 if self._trailer and zlib.crc32(buffer[at : at + length]) != ENDS_WELL:
-                    # Neither its time nor its length can be believed.
+                    # Checksum mismatch: neither the event's timestamp nor its length can be trusted.
                     self._ended = True
                     return False
                 event = gtid_event(kind, buffer[at + HEADER_LENGTH : at + length - self._trailer])
-                if not self._takes(event):
+                if not self._includes(event):
                     self._ended = True
                     return False
                 length = max(event.transaction_length, length)
             self._next += length
-        self._offset, self._held = self._next, buffer[at:]
+        self._offset, self._buffer = self._next, buffer[at:]
         return True

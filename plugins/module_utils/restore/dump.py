@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""A logical backup, loaded into an empty server and held against what its source said of each table."""
+"""Load a logical backup into an empty server and verify each table against the backup manifest."""
 
 from __future__ import annotations
 
@@ -22,17 +22,18 @@ from .load import Backup, plain_name
 
 _VIEW = "-schema-view.sql"
 _METADATA = f"{DUMP}/metadata"
-_ALL_OF_IT = 86_400.0
-"""Seconds for a statement that reads a whole table."""
-_SHOWN = 5
+_TABLE_SCAN_TIMEOUT = 86_400.0
+"""Timeout in seconds for a statement that reads a whole table."""
+_MAX_LISTED = 5
 ZONES = "/usr/share/zoneinfo"
 
 
 class Loaded(NamedTuple):
-    """
-    :param accounts_failed: statements about accounts. One whose way to log in is not installed here keeps nobody from
-        the data.
-    :param inexact: tables that have all their rows, and not every value as it was.
+    """Non-fatal problems found while loading a dump.
+
+    :param accounts_failed: number of failed account statements. A missing authentication plugin on this host must not
+        block access to the data.
+    :param inexact: tables with the right row count in which some values differ from the source.
     """
 
     accounts_failed: int = 0
@@ -40,13 +41,13 @@ class Loaded(NamedTuple):
 
 
 def load(
-    full: Manifest, backup: Backup, only: Sequence[File], server: OwnServer, place: str, *, within: float
+    full: Manifest, backup: Backup, only: Sequence[File], server: OwnServer, work_dir: str, *, within: float
 ) -> Loaded:
-    """With its programs, its accounts, and the transactions that it holds.
+    """Load a dump with its stored programs, accounts and GTID set.
 
-    :param only: the files of some tables; none: everything.
-    :param server: started without accounts: views need those of their definers, and grants need their tables.
-    :param place: a directory that is not there, for files that a program reads.
+    :param only: the files of selected tables; empty to load everything.
+    :param server: started without grant tables, because views need their definers and grants need their tables.
+    :param place: a directory that does not exist yet, for the files that myloader reads.
     :raises HaError: ``restore_program_failed``, ``copy_incomplete``.
     """
     named = {plain_name(file.path): file for file in only or full.files}
@@ -59,16 +60,16 @@ def load(
     _time_zones(mysql)
     execute(TABLESPACES)
     if full.method == MYSQLDUMP:
-        backup.say("loading the dump")
+        backup.on_progress("loading the dump")
         execute(f"{DUMP}.sql")
     else:
         tables = [file for name, file in named.items() if name.startswith(f"{DUMP}/") and not name.endswith(_VIEW)]
-        _myloader(backup, tables, server, place)
+        _myloader(backup, tables, server, work_dir)
         execute(PROGRAMS)
-        # They may call functions.
+        # Views come last because they may call stored functions.
         views = [file for name, file in named.items() if name.endswith(_VIEW)]
         if views:
-            _myloader(backup, [named[_METADATA], *views], server, place)
+            _myloader(backup, [named[_METADATA], *views], server, work_dir)
     with contextlib.ExitStack() as stack:
         opened = (contextlib.closing(server.session(start_within=within)) for _each in range(backup.threads))
         sessions = [stack.enter_context(each) for each in opened]
@@ -79,48 +80,54 @@ def load(
             sessions,
             checksums=any(table.checksum for table in full.tables),
             within=within,
-            table_within=_ALL_OF_IT,
-            said=lambda done, every: backup.say(f"reading what was loaded: {done} of {every} tables"),
+            table_within=_TABLE_SCAN_TIMEOUT,
+            said=lambda done, total: backup.on_progress(f"verifying the loaded dump: {done} of {total} tables"),
         )
-    wanted = [each for each in full.tables if not only or f"{DUMP}/{each.schema}.{each.table}-schema.sql" in named]
-    different = inexact(wanted, found)
-    said = clients.feed([*mysql, "--force"], backup.pieces(named[ACCOUNTS]), may_fail=True)
-    return Loaded(sum(line.startswith("ERROR ") for line in said), different)
+    expected = [each for each in full.tables if not only or f"{DUMP}/{each.schema}.{each.table}-schema.sql" in named]
+    different = inexact(expected, found)
+    errors = clients.feed([*mysql, "--force"], backup.pieces(named[ACCOUNTS]), may_fail=True)
+    return Loaded(sum(line.startswith("ERROR ") for line in errors), different)
 
 
 def _time_zones(mysql: Sequence[str]) -> None:
-    """This host's, for a dump has none: without them no event and no transaction is taken whose session had a zone
-    with a name, be it UTC. Where this host has none either, everything else still is."""
+    """Load this host's time zone tables, which a dump does not include.
+
+    Without them the server rejects every scheduled event and transaction whose session used a named time zone, even
+    UTC. If this host has no time zone data, everything else still loads.
+    """
     program = find("mysql_tzinfo_to_sql")
     if program and os.path.isdir(ZONES):
         with clients.running([program, ZONES], out=subprocess.PIPE) as reader:
             clients.feed([*mysql, "--database=mysql"], reader.process.stdout or (), may_fail=True)
 
 
-def _myloader(backup: Backup, files: Sequence[File], server: OwnServer, place: str) -> None:
-    backup.unpack(files, place)
-    backup.say("loading the dump")
-    options = os.path.join(place, "myloader.cnf")
+def _myloader(backup: Backup, files: Sequence[File], server: OwnServer, work_dir: str) -> None:
+    backup.unpack(files, work_dir)
+    backup.on_progress("loading the dump")
+    options = os.path.join(work_dir, "myloader.cnf")
     with open(options, "w", encoding="utf-8") as file:
         file.write("[client]\nhost=localhost\n[myloader]\nhost=localhost\n")
     login = [f"--defaults-file={options}", "--host=localhost", f"--socket={server.socket}", "--user=root"]
-    clients.feed([find("myloader"), *login, f"--threads={backup.threads}", f"--directory={os.path.join(place, DUMP)}"])
-    shutil.rmtree(place)
+    clients.feed(
+        [find("myloader"), *login, f"--threads={backup.threads}", f"--directory={os.path.join(work_dir, DUMP)}"]
+    )
+    shutil.rmtree(work_dir)
 
 
-def inexact(wanted: Sequence[Table], found: Iterable[Table]) -> tuple[str, ...]:
-    """The tables in which some value is not what the source had.
+def inexact(expected: Sequence[Table], found: Iterable[Table]) -> tuple[str, ...]:
+    """Return the tables in which some value differs from the source.
 
     :raises HaError: ``copy_incomplete``: tables or rows are missing.
     """
-    there = {(each.schema, each.table): each for each in found}
-    pairs = [(f"{each.schema}.{each.table}", each, there.get((each.schema, each.table))) for each in wanted]
-    lacking = [name for name, was, now in pairs if now is None or now.rows != was.rows]
-    if lacking:
+    loaded = {(each.schema, each.table): each for each in found}
+    pairs = [(f"{each.schema}.{each.table}", each, loaded.get((each.schema, each.table))) for each in expected]
+    incomplete = [name for name, was, now in pairs if now is None or now.rows != was.rows]
+    if incomplete:
         raise HaError(
             "copy_incomplete",
-            f"the dump was loaded, and {len(lacking)} tables have not the rows of then: {', '.join(lacking[:_SHOWN])}",
-            evidence={"tables": lacking[:100]},
-            next_step="Name another full backup (mysql_ha_restore_backup), and report this with the evidence.",
+            f"after loading the dump, {len(incomplete)} tables are missing or have the wrong row count:"
+            f" {', '.join(incomplete[:_MAX_LISTED])}",
+            evidence={"tables": incomplete[:100]},
+            next_step="Choose another full backup (mysql_ha_restore_backup), and report this error with its evidence.",
         )
     return tuple(name for name, was, now in pairs if now != was)

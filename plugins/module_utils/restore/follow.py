@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""A restored copy follows the live primary: as a replica that nobody counts on, and that reaches nobody else.
+"""Replicate from the live primary into a restored copy, as an isolated asynchronous replica.
 
-It acknowledges nothing, for semi-synchronous replication is off there, and no failover takes it, for it is in no term
-and listens on no port.
+The copy acknowledges nothing, because semi-sync is off. No failover can promote it, because it is not in the membership
+record and listens on no port.
 """
 
 from __future__ import annotations
@@ -18,15 +18,15 @@ from ..server.read import read_state
 from ..server.session import Login, Session
 from ..server.state import OFF, Member
 
-_EVERY = 2.0
+_POLL_INTERVAL = 2.0
 
 
 def follow(copy: Session, primary: Member, login: Login, *, server_id: int, within: float) -> None:
-    """Begin to receive what the primary has, and the copy has not.
+    """Start replication from the primary and wait until the receiver is connected.
 
-    :param login: of the duty ``stream`` or ``replication``.
-    :param server_id: a number that no server of the cluster has: a replica leaves out what was written under its own.
-    :raises HaError: of ``repoint``; the receiver does not get there.
+    :param login: the ``stream`` (binlog archiver) or ``replication`` account.
+    :param server_id: must be unused in the cluster, because a replica skips events that carry its own server_id.
+    :raises HaError: see ``repoint``; the receiver cannot connect.
     """
     copy.execute("SET GLOBAL server_id = %s", (server_id,), within=within)
     state = read_state(copy, within=within)
@@ -34,35 +34,40 @@ def follow(copy: Session, primary: Member, login: Login, *, server_id: int, with
     repoint.wait_connected(copy, within=within)
 
 
-def catch_up(copy: Session, primary: Session, *, within: float, patience: float, say: Callable[[str], None]) -> GtidSet:
-    """Wait until the copy has executed what the primary had when this was called.
+def catch_up(
+    copy: Session, primary: Session, *, within: float, stall_timeout: float, on_progress: Callable[[str], None]
+) -> GtidSet:
+    """Wait until the copy has applied the primary's gtid_executed as of this call.
 
-    :param patience: seconds without any progress.
-    :returns: that.
+    :param stall_timeout: seconds without progress before failing.
+    :returns: that GTID set.
     :raises HaError: ``copy_stands_still``, ``applier_broken``.
     """
-    wanted = GtidSet.parse(executed(primary, within=within))
-    left = len(wanted - GtidSet.parse(executed(copy, within=within)))
-    every, moved = left, time.monotonic()
-    while not wait_executed(copy, str(wanted), patience=_EVERY, statement=within):
+    target_gtids = GtidSet.parse(executed(primary, within=within))
+    left = len(target_gtids - GtidSet.parse(executed(copy, within=within)))
+    total, last_progress = left, time.monotonic()
+    while not wait_executed(copy, str(target_gtids), patience=_POLL_INTERVAL, statement=within):
         threads = repoint.read_threads(copy, within=within)
         if threads.applier_error:
             raise repoint.applier_broken(copy.name, threads.applier_error, threads.applier_message)
         if threads.receiver == OFF:
-            raise _still(f"its receiver has stopped: {threads.receiver_message}", wanted - threads.executed)
-        now_left = len(wanted - threads.executed)
+            raise _stalled_error(
+                f"its receiver has stopped: {threads.receiver_message}", target_gtids - threads.executed
+            )
+        now_left = len(target_gtids - threads.executed)
         if now_left != left:
-            left, moved = now_left, time.monotonic()
-        elif time.monotonic() - moved > patience:
-            raise _still(f"it has executed nothing for {patience:g} s", wanted - threads.executed)
-        say(f"catching up with {primary.name}: {every - left} of {every} transactions")
-    return wanted
+            left, last_progress = now_left, time.monotonic()
+        elif time.monotonic() - last_progress > stall_timeout:
+            raise _stalled_error(f"it has applied nothing for {stall_timeout:g} s", target_gtids - threads.executed)
+        on_progress(f"catching up with {primary.name}: {total - left} of {total} transactions")
+    return target_gtids
 
 
-def _still(why: str, missing: GtidSet) -> HaError:
+def _stalled_error(why: str, missing: GtidSet) -> HaError:
     return HaError(
         "copy_stands_still",
-        f"the restored copy does not catch up with the primary: {why}",
+        f"the restored copy cannot catch up with the primary: {why}",
         evidence={"missing": str(missing)},
-        next_step="Let the stream run: then the copy is never older than the primary's binary logs. Run it again.",
+        next_step="Keep the binlog archiver running, so that the copy is never older than the primary's oldest binlog."
+        " Then run it again.",
     )

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""A restored copy that a person can look at: a mysqld that nobody reaches but by its socket, and that reaches nobody.
+"""A restored copy: an isolated mysqld that accepts only socket connections and opens none itself.
 
-It follows no source, runs no event, takes no writes but an administrator's, and its prompt says what it is. In its
-directory lie ``data/``, ``login.cnf`` (for MySQL's clients), ``restored.json`` (what it is a copy of), and a mark: a
-directory without it is never touched.
+It has no replication source, runs no scheduled events and accepts writes only from administrators. Its client prompt
+identifies it as a restored copy. Its directory holds ``data/``, ``login.cnf`` (client credentials), ``restored.json``
+(what was restored) and a marker file. A directory without the marker is never modified.
 """
 
 from __future__ import annotations
@@ -27,12 +27,12 @@ USER = "lossless_restore"
 RESTORED, LOGIN, DATA = "restored.json", "login.cnf", "data"
 MARK = ".lossless-restored-copy"
 _LONGEST_SOCKET = 100
-_EVERY = 0.1
+_POLL_INTERVAL = 0.1
 _OPTIONS = (*APART, "--report-host=restored-copy", "--max-allowed-packet=1G")
 
 
 class Instance:
-    """The copy in one directory."""
+    """The restored copy in one directory."""
 
     def __init__(self, directory: str) -> None:
         self.directory = directory
@@ -40,8 +40,8 @@ class Instance:
         self._pid_file = os.path.join(directory, "mysqld.pid")
         self.log = os.path.join(directory, "mysqld.log")
 
-    def about(self) -> Optional[dict[str, Any]]:
-        """What it is a copy of; None while it is no complete one."""
+    def metadata(self) -> Optional[dict[str, Any]]:
+        """Return the contents of ``restored.json``; None if the copy is incomplete."""
         try:
             with open(os.path.join(self.directory, RESTORED), encoding="utf-8") as file:
                 found = json.load(file)
@@ -51,9 +51,9 @@ class Instance:
             return {}
         return found if isinstance(found, dict) else {}
 
-    # --- making it ---------------------------------------------------------------------------------------------------
+    # --- creating the copy -------------------------------------------------------------------------------------------
     def begin(self) -> None:
-        """An empty directory of ours. What an interrupted restore left goes.
+        """Prepare an empty directory with the marker, removing anything left by an interrupted restore.
 
         :raises HaError: ``restore_place_taken``.
         """
@@ -64,37 +64,37 @@ class Instance:
         self._clear(within=60.0)
 
     def exists(self) -> bool:
-        """Whether there is anything of it, complete or not.
+        """Return whether the directory holds a restored copy, complete or not.
 
-        :raises HaError: ``restore_place_taken``: there is something else.
+        :raises HaError: ``restore_place_taken``: it holds other files.
         """
-        there = set(os.listdir(self.directory)) if os.path.isdir(self.directory) else set()
-        if there and MARK not in there:
+        entries = set(os.listdir(self.directory)) if os.path.isdir(self.directory) else set()
+        if entries and MARK not in entries:
             raise HaError(
                 "restore_place_taken",
-                f"{self.directory} holds something else: {', '.join(sorted(there)[:3])}",
+                f"{self.directory} is not empty and is not a restored copy: {', '.join(sorted(entries)[:3])}",
                 evidence={"directory": self.directory},
-                next_step="Name a directory that is empty, or not there yet (into).",
+                next_step="Choose a directory that is empty or does not exist (option into).",
             )
-        return bool(there)
+        return bool(entries)
 
     @property
     def size(self) -> int:
-        """Bytes that an earlier one takes here, which goes before another one is made; 0 where nothing is ours."""
+        """Return the bytes used by an earlier copy, which the next restore frees; 0 if the marker is missing."""
         if not os.path.exists(os.path.join(self.directory, MARK)):
             return 0
         found = 0
-        for place, _directories, names in os.walk(self.directory):
+        for parent, _directories, names in os.walk(self.directory):
             for name in names:
                 with contextlib.suppress(FileNotFoundError):
-                    found += os.lstat(os.path.join(place, name)).st_blocks * 512
+                    found += os.lstat(os.path.join(parent, name)).st_blocks * 512
         return found
 
     def _clear(self, *, within: float) -> None:
-        """All but the mark, by which it is known as ours as long as there is anything."""
+        """Delete everything except the marker, which must identify the directory as long as any file is left."""
         self.stop(within=within)
         durable_file.replace(os.path.join(self.directory, MARK), "", mode=0o600).close()
-        # What calls it complete goes first.
+        # Delete restored.json first, so that a partly deleted copy is never taken for a complete one.
         for name in sorted(set(os.listdir(self.directory)) - {MARK}, key=lambda name: name != RESTORED):
             path = os.path.join(self.directory, name)
             if os.path.isdir(path) and not os.path.islink(path):
@@ -102,10 +102,10 @@ class Instance:
             else:
                 os.unlink(path)
 
-    def let_in(self, session: Session, cluster: str, *, within: float, tables: Sequence[str] = ()) -> None:
-        """Make the account by which a person gets in, and write down how.
+    def create_account(self, session: Session, cluster: str, *, within: float, tables: Sequence[str] = ()) -> None:
+        """Create the operator's account and write its credentials to ``login.cnf``.
 
-        :param tables: it is a copy of these alone, and says so.
+        :param tables: the tables of a partial copy; the client prompt then shows that it is partial.
         """
         password = random_password()
         account = f"{USER}@localhost"
@@ -120,22 +120,22 @@ class Instance:
         )
         durable_file.replace(os.path.join(self.directory, LOGIN), text, mode=0o600).close()
 
-    def done(self, about: Mapping[str, Any]) -> None:
-        """It is complete, and on disk."""
-        for place, _directories, names in os.walk(self.data):
+    def mark_complete(self, metadata: Mapping[str, Any]) -> None:
+        """Flush the data directory to disk, then mark the copy as complete."""
+        for parent, _directories, names in os.walk(self.data):
             for name in names:
-                handle = os.open(os.path.join(place, name), os.O_RDONLY | os.O_NOFOLLOW)
+                handle = os.open(os.path.join(parent, name), os.O_RDONLY | os.O_NOFOLLOW)
                 try:
                     os.fsync(handle)
                 finally:
                     os.close(handle)
-            durable_file.sync_directory(place)
-        durable_file.replace(os.path.join(self.directory, RESTORED), json.dumps(about, indent=1), mode=0o600).close()
+            durable_file.sync_directory(parent)
+        durable_file.replace(os.path.join(self.directory, RESTORED), json.dumps(metadata, indent=1), mode=0o600).close()
 
-    # --- using it ----------------------------------------------------------------------------------------------------
+    # --- using the copy ----------------------------------------------------------------------------------------------
     @property
     def socket(self) -> str:
-        """In the directory, unless its path is too long for a socket."""
+        """Return the socket path: in the copy's directory, unless that path is too long for a socket."""
         path = os.path.join(self.directory, "mysqld.sock")
         if len(path) <= _LONGEST_SOCKET:
             return path
@@ -143,7 +143,7 @@ class Instance:
 
     @property
     def pid(self) -> int:
-        """Of its mysqld; 0 while it does not run."""
+        """Return the process ID of the copy's mysqld; 0 if it is not running."""
         try:
             with open(self._pid_file, encoding="utf-8") as file:
                 found = int(file.read())
@@ -153,61 +153,68 @@ class Instance:
             return 0
 
     def start(self, program: str, options: Sequence[str], *, within: float) -> None:
-        """It goes on running when we end; nothing starts it again after its host has.
+        """Start mysqld as a daemon. It outlives this process, but is not restarted after a reboot.
 
         :raises HaError: ``own_server_failed``.
         """
         if self.pid:
             return
-        own = ["--user=root"] if os.geteuid() == 0 else []
+        user_option = ["--user=root"] if os.geteuid() == 0 else []
         command = [program, "--no-defaults", f"--datadir={self.data}", f"--socket={self.socket}", *_OPTIONS, *options]
-        command += [f"--pid-file={self._pid_file}", f"--log-error={self.log}", "--daemonize", *own]
+        command += [f"--pid-file={self._pid_file}", f"--log-error={self.log}", "--daemonize", *user_option]
         with open(f"{self.log}.early", "wb") as early:
             done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=early, stderr=early, check=False)
-        ends = time.monotonic() + within
+        deadline = time.monotonic() + within
         while done.returncode == 0:
             with contextlib.suppress(ConnectFailed):
                 self.session(within=5.0).close()
                 return
-            if time.monotonic() > ends:
+            if time.monotonic() > deadline:
                 break
-            time.sleep(_EVERY)
+            time.sleep(_POLL_INTERVAL)
         raise HaError(
             "own_server_failed",
-            f"the restored copy in {self.directory} does not start",
+            f"cannot start mysqld for the restored copy in {self.directory}",
             evidence={"exit": done.returncode, "log": self.log},
-            next_step=f"{self.log} says why.",
+            next_step=f"See the error log {self.log}.",
         )
 
     def login(self) -> Login:
-        """:raises OSError: there is none yet."""
+        """Return the credentials in ``login.cnf``.
+
+        :raises OSError: the file does not exist yet.
+        """
         with open(os.path.join(self.directory, LOGIN), encoding="utf-8") as file:
             password = next(line for line in file if line.startswith("password=")).partition("=")[2].strip().strip('"')
         return Login(USER, password, unix_socket=self.socket)
 
     def session(self, *, within: float) -> Session:
-        """:raises ConnectFailed: it does not answer."""
+        """Connect to the copy.
+
+        :raises ConnectFailed: it is unreachable.
+        """
         return Session.connect("the restored copy", "localhost", 0, self.login(), within=within)
 
     def stop(self, *, within: float) -> bool:
-        """:returns: whether it ran.
+        """Stop mysqld, and return whether it was running.
+
         :raises HaError: ``own_server_failed``.
         """
         pid = self.pid
         if not pid:
             return False
         os.kill(pid, signal.SIGTERM)
-        ends = time.monotonic() + within
+        deadline = time.monotonic() + within
         while self.pid:
-            if time.monotonic() > ends:
-                raise HaError("own_server_failed", f"the restored copy in {self.directory} does not shut down")
-            time.sleep(_EVERY)
+            if time.monotonic() > deadline:
+                raise HaError("own_server_failed", f"timed out stopping the restored copy in {self.directory}")
+            time.sleep(_POLL_INTERVAL)
         return True
 
     def remove(self, *, within: float) -> bool:
-        """Nothing of it is left.
+        """Stop the copy and delete its directory.
 
-        :returns: whether there was anything.
+        :returns: whether there was anything to delete.
         :raises HaError: ``restore_place_taken``; ``own_server_failed``.
         """
         if not self.exists():

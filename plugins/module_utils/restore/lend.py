@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The newest backup as a server that new members are cloned from, so that no member has to be slow for it.
+"""Restore the newest backup as a clone donor, so that provisioning a new member puts no load on existing members.
 
-It follows nobody. So what it holds is known before anybody copies it, and a new member can get nothing from it that the
-cluster does not have; the rest comes from the primary's binary log. It is in no term, takes no writes, and speaks TLS
-alone.
+The donor has no replication source. Its GTID set is therefore known before it is cloned, and it cannot give a new
+member a transaction that the cluster lacks; the rest comes from the primary's binlog. The donor is not in the
+membership record, is read-only and requires TLS.
 """
 
 from __future__ import annotations
@@ -28,17 +28,17 @@ from .plan import Wanted
 from .target import Newest
 
 LENT = "lent.json"
-"""In the copy's directory, once others may copy it."""
+"""Marker file in the copy's directory, written when the donor is ready to be cloned."""
 _CLONE = "Or clone a member (mysql_ha_seed=clone)."
 
 
 @dataclasses.dataclass(frozen=True)
 class Request:
-    """What is restored, and how it is reached.
+    """What to restore, and how recipients connect to the donor.
 
-    :param backup: its name; empty: the newest.
-    :param port: for the servers that are to be copies of it.
-    :param certificate: of this host, with its key (``certificate_key``) and its authority's (``ca``).
+    :param backup: name of the full backup; empty for the newest.
+    :param port: the port that clone recipients connect to.
+    :param certificate: this host's TLS certificate, with its key (``certificate_key``) and CA certificate (``ca``).
     """
 
     directory: str
@@ -52,63 +52,63 @@ class Request:
     key: Optional[bytes] = dataclasses.field(default=None, repr=False)
     workers: int = 4
     program: str = ""
-    patience: run.Patience = run.Patience()
+    timeouts: run.Patience = run.Patience()
 
 
 def report(
     request: Request, *, check_only: bool, pause_after: float = 0.0, under_way: Optional[Mapping[str, Any]] = None
 ) -> run.Report:
-    """The server, or a part of the time that it takes; see ``run.report``.
+    """Build the donor, or return its progress after ``pause_after`` seconds; see ``run.report``.
 
-    :raises HaError: refused, with all reasons in its evidence; or it failed.
+    :raises HaError: the restore was refused (all reasons are in the evidence) or failed.
     """
     copy, mark = Instance(request.into), os.path.join(request.into, LENT)
     if not under_way and os.path.exists(mark):
         if copy.pid:
             with open(mark, encoding="utf-8") as file:
-                return run.Report(False, {**json.load(file), "plan": [], **_ENDED})
-        # Its host was started anew, and nobody has a login to it any more.
-        run.removed(request.into, check_only=check_only, within=request.patience.start)
-    told = under_way["told"] if under_way else _foretold(request)
-    wanted = run.Request(
+                return run.Report(False, {**json.load(file), "plan": [], **_FINISHED})
+        # The host was rebooted. The donor's local account was dropped, so it cannot be reused.
+        run.removed(request.into, check_only=check_only, within=request.timeouts.start)
+    prediction = under_way["told"] if under_way else _foretold(request)
+    restore_request = run.Request(
         request.directory,
         request.into,
-        Wanted(Newest(), told["backup"]),
+        Wanted(Newest(), prediction["backup"]),
         request.cluster,
         key=request.key,
         workers=request.workers,
         program=request.program,
-        patience=request.patience,
+        timeouts=request.timeouts,
     )
     if check_only:
-        planned = run.plan(wanted)
-        _can_run(request, copy)
-        return run.Report(True, {**told, "plan": [planned.sentence], **_ENDED})
-    seen = run.report(wanted, check_only=False, pause_after=pause_after, under_way=under_way)
-    if "under_way" in seen.values:
-        return run.Report(True, {**seen.values, "under_way": {**seen.values["under_way"], "told": told}})
-    about = seen.values["restored"]
-    held = {**told["donor"], "gtid_executed": about["gtid_executed"]}
-    lent = {"backup": about["backup"], "moment": about["moment"], "donor": held}
-    _lend(request, copy, about["options"])
-    durable_file.replace(mark, json.dumps(lent), mode=0o600).close()
-    return run.Report(True, {**lent, **_ENDED})
+        planned = run.plan(restore_request)
+        _precheck(request, copy)
+        return run.Report(True, {**prediction, "plan": [planned.sentence], **_FINISHED})
+    result = run.report(restore_request, check_only=False, pause_after=pause_after, under_way=under_way)
+    if "under_way" in result.values:
+        return run.Report(True, {**result.values, "under_way": {**result.values["under_way"], "told": prediction}})
+    metadata = result.values["restored"]
+    donor = {**prediction["donor"], "gtid_executed": metadata["gtid_executed"]}
+    donor_info = {"backup": metadata["backup"], "moment": metadata["moment"], "donor": donor}
+    _lend(request, copy, metadata["options"])
+    durable_file.replace(mark, json.dumps(donor_info), mode=0o600).close()
+    return run.Report(True, {**donor_info, **_FINISHED})
 
 
-_ENDED: Mapping[str, Any] = {"finished": True, "progress": {"line": ""}}
+_FINISHED: Mapping[str, Any] = {"finished": True, "progress": {"line": ""}}
 
 
 def _foretold(request: Request) -> dict[str, Any]:
-    """Which backup is restored, and what that will be.
+    """Choose the backup, and predict the state of the donor built from it.
 
-    :raises HaError: ``no_backup``; those of ``Repository.open``.
+    :raises HaError: ``no_backup``; see also ``Repository.open``.
     """
     contents = reading.read(Repository.open(request.directory, request.cluster))
     name = newest(contents.fulls, request.backup)
     if not name:
         raise HaError(
             "no_backup",
-            f"there is no full backup {request.backup}".rstrip() + " by clone that can be restored",
+            f"there is no full backup {request.backup}".rstrip() + " taken by clone that can be restored",
             evidence={"directory": request.directory, "there": [full.name for full in contents.fulls]},
             next_step=f"Take one: systemctl start lossless-mysql-ha-full@clone. {_CLONE}",
         )
@@ -116,28 +116,28 @@ def _foretold(request: Request) -> dict[str, Any]:
     return {"backup": name, "donor": foretold(contents, name, version).as_dict()}
 
 
-def _can_run(request: Request, copy: Instance) -> None:
-    """What would only be found out after everything was restored.
+def _precheck(request: Request, copy: Instance) -> None:
+    """Check in advance for problems that would otherwise appear only after the whole restore.
 
     :raises HaError: ``port_taken``, ``own_server_failed``, ``restore_place_unusable``.
     """
     if not copy.pid:
         _port_is_free(request.port)
-    beside = os.path.dirname(request.into)
+    parent = os.path.dirname(request.into)
     try:
         for path in (request.certificate, request.certificate_key, request.ca):
             with open(path, "rb"):
                 pass
-        place = tempfile.mkdtemp(prefix="probe-", dir=beside)
+        place = tempfile.mkdtemp(prefix="probe-", dir=parent)
     except OSError as error:
         raise HaError(
             "restore_place_unusable",
-            f"{error.filename or beside}: {error.strerror}",
-            evidence={"directory": beside, "errno": error.errno},
-            next_step=f"Run the playbook, which makes it, as one that may use sudo. {_CLONE}",
+            f"{error.filename or parent}: {error.strerror}",
+            evidence={"directory": parent, "errno": error.errno},
+            next_step=f"Run the playbook, which creates this path, as a user with sudo rights. {_CLONE}",
         ) from error
     try:
-        # AppArmor and SELinux are asked by trying.
+        # The only way to learn whether AppArmor or SELinux allows this directory is to try it.
         with OwnServer(programs.program_of("mysqld", request.program).path, os.path.join(place, "data"), {}) as server:
             server.initialise()
     finally:
@@ -152,18 +152,18 @@ def _port_is_free(port: int) -> None:
         except OSError as error:
             raise HaError(
                 "port_taken",
-                f"port {port} of this host cannot be listened at: {error.strerror}",
+                f"cannot listen on port {port} of this host: {error.strerror}",
                 evidence={"port": port, "errno": error.errno},
-                next_step="Another run that makes members: wait for it. One that was cut off: run it again. Else name"
-                " another port (mysql_ha_seed_port).",
+                next_step="If another run is provisioning members, wait for it. If one was interrupted, run it again."
+                " Otherwise choose another port (mysql_ha_seed_port).",
             ) from error
 
 
 def _lend(request: Request, copy: Instance, options: Sequence[str]) -> None:
-    """Let others reach it. The account by which a person gets in is nothing for a member."""
-    within = request.patience.statement
-    copy.stop(within=request.patience.start)
-    reached = [
+    """Restart with TLS networking and the clone plugin. Drop the operator's account, so that no member inherits it."""
+    within = request.timeouts.statement
+    copy.stop(within=request.timeouts.start)
+    network_options = [
         "--skip-networking=OFF",
         "--skip-name-resolve",
         "--bind-address=*",
@@ -175,7 +175,7 @@ def _lend(request: Request, copy: Instance, options: Sequence[str]) -> None:
         "--plugin-load-add=mysql_clone.so",
     ]
     program = programs.program_of("mysqld", request.program).path
-    copy.start(program, [*options, *reached], within=request.patience.start)
+    copy.start(program, [*options, *network_options], within=request.timeouts.start)
     session = copy.session(within=within)
     try:
         session.execute("SET GLOBAL super_read_only = OFF", within=within)

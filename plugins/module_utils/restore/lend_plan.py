@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Deciding which backup new members are made of, and what they will hold then. Pure."""
+"""Choose the backup for a clone donor and predict the donor's GTID set. Pure."""
 
 from __future__ import annotations
 
@@ -13,20 +13,22 @@ from ..gtid import EMPTY, union
 
 
 def newest(fulls: Sequence[Full], name: str = "") -> str:
-    """The newest full backup that is a whole server; empty where there is none.
+    """Return the name of the newest usable physical backup; empty if there is none.
 
-    Of the server's own schema a dump has accounts and programs, and nothing else.
+    A dump does not qualify: of the ``mysql`` schema it holds only accounts and stored programs.
 
-    :param name: only this one.
+    :param name: consider only this backup.
     """
-    fit = [full for full in fulls if full.manifest.method in PHYSICAL and not full.problem and name in ("", full.name)]
-    return max(fit, key=lambda full: full.manifest.finished_at).name if fit else ""
+    usable = [
+        full for full in fulls if full.manifest.method in PHYSICAL and not full.problem and name in ("", full.name)
+    ]
+    return max(usable, key=lambda full: full.manifest.finished_at).name if usable else ""
 
 
 def foretold(contents: Contents, name: str, version: str) -> Foretold:
-    """What a server will be that is made of that backup, and of all that the stream has after it.
+    """Predict the state of a server restored from this backup and all archived binlogs after it.
 
-    :param version: of the mysqld that will run it.
+    :param version: version of the mysqld that will run it.
     """
     full = next(full for full in contents.fulls if full.name == name)
     received = contents.status.durable if contents.status else EMPTY

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The files of a full backup: checked, and brought back as they were before they were put away."""
+"""Verify, decrypt and decompress the files of a full backup."""
 
 from __future__ import annotations
 
@@ -15,30 +15,30 @@ from ..errors import HaError
 
 
 def plain_name(path: str) -> str:
-    """Without the endings of what was done to it."""
+    """Return the path without its encryption and compression suffixes."""
     return path.removesuffix(stored.ENC).removesuffix(stored.ZST)
 
 
 class Backup:
-    """The one in a directory.
+    """The full backup in one directory.
 
-    :raises HaError: from every method, ``stored_damaged`` and others of ``stored.pieces``.
+    :raises HaError: from every method: ``stored_damaged`` and the other errors of ``stored.pieces``.
     """
 
-    def __init__(self, directory: str, key: Optional[bytes], threads: int, say: Callable[[str], None]) -> None:
+    def __init__(self, directory: str, key: Optional[bytes], threads: int, on_progress: Callable[[str], None]) -> None:
         self._directory = directory
         self._key = key
         self.threads = threads
-        self.say = say
+        self.on_progress = on_progress
 
     def check(self, files: Sequence[File]) -> None:
-        """Each is what the manifest says, to the bit."""
-        self._each(files, self._check, "checking")
+        """Verify the size and SHA-256 checksum of each file against the manifest."""
+        self._for_each_file(files, self._check, "checking")
 
     def _check(self, file: File) -> None:
         path = os.path.join(self._directory, file.path)
         try:
-            why = "" if digest(path) == (file.sha256, file.size) else "it is not what was backed up"
+            why = "" if digest(path) == (file.sha256, file.size) else "its checksum or size does not match the manifest"
         except OSError as error:
             why = str(error.strerror)
         if why:
@@ -46,31 +46,34 @@ class Backup:
                 "stored_damaged",
                 f"{path}: {why}",
                 evidence={"file": path},
-                next_step="Bring it back from off-site, or name an older full backup (mysql_ha_restore_backup).",
+                next_step="Download its off-site copy, or choose an older full backup (mysql_ha_restore_backup).",
             )
 
     def pieces(self, file: File) -> Iterator[bytes]:
         return stored.pieces(os.path.join(self._directory, file.path), self._key)
 
     def unpack(self, files: Sequence[File], target: str) -> None:
-        """:raises OSError:"""
+        """Decrypt and decompress the files into ``target``.
 
-        def one(file: File) -> None:
+        :raises OSError: a file cannot be written.
+        """
+
+        def unpack_file(file: File) -> None:
             path = os.path.join(target, plain_name(file.path))
             os.makedirs(os.path.dirname(path), mode=0o750, exist_ok=True)
             with open(path, "wb") as out:
                 out.writelines(self.pieces(file))
 
-        self._each(files, one, "reading")
+        self._for_each_file(files, unpack_file, "reading")
 
-    def _each(self, files: Sequence[File], do: Callable[[File], None], doing: str) -> None:
-        every, done = sum(file.size for file in files), 0
+    def _for_each_file(self, files: Sequence[File], action: Callable[[File], None], label: str) -> None:
+        total, done = sum(file.size for file in files), 0
         with concurrent.futures.ThreadPoolExecutor(self.threads) as pool:
-            work = {pool.submit(do, file): file.size for file in files}
+            work = {pool.submit(action, file): file.size for file in files}
             try:
                 for each in concurrent.futures.as_completed(work):
                     each.result()
                     done += work[each]
-                    self.say(f"{doing} the full backup: {size(done)} of {size(every)}")
+                    self.on_progress(f"{label} the full backup: {size(done)} of {size(total)}")
             finally:
                 pool.shutdown(cancel_futures=True)

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The steps of one restore. Whatever can be known without a server comes first: nobody waits an hour to hear that a
-file is damaged."""
+"""The steps of one restore.
+
+Every check that needs no server comes first, so that a damaged file is not reported only after an hour.
+"""
 
 from __future__ import annotations
 
@@ -31,29 +33,29 @@ from .target import Before, Through
 
 _MEMORY_SHARE = 4
 _LEAST_MEMORY, _MOST_MEMORY = 128 << 20, 4 << 30
-_LIVELY = (
+_RESTORE_OPTIONS = (
     "--super-read-only=OFF",
     "--read-only=OFF",
-    # Without accounts at first: nobody knows the password of the source's root.
+    # Start without grant tables: the source's root password is unknown.
     "--skip-grant-tables",
     "--max-allowed-packet=1G",
-    # What was allowed when it was written is allowed again.
+    # Accept whatever the source accepted when it was written.
     "--innodb-strict-mode=OFF",
     "--loose-restrict-fk-on-non-standard-key=OFF",
     "--loose-mysql-native-password=ON",
     "--plugin-load-add=auth_socket.so",
-    # Nothing counts before the copy is complete.
+    # Durability is not needed until the copy is complete.
     f"--loose-innodb-redo-log-capacity={REDO}",
     "--innodb-flush-log-at-trx-commit=0",
 )
-"""The server while the copy is made."""
-_NOT_ALONE = frozenset({"replay_failed", "replay_inexact", "restore_program_failed"})
-"""Something that came after the backup needs more than the tables that were loaded."""
+"""mysqld options used during the restore."""
+_NEEDS_ALL_TABLES = frozenset({"replay_failed", "replay_inexact", "restore_program_failed"})
+"""Errors that can mean that a transaction after the backup needs tables that were not loaded."""
 
 
 @dataclasses.dataclass
 class _Phases:
-    """How long each took, in seconds."""
+    """Duration of each phase, in seconds."""
 
     seconds: dict[str, float] = dataclasses.field(default_factory=dict)
     _since: float = dataclasses.field(default_factory=time.monotonic)
@@ -65,66 +67,71 @@ class _Phases:
 
 
 class Making:
-    """``plan``: what was decided.
+    """One restore. The constructor plans it and stores the result in ``plan``.
 
-    :raises HaError: refused, with all reasons in its evidence; from each method, it failed.
-    :raises OSError: from each method, about the copy's place.
+    :raises HaError: the restore was refused (all reasons are in the evidence); from any method, it failed.
+    :raises OSError: from any method, for the copy's directory.
     """
 
-    def __init__(self, request: Request, say: Callable[[str], None] = lambda _line: None) -> None:
+    def __init__(self, request: Request, on_progress: Callable[[str], None] = lambda _line: None) -> None:
         self._request = request
-        self._say = say
+        self._on_progress = on_progress
         self._phases = _Phases()
         self._repository = Repository.open(request.directory, request.cluster)
         self._contents = settled.read(self._repository)
         self._copy = Instance(request.into)
         self._mysqld = programs.program_of("mysqld", request.program)
         self._without = union(gtid.as_set() for gtid in request.without)
-        room = shutil.disk_usage(_nearest(request.into)).free + self._copy.size
-        here = Here(self._mysqld.version, frozenset(filter(programs.find, PROGRAMS)), room, request.key is not None)
-        verdict = decide(self._contents, request.wanted, here, self._without)
+        free_bytes = shutil.disk_usage(_existing_ancestor(request.into)).free + self._copy.size
+        host = Here(
+            self._mysqld.version, frozenset(filter(programs.find, PROGRAMS)), free_bytes, request.key is not None
+        )
+        verdict = decide(self._contents, request.spec, host, self._without)
         if isinstance(verdict, Refusal):
             raise verdict.as_error()
         self.plan = verdict
         directory = os.path.join(self._repository.directory, FULL, verdict.full.name)
-        self._backup = Backup(directory, request.key, request.workers, say)
+        self._backup = Backup(directory, request.key, request.workers, on_progress)
 
-    def foretold(self) -> list[str]:
-        """The plan in words, with the later transactions that touch what is left out. Nothing stays on disk."""
+    def describe_plan(self) -> list[str]:
+        """Describe the plan, and any later transactions on the tables of skipped ones. Leaves nothing on disk."""
         if not self._without:
             return [self.plan.sentence]
-        with tempfile.TemporaryDirectory(dir=_nearest(os.path.dirname(self._request.into))) as place:
-            return [self.plan.sentence, *(each.sentence for each in self._read(place).resting_on(self._without))]
+        with tempfile.TemporaryDirectory(dir=_existing_ancestor(os.path.dirname(self._request.into))) as parent:
+            return [
+                self.plan.sentence,
+                *(each.sentence for each in self._write_relay_logs(parent).tables_affected_by(self._without)),
+            ]
 
-    def copy(self) -> dict[str, Any]:
-        """Make it, and leave it running. :returns: what it is a copy of."""
-        only = self._enough()
+    def restore(self) -> dict[str, Any]:
+        """Restore the copy and leave it running. Return its metadata."""
+        only = self._partial_restore_files()
         self._phases.end("deciding")
         try:
-            about = self._make(only)
+            metadata = self._restore(only)
         except HaError as error:
-            if not only or error.code not in _NOT_ALONE:
+            if not only or error.code not in _NEEDS_ALL_TABLES:
                 raise
-            self._say("it cannot be restored without the other tables")
-            about = self._make(())
+            self._on_progress("the requested tables cannot be restored on their own; restoring all tables")
+            metadata = self._restore(())
         reach("restore:complete")
-        self._copy.start(self._mysqld.path, about["options"], within=self._request.patience.start)
+        self._copy.start(self._mysqld.path, metadata["options"], within=self._request.timeouts.start)
         self._phases.end("starting")
-        return {**about, "phases": self._phases.seconds}
+        return {**metadata, "phases": self._phases.seconds}
 
-    def _enough(self) -> tuple[manifest.File, ...]:
-        """The files of the backup that may be enough; none: all of them are needed."""
-        if self._request.wanted.replay == MYSQLBINLOG:
-            # It cannot leave tables out.
+    def _partial_restore_files(self) -> tuple[manifest.File, ...]:
+        """Return the backup files that may suffice for the requested tables; empty if all files are needed."""
+        if self._request.spec.replay == MYSQLBINLOG:
+            # Replay with mysqlbinlog cannot filter tables.
             return ()
         files = single_tables.files_of(self.plan.full, self._request.tables)
         return () if single_tables.depend(self._backup, files) else files
 
-    def _make(self, only: Sequence[manifest.File]) -> dict[str, Any]:
+    def _restore(self, only: Sequence[manifest.File]) -> dict[str, Any]:
         request, full = self._request, self.plan.full
         self._copy.begin()
-        relay = self._read(self._copy.directory)
-        resting = relay.resting_on(self._without)
+        relay = self._write_relay_logs(self._copy.directory)
+        affected = relay.tables_affected_by(self._without)
         if only and not single_tables.rows_alone(relay.files, request.tables, membership(full.gtids)):
             only = ()
         self._phases.end("stream")
@@ -134,13 +141,13 @@ class Making:
             loaded = self._load(server, only, relay)
             self._phases.end("full_backup")
             reach("restore:loaded")
-            self._execute(server, relay, alone=bool(only))
+            self._replay(server, relay, partial=bool(only))
             self._phases.end("executing")
             reach("restore:executed")
-            server.stop(within=request.patience.start)
+            server.stop(within=request.timeouts.start)
         shutil.rmtree(relay.directory)
         moment = relay.last_at / 1e6 if relay.last else full.finished_at
-        about = {
+        metadata = {
             "cluster": self._repository.cluster,
             "backup": full.name,
             "gtid_executed": str(full.gtids | relay.gtids),
@@ -148,7 +155,7 @@ class Making:
             "ends_early": self.plan.ends_early,
             "accounts_failed": loaded.accounts_failed,
             "inexact": list(loaded.inexact),
-            "resting_on_it": [each._asdict() for each in resting],
+            "resting_on_it": [each._asdict() for each in affected],
             "tables": request.table_names if only else [],
             "transactions": len(relay.gtids),
             "last": str(relay.last.gtid) if relay.last else "",
@@ -158,98 +165,103 @@ class Making:
             "asked": request.asked,
             "options": [f"--{name.replace('_', '-')}={value}" for name, value in full.settings.items()],
         }
-        self._copy.done(about)
+        self._copy.mark_complete(metadata)
         self._phases.end("settling")
-        return about
+        return metadata
 
-    def _read(self, place: str) -> RelayLogs:
-        """The stream from the backup to the target."""
+    def _write_relay_logs(self, parent: str) -> RelayLogs:
+        """Write the archived binlogs from the backup up to the target as relay logs."""
         full, files, status = self.plan.full, self.plan.files, self._contents.status
-        target = self._request.wanted.target
-        relay = RelayLogs(os.path.join(place, "relay"), full.gtids, target, self._without)
-        relay.write(places(self._repository, files, status), files, self._request.key, self._say)
+        target = self._request.spec.target
+        relay = RelayLogs(os.path.join(parent, "relay"), full.gtids, target, self._without)
+        relay.write(places(self._repository, files, status), files, self._request.key, self._on_progress)
         if status is not None and not relay.reached and any(each.entry is None for each in files):
-            # The file that is being received has no digest, and is read up to the first thing that is not whole.
+            # The binlog still being received has no checksum, and is read only up to its first incomplete event.
             missing = status.durable - (status.previous or EMPTY) - full.gtids - relay.gtids
             if missing:
                 raise HaError(
                     "stored_damaged",
-                    f"{status.file} of {status.epoch} cannot be read as far as it was received: {missing} is missing",
+                    f"cannot read {status.file} of {status.epoch} as far as it was received: {missing} is missing",
                     evidence={"file": status.file, "missing": str(missing)},
-                    next_step="Restart the stream, which asks for the rest again; or name an earlier target.",
+                    next_step="Restart the binlog archiver, which fetches the rest again, or choose an earlier target.",
                 )
         if isinstance(target, (Through, Before)) and not relay.reached:
             raise HaError(
                 "restore_unreachable",
-                f"{target.gtid} is not in the stream's files",
-                next_step="Name a second instead; mysql-ha backups shows which can be restored.",
+                f"{target.gtid} is not in the archived binlogs",
+                next_step="Give a point in time instead; mysql-ha backups shows the PITR window.",
             )
         unknown = self._without - relay.gtids
         if unknown:
             raise HaError(
                 "restore_target_unclear",
-                f"these transactions cannot be left out, for none of them comes after the backup and before the target:"
-                f" {unknown}",
+                f"cannot skip these transactions, because they are not between the backup and the target: {unknown}",
                 evidence={"without": str(unknown), "backup": full.name},
-                next_step="See their names with mysql_binlog_stream; or name an older backup.",
+                next_step="Look up their GTIDs with mysql_binlog_stream (state searched), or choose an older backup.",
             )
         return relay
 
     def _load(self, server: OwnServer, only: Sequence[manifest.File], relay: RelayLogs) -> dump.Loaded:
-        """The server runs afterwards, with what the full backup has."""
-        full, start = self.plan.full, self._request.patience.start
+        """Load the full backup and leave the server running."""
+        full, start = self.plan.full, self._request.timeouts.start
         physical = full.method in manifest.PHYSICAL
         if physical:
             self._backup.unpack(full.files, self._copy.directory)
         else:
             server.initialise()
-        server.start(*replay.options(relay.directory, self._request.workers), *_LIVELY, _memory())
+        server.start(*replay.options(relay.directory, self._request.workers), *_RESTORE_OPTIONS, _buffer_pool_option())
         server.session(start_within=start).close()
         if physical:
             return dump.Loaded()
         return dump.load(full, self._backup, only, server, os.path.join(self._copy.directory, "rows"), within=start)
 
-    def _execute(self, server: OwnServer, relay: RelayLogs, *, alone: bool) -> None:
-        request, full, within = self._request, self.plan.full, self._request.patience.statement
-        session = server.session(start_within=request.patience.start)
-        _opened(session, full, self._copy, self._repository.cluster, within, request.table_names if alone else [])
-        if alone:
+    def _replay(self, server: OwnServer, relay: RelayLogs, *, partial: bool) -> None:
+        request, full, within = self._request, self.plan.full, self._request.timeouts.statement
+        session = server.session(start_within=request.timeouts.start)
+        _enable_accounts(
+            session, full, self._copy, self._repository.cluster, within, request.table_names if partial else []
+        )
+        if partial:
             replay.these_alone(session, request.tables, within=within)
         replay.leave_out(session, request.without, within=within)
-        way = replay.Replay(
-            session, full.gtids | relay.gtids, within=within, patience=request.patience.still, say=self._say
+        replayer = replay.Replay(
+            session,
+            full.gtids | relay.gtids,
+            within=within,
+            stall_timeout=request.timeouts.still,
+            on_progress=self._on_progress,
         )
-        if relay.gtids and request.wanted.replay == MYSQLBINLOG:
-            way.by_client(relay, clients.mysql(server.socket, os.path.join(self._copy.directory, LOGIN)))
+        if relay.gtids and request.spec.replay == MYSQLBINLOG:
+            replayer.by_client(relay, clients.mysql(server.socket, os.path.join(self._copy.directory, LOGIN)))
         elif relay.gtids:
-            way.by_appliers(relay)
+            replayer.by_appliers(relay)
         session.close()
 
 
-def _nearest(path: str) -> str:
-    """The directory itself, or the nearest one above it that is there."""
+def _existing_ancestor(path: str) -> str:
+    """Return the directory itself, or its nearest existing ancestor."""
     while not os.path.isdir(path):
         path = os.path.dirname(path) or "/"
     return path
 
 
-def _memory() -> str:
-    every = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
-    return f"--innodb-buffer-pool-size={max(_LEAST_MEMORY, min(every // _MEMORY_SHARE, _MOST_MEMORY))}"
+def _buffer_pool_option() -> str:
+    total = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
+    return f"--innodb-buffer-pool-size={max(_LEAST_MEMORY, min(total // _MEMORY_SHARE, _MOST_MEMORY))}"
 
 
-def _opened(
+def _enable_accounts(
     session: Session, full: manifest.Manifest, copy: Instance, cluster: str, within: float, tables: Sequence[str]
 ) -> None:
-    """Accounts count from now on, and there is one for whoever looks; nothing else has changed since the backup."""
-    has = GtidSet.parse(str(session.one("SELECT @@GLOBAL.gtid_executed AS gtids", within=within)["gtids"]))
-    if has != full.gtids:
+    """Check that gtid_executed matches the manifest, enable the grant tables and create the operator's account."""
+    executed_gtids = GtidSet.parse(str(session.one("SELECT @@GLOBAL.gtid_executed AS gtids", within=within)["gtids"]))
+    if executed_gtids != full.gtids:
         raise HaError(
             "replay_inexact",
-            f"{full.name} holds other transactions than its manifest says",
-            evidence={"more": str(has - full.gtids), "missing": str(full.gtids - has)},
-            next_step="Restore from another full backup, and report this with the evidence.",
+            f"the GTID set of {full.name} does not match its manifest",
+            evidence={"more": str(executed_gtids - full.gtids), "missing": str(full.gtids - executed_gtids)},
+            next_step="Restore from another full backup, and report this error with its evidence.",
         )
     session.execute("RESET REPLICA ALL", within=within)
     session.execute("FLUSH PRIVILEGES", within=within)
-    copy.let_in(session, cluster, within=within, tables=tables)
+    copy.create_account(session, cluster, within=within, tables=tables)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Deciding about a restore: from which full backup, with which files of the stream, and what is against it. Pure."""
+"""Plan a restore: choose the full backup and the archived binlogs, or list the reasons to refuse. Pure."""
 
 from __future__ import annotations
 
@@ -18,31 +18,34 @@ from ..server.dialect import version_tuple
 from .target import Before, Moment, Newest, Target, Through
 
 LOADERS: Mapping[str, str] = {CLONE: "", XTRABACKUP: "", MYDUMPER: "myloader", MYSQLDUMP: "mysql"}
-"""By method: the program that brings its backups back, besides mysqld."""
+"""The program, besides mysqld, that loads a backup of each method."""
 _CLIENT = "mysql"
-"""Brings accounts and programs back that mydumper has not written."""
+"""Loads the accounts and stored programs that mydumper does not write."""
 _FASTEST = (CLONE, XTRABACKUP, MYDUMPER, MYSQLDUMP)
 RELAY_LOGS, MYSQLBINLOG = "relay_logs", "mysqlbinlog"
-"""The ways in which the stream is executed."""
+"""The methods of replaying the archived binlogs."""
 PROGRAMS = (_CLIENT, "myloader", MYSQLBINLOG)
-"""Those that a restore may need, besides mysqld."""
+"""The programs that a restore may need, besides mysqld."""
 SPARE = 1.1
 REDO = 1 << 30
-"""Bytes of redo log while the copy is made."""
+"""Redo log capacity in bytes during the restore."""
 _LAST_SERIES = frozenset({(8, 4), (9, 7)})
-"""From these alone a data directory goes on to the next major release."""
+"""The only release series whose data directories can be upgraded to the next major release."""
 
 
 def lacking(method: str, programs: Collection[str]) -> tuple[str, ...]:
-    """What a host with these programs lacks to bring back a backup by that method."""
+    """Return the programs needed to load a backup of this method that are not in ``programs``."""
     needed = dict.fromkeys((LOADERS[method], _CLIENT)) if LOADERS[method] else ()
     return tuple(name for name in needed if name not in programs)
 
 
 @dataclasses.dataclass(frozen=True)
 class Here:
-    """This host. ``mysqld``: its version, empty where there is none; ``loaders``: programs that are there; ``free``:
-    bytes where the copy goes."""
+    """Facts about the restore host.
+
+    ``mysqld``: its version; empty if it is not installed. ``loaders``: the installed programs. ``free``: free bytes in
+    the copy's file system.
+    """
 
     mysqld: str
     loaders: frozenset[str]
@@ -52,7 +55,7 @@ class Here:
 
 @dataclasses.dataclass(frozen=True)
 class Wanted:
-    """``backup``: its name; empty: the newest one that this host can bring back."""
+    """What to restore. ``backup``: name of the full backup; empty for the newest one that this host can load."""
 
     target: Target
     backup: str = ""
@@ -61,9 +64,10 @@ class Wanted:
 
 @dataclasses.dataclass(frozen=True)
 class Restore:
-    """To be done. ``files``: all that there are after the backup; they are read until the target is reached.
+    """A restore plan.
 
-    ``ends_early``: why they do not lead to the present, where everything was asked for.
+    ``files``: all archived binlogs after the backup; they are read until the target is reached. ``ends_early``: for a
+    restore of the latest state, why they do not reach the present.
     """
 
     full: Manifest
@@ -72,48 +76,50 @@ class Restore:
 
     @property
     def sentence(self) -> str:
-        return f"restore {self.full.name} ({size(self.full.data_size)}), then {len(self.files)} files of the stream"
+        return f"restore {self.full.name} ({size(self.full.data_size)}), then {len(self.files)} archived binlog files"
 
 
-def decide(contents: Contents, wanted: Wanted, here: Here, without: GtidSet = EMPTY) -> Union[Restore, Refusal]:
-    """What to restore, or ``Refusal`` with every reason against it.
+def decide(contents: Contents, spec: Wanted, host: Here, without: GtidSet = EMPTY) -> Union[Restore, Refusal]:
+    """Return the restore plan, or a ``Refusal`` with all reasons.
 
-    :param without: transactions to be left out, which takes a backup of before them.
+    :param without: transactions to skip, which requires a backup older than they are.
     """
     stream = Stream(contents)
     usable = [full for full in contents.fulls if not full.problem]
-    named = [full for full in usable if wanted.backup in ("", full.name)]
+    named = [full for full in usable if spec.backup in ("", full.name)]
     reaches = {full.name: stream.reach(full) for full in named}
     received = contents.status.durable if contents.status else EMPTY
-    fit = [full for full in named if _reaches(full, reaches[full.name], stream.path(full), received, wanted.target)]
-    if not fit:
-        return Refusal((_unreachable(contents, wanted, reaches),))
-    best = max(fit, key=lambda full: (not without & full.manifest.gtids, _order(full, here)))
-    ends_early = reaches[best.name].why if isinstance(wanted.target, Newest) else ""
+    candidates = [
+        full for full in named if _reaches(full, reaches[full.name], stream.path(full), received, spec.target)
+    ]
+    if not candidates:
+        return Refusal((_unreachable_reason(contents, spec, reaches),))
+    best = max(candidates, key=lambda full: (not without & full.manifest.gtids, _rank(full, host)))
+    ends_early = reaches[best.name].why if isinstance(spec.target, Newest) else ""
     found = Restore(best.manifest, stream.path(best), ends_early)
-    against = tuple(_against(found, contents, wanted, here))
-    return Refusal(against) if against else found
+    reasons = tuple(_refusal_reasons(found, contents, spec, host))
+    return Refusal(reasons) if reasons else found
 
 
-def _order(full: Full, here: Here) -> tuple[bool, float, int]:
-    """What this host can bring back, then the newest, then the fastest."""
+def _rank(full: Full, host: Here) -> tuple[bool, float, int]:
+    """Rank a backup: loadable on this host first, then the newest, then the fastest method."""
     return (
-        not lacking(full.manifest.method, here.loaders) and _opens(here.mysqld, full.manifest),
+        not lacking(full.manifest.method, host.loaders) and _can_upgrade(host.mysqld, full.manifest),
         full.manifest.finished_at,
         -_FASTEST.index(full.manifest.method),
     )
 
 
-def _opens(mysqld: str, full: Manifest) -> bool:
-    """Whether that release is not too new for a backup: it upgrades data directories of few others."""
+def _can_upgrade(mysqld: str, full: Manifest) -> bool:
+    """Return whether this mysqld is not too new for the backup. It can upgrade data directories of few older series."""
     if not mysqld or full.method not in PHYSICAL:
         return True
     ours, theirs = version_tuple(mysqld), version_tuple(full.server_version)
     return ours[0] <= theirs[0] + (theirs[:2] in _LAST_SERIES)
 
 
-def _up_to(files: Sequence[Passage], target: Target) -> Iterator[Passage]:
-    """Those that will be read, as far as the index tells."""
+def _files_up_to(files: Sequence[Passage], target: Target) -> Iterator[Passage]:
+    """Yield the binlog files that will be read, according to the binlog index."""
     for passage in files:
         yield passage
         entry = passage.entry
@@ -124,9 +130,12 @@ def _up_to(files: Sequence[Passage], target: Target) -> Iterator[Passage]:
 
 
 def _reaches(full: Full, reach: Reach, path: Sequence[Passage], received: GtidSet, target: Target) -> bool:
-    """:param received: what the file has that is being received, among others."""
+    """Return whether the target can be reached from this backup.
+
+    :param received: a GTID set that includes the binlog still being received.
+    """
     if isinstance(target, Moment):
-        # A backup shows its own moment, and is of no use for anything before it.
+        # A backup cannot restore any time before its own.
         return reach.span.start <= target.at / 1e6 <= reach.span.end
     if isinstance(target, (Through, Before)):
         gtid = target.gtid.as_set()
@@ -136,97 +145,103 @@ def _reaches(full: Full, reach: Reach, path: Sequence[Passage], received: GtidSe
     return True
 
 
-# --- against it ------------------------------------------------------------------------------------------------------
-def _unreachable(contents: Contents, wanted: Wanted, reaches: Mapping[str, Reach]) -> Reason:
-    target = wanted.target
-    if wanted.backup and not reaches:
+# --- reasons to refuse -----------------------------------------------------------------------------------------------
+def _unreachable_reason(contents: Contents, spec: Wanted, reaches: Mapping[str, Reach]) -> Reason:
+    target = spec.target
+    if spec.backup and not reaches:
         known = [full.name for full in contents.fulls]
         return Reason(
             "backup_unknown",
-            f"there is no full backup {wanted.backup} that can be restored",
-            {"backup": wanted.backup, "there": known},
-            "Name one that mysql-ha backups lists, or none to have it chosen.",
+            f"there is no full backup {spec.backup} that can be restored",
+            {"backup": spec.backup, "there": known},
+            "Choose one that mysql-ha backups lists, or omit the backup to have one chosen.",
         )
     if not reaches:
-        return Reason("no_backup", "there is no full backup that can be restored", {}, "Bring one back from off-site.")
+        return Reason(
+            "no_backup", "there is no full backup that can be restored", {}, "Download one from the off-site copy."
+        )
     if isinstance(target, Moment):
         moment = target.at / 1e6
         before = max((reach.span.end for reach in reaches.values() if reach.span.end < moment), default=None)
         after = min((reach.span.start for reach in reaches.values() if reach.span.start > moment), default=None)
-        # Each can be typed as it is shown.
+        # Round into the PITR window, so that each suggestion can be typed as shown.
         whole = [rounded(each) for each, rounded in ((before, math.floor), (after, math.ceil)) if each is not None]
         nearest = " and ".join(map(utc, whole))
         why = next((reach.why for reach in reaches.values() if reach.span.end == before and reach.why), "")
         return Reason(
             "restore_unreachable",
-            f"{utc(moment)} cannot be restored{f': {why}' if why else ''}; the nearest second is {nearest}",
+            f"{utc(moment)} cannot be restored{f': {why}' if why else ''}; the nearest restorable time is {nearest}",
             {"wanted": moment, "before": before, "after": after},
-            "Name one of these. mysql-ha backups shows every second that can be restored.",
+            "Choose a suggested time. mysql-ha backups shows the whole PITR window.",
         )
     gtid = target.gtid if isinstance(target, (Through, Before)) else ""
     return Reason(
         "restore_unreachable",
-        f"no full backup is older than {gtid} with the stream going on from there to it",
+        f"cannot restore to {gtid}: no older full backup has continuous archived binlogs up to it",
         {"gtid": str(gtid)},
-        "Name a second instead; mysql-ha backups shows which can be restored.",
+        "Give a point in time instead; mysql-ha backups shows the PITR window.",
     )
 
 
-def _against(found: Restore, contents: Contents, wanted: Wanted, here: Here) -> Iterator[Reason]:
-    full, files = found.full, tuple(_up_to(found.files, wanted.target))
+def _refusal_reasons(found: Restore, contents: Contents, spec: Wanted, host: Here) -> Iterator[Reason]:
+    full, files = found.full, tuple(_files_up_to(found.files, spec.target))
     writers = [full.server_version, *_versions(contents, files)]
     newest = max(writers, key=version_tuple)
-    if not here.mysqld:
-        yield Reason("backup_program_missing", "this host has no mysqld", {}, "Install the server's release here.")
-    elif not _opens(here.mysqld, full):
+    if not host.mysqld:
+        yield Reason(
+            "backup_program_missing", "this host has no mysqld", {}, "Install the cluster's MySQL version on this host."
+        )
+    elif not _can_upgrade(host.mysqld, full):
         yield Reason(
             "versions_differ",
-            f"this host has mysqld {here.mysqld}, and the backup is of {full.server_version}",
-            {"here": here.mysqld, "backup": full.server_version},
-            "Install a release of that series or of the next one here, or name a logical backup.",
+            f"this host has mysqld {host.mysqld}, which is too new for a backup of {full.server_version}",
+            {"here": host.mysqld, "backup": full.server_version},
+            "Install a release of the backup's series or the next series on this host, or choose a logical backup.",
         )
-    elif version_tuple(here.mysqld) < version_tuple(newest):
+    elif version_tuple(host.mysqld) < version_tuple(newest):
         yield Reason(
             "versions_differ",
-            f"this host has mysqld {here.mysqld}, older than the {newest} that wrote what is restored",
-            {"here": here.mysqld, "written_by": newest},
-            "Install that release here, or a later one of its series.",
+            f"this host has mysqld {host.mysqld}, older than version {newest}, which wrote the data to restore",
+            {"here": host.mysqld, "written_by": newest},
+            "Install that version, or a later release of its series, on this host.",
         )
-    missing = " and no ".join(lacking(full.method, here.loaders))
+    missing = " and no ".join(lacking(full.method, host.loaders))
     if missing:
         yield Reason(
             "backup_program_missing",
-            f"this host has no {missing}, which a backup by {full.method} needs",
+            f"this host has no {missing}, which is required to load a {full.method} backup",
             {"program": missing},
-            "Install it, or name a backup by clone.",
+            "Install it, or choose a backup taken by clone.",
         )
-    if wanted.replay == MYSQLBINLOG and not {MYSQLBINLOG, _CLIENT} <= here.loaders:
+    if spec.replay == MYSQLBINLOG and not {MYSQLBINLOG, _CLIENT} <= host.loaders:
         yield Reason(
             "backup_program_missing",
-            f"the plain way needs {MYSQLBINLOG} and {_CLIENT}, and this host has not both",
+            f"replay with {MYSQLBINLOG} needs both {MYSQLBINLOG} and {_CLIENT}, and at least one is not installed",
             {"program": MYSQLBINLOG},
-            f"Install them, or leave the replay to the server ({RELAY_LOGS}).",
+            f"Install them, or use the replay method {RELAY_LOGS}.",
         )
-    if full.encrypted and not here.has_key:
-        yield Reason("stored_key_missing", f"{full.name} is encrypted", {}, "Name the file with its key (key_file).")
+    if full.encrypted and not host.has_key:
+        yield Reason(
+            "stored_key_missing", f"{full.name} is encrypted", {}, "Give the encryption key file (option key_file)."
+        )
     received = contents.status.position if contents.status else 0
     logs = sum(received if passage.entry is None else passage.entry.size for passage in files)
-    # A dump has no indexes; and myloader reads files, which lie beside the data until it is done.
+    # A dump's size excludes indexes, and myloader's input files stay on disk until the load ends.
     data = max(full.data_size, full.source_size) + (full.data_size if full.method == MYDUMPER else 0)
     needed = int((data + logs) * SPARE) + REDO
-    if here.free < needed:
+    if host.free < needed:
         yield Reason(
             "disk_space_short",
-            f"{size(here.free)} are free, and {size(needed)} are needed, for {size(data)} of data,"
-            f" {size(logs)} of the stream and {size(REDO)} of redo log",
-            {"free": here.free, "needed": needed},
-            "Name a larger file system (into), or a newer backup.",
+            f"not enough disk space: {size(host.free)} free, {size(needed)} needed for {size(data)} of data,"
+            f" {size(logs)} of binlogs and {size(REDO)} of redo log",
+            {"free": host.free, "needed": needed},
+            "Choose a larger file system (option into) or a newer backup.",
         )
 
 
 def _versions(contents: Contents, files: Sequence[Passage]) -> Iterator[str]:
     used = {passage.entry.epoch for passage in files if passage.entry is not None}
-    open_one: Optional[str] = contents.status.epoch if contents.status else None
+    current_epoch: Optional[str] = contents.status.epoch if contents.status else None
     for epoch in contents.epochs:
-        if epoch.name in used or (epoch.name == open_one and any(passage.entry is None for passage in files)):
+        if epoch.name in used or (epoch.name == current_epoch and any(passage.entry is None for passage in files)):
             yield epoch.version

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The stream's files as relay logs: whole transactions up to the target, for a replica's applier to execute.
+"""Convert archived binlogs to relay logs that hold complete transactions up to the target, for the applier.
 
-Each file is read once: what its digest says is wrong is noticed before any server sees it.
+Each file is read once, and a checksum mismatch is detected before any server reads it.
 """
 
 from __future__ import annotations
@@ -31,7 +31,10 @@ NAME, INDEX = "relay", "relay.index"
 
 
 class Resting(NamedTuple):
-    """A table that was touched after something that is left out. ``rows``: 0 where the log does not tell."""
+    """A table of a skipped transaction that a later transaction also changed. The fields are JSON keys.
+
+    ``first``: GTID of the first such transaction. ``rows``: rows changed; 0 if the binlog does not show that.
+    """
 
     schema: str
     table: str
@@ -40,26 +43,26 @@ class Resting(NamedTuple):
 
     @property
     def sentence(self) -> str:
-        return f"after what is left out, {self.schema}.{self.table} was changed again, from {self.first} on"
+        return f"{self.schema}.{self.table} was changed again after a skipped transaction, starting with {self.first}"
 
 
 class RelayLogs:
-    """Those in one directory.
+    """The relay logs in one directory.
 
-    ``gtids``: the transactions in them; ``last``: the last one that is new, ``last_at``: when it was committed, in
-    microseconds since the epoch; ``start``: file and position of the first one that is new.
+    ``gtids``: the transactions in them. ``last``: the last one that is not in the backup; ``last_at``: its commit time
+    in microseconds since the epoch. ``start``: file and position of the first one that is not in the backup.
     """
 
     def __init__(self, directory: str, held: GtidSet, target: Target, without: GtidSet = EMPTY) -> None:
-        """:param held: what the full backup has. ``without``: transactions that will be left out."""
+        """Prepare to write relay logs. ``held``: the full backup's GTID set. ``without``: transactions to skip."""
         self.directory = directory
-        self._has = membership(held)
-        self._course = Course(target, self._has)
+        self._in_backup = membership(held)
+        self._tracker = Course(target, self._in_backup)
         self._gathered = Gathered()
-        self._left_out = membership(without)
-        self._behind: Optional[Gathered] = None
+        self._is_skipped = membership(without)
+        self._after_skipped: Optional[Gathered] = None
         self._files: list[str] = []
-        self._taken: Optional[GtidEvent] = None
+        self._pending: Optional[GtidEvent] = None
         self.gtids = EMPTY
         self.last: Optional[GtidEvent] = None
         self.size = 0
@@ -71,101 +74,105 @@ class RelayLogs:
 
     @property
     def reached(self) -> bool:
-        """Whether the target was come to, and was not just the end of what there is."""
-        return self._course.reached
+        """Return whether the target was reached, rather than the end of the archived binlogs."""
+        return self._tracker.reached
 
     def write(
-        self, paths: Iterator[str], files: Sequence[Passage], key: Optional[bytes], say: Callable[[str], None]
+        self, paths: Iterator[str], files: Sequence[Passage], key: Optional[bytes], on_progress: Callable[[str], None]
     ) -> None:
-        """
-        :param files: in order; ``paths``: of these. Each is asked for when its turn has come.
-        :raises HaError: ``stored_damaged``; those of ``stored.pieces``.
-        :raises OSError:
+        """Write the relay logs and their index file.
+
+        :param paths: the path of each of ``files``, requested only when that file is about to be read.
+        :param files: the archived binlogs, in order.
+        :raises HaError: ``stored_damaged``; see also ``stored.pieces``.
+        :raises OSError: a file cannot be read or written.
         """
         os.mkdir(self.directory, 0o700)
         for number, passage in enumerate(files, 1):
-            if self._course.reached:
+            if self._tracker.reached:
                 break
             path = next(paths)
-            say(f"reading file {number} of {len(files)} of the stream, {size(self.size)} so far")
-            self._take(path, passage, key)
+            on_progress(f"reading archived binlog {number} of {len(files)}, {size(self.size)} so far")
+            self._copy_file(path, passage, key)
         self.gtids = self._gathered.taken()
         with open(os.path.join(self.directory, INDEX), "w", encoding="utf-8") as index:
             index.writelines(f"{file}\n" for file in self._files)
 
-    def _take(self, path: str, passage: Passage, key: Optional[bytes]) -> None:
-        alone = membership(passage.without)
+    def _copy_file(self, path: str, passage: Passage, key: Optional[bytes]) -> None:
+        is_excluded = membership(passage.without)
 
-        def takes(event: GtidEvent) -> bool:
-            # The one before it is there to its end.
-            self._count()
-            if alone(event.gtid) or not self._course.takes(event):
+        def includes(event: GtidEvent) -> bool:
+            # A new GTID event means that the previous transaction is complete.
+            self._record_pending()
+            if is_excluded(event.gtid) or not self._tracker.includes(event):
                 return False
-            self._taken = event
-            if not self.start[0] and not self._has(event.gtid):
-                # To pass over a transaction takes a server as long as any statement, and there may be millions.
+            self._pending = event
+            if not self.start[0] and not self._in_backup(event.gtid):
+                # Skipping an applied transaction costs the server as much as a statement, and there may be millions.
                 self.start = (os.path.basename(target), cut.begins)
             return True
 
-        cut, digest = Cut(takes), hashlib.sha256()
+        cut, digest = Cut(includes), hashlib.sha256()
         target = os.path.join(self.directory, f"{NAME}.{len(self._files) + 1:06}")
-        wanted = True
+        needs_more = True
         with open(target, "wb") as file:
             for piece in stored.pieces(path, key, unfinished=passage.entry is None):
                 if passage.entry is not None:
                     digest.update(piece)
-                if wanted:
-                    wanted = cut.feed(piece)
+                if needs_more:
+                    needs_more = cut.feed(piece)
                     file.write(piece)
                 elif passage.entry is None:
                     break
-            file.seek(cut.whole)
+            file.seek(cut.keep_bytes)
             file.truncate()
             file.write(cut.rotate(f"{NAME}.{len(self._files) + 2:06}"))
         if cut.complete:
-            self._count()
-        self._taken = None
+            self._record_pending()
+        self._pending = None
         if passage.entry is not None and digest.hexdigest() != passage.entry.sha256:
             raise HaError(
                 "stored_damaged",
-                f"{path} is not what the source sent",
+                f"{path} is corrupt: its checksum does not match the binlog that the source sent",
                 evidence={"file": path},
-                next_step="mysql_binlog_stream with state verified names the place. Bring the file back from off-site.",
+                next_step="Locate the damage with mysql_binlog_stream (state verified). Download the file from the"
+                " off-site copy.",
             )
         self._files.append(target)
-        self.size += cut.whole
+        self.size += cut.keep_bytes
 
-    def _count(self) -> None:
-        event, self._taken = self._taken, None
-        if event is not None and event.gtid is not None and not self._has(event.gtid):
+    def _record_pending(self) -> None:
+        event, self._pending = self._pending, None
+        if event is not None and event.gtid is not None and not self._in_backup(event.gtid):
             self._gathered.add(event.gtid)
             self.last = event
-            if self._behind is not None:
-                self._behind.add(event.gtid)
-            elif self._left_out(event.gtid):
-                self._behind = Gathered()
+            if self._after_skipped is not None:
+                self._after_skipped.add(event.gtid)
+            elif self._is_skipped(event.gtid):
+                self._after_skipped = Gathered()
 
-    def resting_on(self, without: GtidSet) -> tuple[Resting, ...]:
-        """The tables of what is left out that later transactions touch as well: these may miss what is left out.
+    def tables_affected_by(self, without: GtidSet) -> tuple[Resting, ...]:
+        """Return the tables of skipped transactions that later transactions also change. Their data may be
+        inconsistent.
 
-        :raises HaError: as ``touched.scan``.
+        :raises HaError: see ``touched.scan``.
         """
-        if self._behind is None:
+        if self._after_skipped is None:
             return ()
-        behind = self._behind.taken() - without
+        after_skipped = self._after_skipped.taken() - without
         with scan(self._files, without, directory=self.directory) as left_out:
             tables = {folded(named) for named in left_out.tables}
             tables |= {folded(Named(each.schema, each.table)) for each in left_out.handed_over}
 
-        def concerned(schema: str, table: str) -> bool:
+        def is_affected(schema: str, table: str) -> bool:
             return folded(Named(schema, table)) in tables
 
-        with scan(self._files, behind, directory=self.directory, tables=concerned) as later:
+        with scan(self._files, after_skipped, directory=self.directory, tables=is_affected) as later:
             rows = {
                 (named.schema, named.table): (each.first_gtid, each.changes) for named, each in later.tables.items()
             }
             for each in later.handed_over:
-                if concerned(each.schema, each.table):
+                if is_affected(each.schema, each.table):
                     rows.setdefault((each.schema, each.table), (each.gtid, 0))
         return tuple(Resting(*named, *found) for named, found in sorted(rows.items()))
 
@@ -175,9 +182,9 @@ class RelayLogs:
 
 
 def places(repository: Repository, files: Sequence[Passage], status: Optional[Status]) -> Iterator[str]:
-    """Where they lie at the moment in which each is asked for.
+    """Yield the path of each binlog, resolved only when it is requested because the archiver may rename the file.
 
-    :param status: of the stream, which knows the one that is being received.
+    :param status: the binlog archiver's status, which names the file being received.
     """
     for passage in files:
         if passage.entry is not None:

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What the stream has, executed by a server of its own: by its appliers, in parallel, as a replica does; or the plain
-way, ``mysqlbinlog | mysql``."""
+"""Replay archived binlogs on the restored copy, with parallel applier threads or with ``mysqlbinlog | mysql``."""
 
 from __future__ import annotations
 
@@ -21,24 +20,24 @@ from ..server.session import Session, identifier
 from . import clients
 from .relay_logs import INDEX, NAME, RelayLogs
 
-_EVERY = 2.0
+_POLL_INTERVAL = 2.0
 _ERRORS = (
     "SELECT LAST_ERROR_NUMBER AS number, LAST_ERROR_MESSAGE AS message FROM performance_schema.{}"
     " WHERE LAST_ERROR_NUMBER <> 0"
 )
-_NAMED = re.compile(r"transaction '([^']+)'")
+_GTID_IN_MESSAGE = re.compile(r"transaction '([^']+)'")
 _NO_SUCH_ZONE = "Unknown or incorrect time zone"
-_PLACES = ("replication_applier_status_by_worker", "replication_applier_status_by_coordinator")
+_STATUS_TABLES = ("replication_applier_status_by_worker", "replication_applier_status_by_coordinator")
 
 
 def options(directory: str, workers: int) -> tuple[str, ...]:
-    """For the server: where its relay logs lie already, and how it executes them."""
+    """Return the mysqld options that locate the prepared relay logs and configure the applier."""
     return (
         f"--relay-log={os.path.join(directory, NAME)}",
         f"--relay-log-index={os.path.join(directory, INDEX)}",
         "--relay-log-purge=OFF",
         "--relay-log-recovery=OFF",
-        # What this number wrote in a former life counts, too.
+        # Also apply transactions that were originally written under this server_id.
         "--replicate-same-server-id=ON",
         f"--replica-parallel-workers={workers}",
         "--replica-preserve-commit-order=ON",
@@ -48,7 +47,7 @@ def options(directory: str, workers: int) -> tuple[str, ...]:
 
 
 def leave_out(session: Session, gtids: Sequence[Gtid], *, within: float) -> None:
-    """Have these count as executed: the appliers pass over them."""
+    """Commit an empty transaction for each GTID, so that the applier skips it."""
     for gtid in gtids:
         session.execute("SET GTID_NEXT = %s", (str(gtid),), within=within)
         session.execute("BEGIN", within=within)
@@ -57,26 +56,32 @@ def leave_out(session: Session, gtids: Sequence[Gtid], *, within: float) -> None
 
 
 def these_alone(session: Session, tables: Sequence[Named], *, within: float) -> None:
-    """Of what is executed, only these tables are touched. The other transactions count as executed all the same."""
+    """Set a replication filter for these tables. Filtered transactions are still added to gtid_executed."""
     names = ", ".join(f"{identifier(each.schema)}.{identifier(each.table)}" for each in tables)
     session.execute(f"CHANGE REPLICATION FILTER REPLICATE_DO_TABLE = ({names})", within=within)
 
 
 class Replay:
-    """Until a server has exactly the transactions that are wanted.
+    """Replays transactions until the server has exactly the target GTID set.
 
-    :param patience: seconds without any progress.
-    :raises HaError: from both ways, ``replay_failed``, ``replay_inexact``.
+    :param stall_timeout: seconds without progress before failing.
+    :raises HaError: from both methods: ``replay_failed``, ``replay_inexact``.
     """
 
     def __init__(
-        self, session: Session, wanted: GtidSet, *, within: float, patience: float, say: Callable[[str], None]
+        self,
+        session: Session,
+        target_gtids: GtidSet,
+        *,
+        within: float,
+        stall_timeout: float,
+        on_progress: Callable[[str], None],
     ) -> None:
         self._session = session
-        self._wanted = wanted
+        self._target_gtids = target_gtids
         self._within = within
-        self._patience = patience
-        self._say = say
+        self._stall_timeout = stall_timeout
+        self._on_progress = on_progress
 
     def by_appliers(self, relay: RelayLogs) -> None:
         session, within = self._session, self._within
@@ -87,12 +92,16 @@ class Replay:
         )
         session.execute("START REPLICA SQL_THREAD", within=within)
         self._wait(lambda: _raise_errors(session, within))
-        session.execute("STOP REPLICA", within=self._patience)
+        session.execute("STOP REPLICA", within=self._stall_timeout)
         session.execute("RESET REPLICA ALL", within=within)
-        self._exact()
+        self._check_gtids()
 
     def by_client(self, relay: RelayLogs, mysql: Sequence[str]) -> None:
-        """:param mysql: the command. :raises HaError: ``restore_program_failed``, too."""
+        """Replay with ``mysqlbinlog | mysql``.
+
+        :param mysql: the mysql command line.
+        :raises HaError: also ``restore_program_failed``.
+        """
         first, position = relay.start
         files = [path for path in relay.files if os.path.basename(path) >= first]
         read = [
@@ -110,50 +119,55 @@ class Replay:
                 reader.check()
                 writer.check()
                 if writer.process.returncode == 0:
-                    self._exact()
+                    self._check_gtids()
 
             self._wait(check)
-        self._exact()
+        self._check_gtids()
 
-    def _held(self) -> GtidSet:
+    def _applied(self) -> GtidSet:
         return GtidSet.parse(executed(self._session, within=self._within))
 
     def _wait(self, check: Callable[[], None]) -> None:
-        """:param check: raises what has gone wrong."""
-        every = left = len(self._wanted - self._held())
-        moved = time.monotonic()
-        while not wait_executed(self._session, str(self._wanted), patience=_EVERY, statement=self._within):
+        """Wait for the target GTID set. ``check`` is called on each poll and raises if the replay has failed."""
+        total = left = len(self._target_gtids - self._applied())
+        last_progress = time.monotonic()
+        while not wait_executed(
+            self._session, str(self._target_gtids), patience=_POLL_INTERVAL, statement=self._within
+        ):
             check()
-            now_left = len(self._wanted - self._held())
+            now_left = len(self._target_gtids - self._applied())
             if now_left != left:
-                left, moved = now_left, time.monotonic()
-            elif time.monotonic() - moved > self._patience:
+                left, last_progress = now_left, time.monotonic()
+            elif time.monotonic() - last_progress > self._stall_timeout:
                 raise HaError(
-                    "replay_failed", f"nothing was executed for {self._patience:.0f} s", evidence={"left": left}
+                    "replay_failed",
+                    f"binlog replay stalled: no transaction was applied for {self._stall_timeout:.0f} s",
+                    evidence={"left": left},
                 )
-            self._say(f"executing what came after the backup: {every - left} of {every} transactions")
+            self._on_progress(f"replaying binlogs: {total - left} of {total} transactions")
 
-    def _exact(self) -> None:
-        held, wanted = self._held(), self._wanted
-        if held != wanted:
+    def _check_gtids(self) -> None:
+        applied, target_gtids = self._applied(), self._target_gtids
+        if applied != target_gtids:
             raise HaError(
                 "replay_inexact",
-                f"the copy holds other transactions than it should: {held - wanted or wanted - held}",
-                evidence={"more": str(held - wanted), "missing": str(wanted - held)},
-                next_step="Report this with the evidence.",
+                f"the GTID set of the restored copy differs from the target by"
+                f" {applied - target_gtids or target_gtids - applied}",
+                evidence={"more": str(applied - target_gtids), "missing": str(target_gtids - applied)},
+                next_step="Report this error with its evidence.",
             )
 
 
 def _raise_errors(session: Session, within: float) -> None:
-    for place in _PLACES:
-        for row in session.query(_ERRORS.format(place), within=within):
-            named = _NAMED.search(str(row["message"]))
+    for table in _STATUS_TABLES:
+        for row in session.query(_ERRORS.format(table), within=within):
+            named = _GTID_IN_MESSAGE.search(str(row["message"]))
             gtid = named[1] if named else ""
             raise HaError(
                 "replay_failed",
-                f"transaction {gtid or 'unknown'} cannot be executed: {row['message']}",
+                f"cannot apply transaction {gtid or 'unknown'}: {row['message']}",
                 evidence={"gtid": gtid, "errno": int(row["number"])},
-                next_step="Name a backup by clone; or install tzdata and mysql_tzinfo_to_sql on this host."
+                next_step="Choose a backup taken by clone, or install tzdata and mysql_tzinfo_to_sql on this host."
                 if _NO_SUCH_ZONE in str(row["message"])
-                else "If it rests on one that was left out, leave it out as well, or end before it.",
+                else "If it depends on a skipped transaction, skip it too or end the restore before it.",
             )

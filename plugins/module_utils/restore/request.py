@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What a restore is asked for."""
+"""The parameters of a restore."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from .target import Before, Moment, Newest, Target, Through, one_gtid
 
 @dataclasses.dataclass(frozen=True)
 class Patience:
-    """Seconds. ``statement``: for one; ``start``: for the copy's server; ``still``: without any progress."""
+    """Timeouts in seconds. ``statement``: one statement; ``start``: starting mysqld; ``still``: no progress."""
 
     statement: float = 60.0
     start: float = 600.0
@@ -24,34 +24,35 @@ class Patience:
 
 @dataclasses.dataclass(frozen=True)
 class Request:
-    """What is asked for.
+    """The parameters of a restore.
 
-    :param directory: the repository; ``cluster``: whose it is, empty: whoever's.
-    :param into: where the copy goes: a directory that is empty, not there, or holds an earlier copy.
-    :param without: transactions that are left out.
-    :param tables: nobody needs others. Where they can be restored alone, they are; a copy of everything does as well.
-    :param workers: appliers, and threads that read.
-    :param program: mysqld, where it is not found by its name.
+    :param directory: the backup repository.
+    :param cluster: the cluster that the repository must belong to; empty for any.
+    :param into: directory for the copy. It must be empty, not exist, or hold an earlier copy.
+    :param without: transactions to skip.
+    :param tables: the only tables needed. They are restored on their own if possible; otherwise everything is.
+    :param workers: number of applier threads and of reader threads.
+    :param program: path of mysqld, if it is not found by name.
     """
 
     directory: str
     into: str
-    wanted: Wanted
+    spec: Wanted
     cluster: str = ""
     without: Sequence[Gtid] = ()
     tables: Sequence[Named] = ()
     key: Optional[bytes] = dataclasses.field(default=None, repr=False)
     workers: int = 4
     program: str = ""
-    patience: Patience = Patience()
+    timeouts: Patience = Patience()
 
     @property
     def asked(self) -> dict[str, Any]:
-        """By this a copy that is there is known to be the one."""
+        """Return the values that identify this request. They are stored with the copy, to recognize it later."""
         return {
             "directory": self.directory,
-            "target": repr(self.wanted.target),
-            "backup": self.wanted.backup,
+            "target": repr(self.spec.target),
+            "backup": self.spec.backup,
             "without": sorted(map(str, self.without)),
         }
 
@@ -61,7 +62,7 @@ class Request:
 
 
 def target_of(until: Optional[str], through: Optional[str], before: Optional[str]) -> Target:
-    """From what was typed: one of these, or none.
+    """Parse the recovery target from at most one of the three options.
 
     :raises HaError: ``restore_target_unclear``, ``gtid_invalid``.
     """

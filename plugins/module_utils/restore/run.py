@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""A cluster's past, brought back into a server of its own: decided, read, executed, and proven to be exactly that.
+"""Point-in-time recovery (PITR) into a separate server: plan, load, replay and verify the resulting GTID set.
 
-Nothing of the repository is changed, and no server of the cluster is asked anything.
+The backup repository is only read, and no cluster member is contacted.
 """
 
 from __future__ import annotations
@@ -24,58 +24,58 @@ __all__ = ["Patience", "Report", "Request", "plan", "removed", "report", "restor
 
 
 def plan(request: Request) -> Restore:
-    """What would be done.
+    """Return the restore plan without running it.
 
-    :raises HaError: refused, with all reasons in its evidence.
+    :raises HaError: the restore was refused; all reasons are in the evidence.
     """
     return Making(request).plan
 
 
 def there(request: Request, *, check_only: bool = False) -> Optional[dict[str, Any]]:
-    """The copy that was asked for, if it is there already; it runs afterwards, unless it is only looked for.
+    """Return the metadata of the requested copy if it exists, and start it unless ``check_only`` is set.
 
-    :raises HaError: ``restore_place_taken``: another one is.
+    :raises HaError: ``restore_place_taken``: the directory holds a different copy.
     """
     copy = Instance(request.into)
-    about = copy.about()
-    if about is None:
+    metadata = copy.metadata()
+    if metadata is None:
         return None
-    if not _serves(about, request) or isinstance(request.wanted.target, Newest):
-        raise _taken(request, about)
+    if not _serves(metadata, request) or isinstance(request.spec.target, Newest):
+        raise _taken(request, metadata)
     if not check_only:
-        copy.start(programs.find(request.program or "mysqld"), about["options"], within=request.patience.start)
-    return about
+        copy.start(programs.find(request.program or "mysqld"), metadata["options"], within=request.timeouts.start)
+    return metadata
 
 
-def _serves(about: Mapping[str, Any], request: Request) -> bool:
-    """Whether that is the copy that is asked for. One of some tables is never taken for a whole one."""
-    held = set(about.get("tables") or ())
-    wanted = set(request.table_names)
-    return about.get("asked") == request.asked and (not held or (bool(wanted) and wanted <= held))
+def _serves(metadata: Mapping[str, Any], request: Request) -> bool:
+    """Return whether the copy satisfies the request. A partial copy never satisfies a request for a full one."""
+    restored_tables = set(metadata.get("tables") or ())
+    spec = set(request.table_names)
+    return metadata.get("asked") == request.asked and (not restored_tables or (bool(spec) and spec <= restored_tables))
 
 
-def _taken(request: Request, about: Mapping[str, Any]) -> HaError:
-    part = f" ({', '.join(about['tables'])} alone)" if about.get("tables") else ""
+def _taken(request: Request, metadata: Mapping[str, Any]) -> HaError:
+    part = f" (only {', '.join(metadata['tables'])})" if metadata.get("tables") else ""
     return HaError(
         "restore_place_taken",
-        f"{request.into} holds a copy of {about.get('cluster')}{part} as it was at {about.get('moment')}",
-        evidence={"directory": request.into, "asked": about.get("asked")},
-        next_step="Remove it with state absent when nobody needs it any more, or name another directory (into).",
+        f"{request.into} already holds a copy of {metadata.get('cluster')}{part} as of {metadata.get('moment')}",
+        evidence={"directory": request.into, "asked": metadata.get("asked")},
+        next_step="Remove it with state absent if it is no longer needed, or choose another directory (option into).",
     )
 
 
-def restore(request: Request, say: Callable[[str], None]) -> dict[str, Any]:
-    """Make the copy, and leave it running.
+def restore(request: Request, on_progress: Callable[[str], None]) -> dict[str, Any]:
+    """Restore the copy and leave it running.
 
-    :returns: what it is a copy of.
-    :raises HaError: refused; or it failed, and what is there is no copy: the next run begins anew.
+    :returns: the copy's metadata.
+    :raises HaError: the restore was refused or failed. A failed restore leaves no valid copy; the next run starts over.
     """
-    with _in_its_place(request):
-        return Making(request, say).copy()
+    with _translate_os_errors(request):
+        return Making(request, on_progress).restore()
 
 
 @contextlib.contextmanager
-def _in_its_place(request: Request) -> Iterator[None]:
+def _translate_os_errors(request: Request) -> Iterator[None]:
     try:
         yield
     except OSError as error:
@@ -83,80 +83,86 @@ def _in_its_place(request: Request) -> Iterator[None]:
             "restore_place_unusable",
             f"{error.filename or request.into}: {error.strerror}",
             evidence={"directory": request.into, "errno": error.errno},
-            next_step="Make room, or name another directory in which this user may write (into); then restore again.",
+            next_step="Free disk space, or choose another directory that this user can write to (option into). Then"
+            " restore again.",
         ) from error
 
 
-# --- for a module ----------------------------------------------------------------------------------------------------
+# --- module interface ------------------------------------------------------------------------------------------------
 @dataclasses.dataclass(frozen=True)
 class Report:
-    """What was, or in check mode would be, done."""
+    """The module's result: what was done, or in check mode would be done."""
 
     changed: bool
     values: Mapping[str, Any]
 
     @property
     def warnings(self) -> list[str]:
-        """In what the copy is not the past."""
-        about = self.values.get("restored", {})
+        """Return the ways in which the copy differs from the original data."""
+        metadata = self.values.get("restored", {})
         found = [
-            f"{name}: the dump does not have every value as it was; a clone does" for name in about.get("inexact", ())
+            f"{name}: some values in the dump differ from the source; a backup taken by clone is exact"
+            for name in metadata.get("inexact", ())
         ]
-        if about.get("ends_early"):
-            found.append(f"the copy ends at {about['moment']}, and lacks what came later: {about['ends_early']}")
-        if about.get("accounts_failed"):
-            found.append(f"the copy did not take {about['accounts_failed']} statements about accounts")
-        return found + [Resting(**each).sentence for each in about.get("resting_on_it", ())]
+        if metadata.get("ends_early"):
+            found.append(
+                f"the copy ends at {metadata['moment']} and lacks later transactions: {metadata['ends_early']}"
+            )
+        if metadata.get("accounts_failed"):
+            found.append(f"{metadata['accounts_failed']} account statements failed on the copy")
+        return found + [Resting(**each).sentence for each in metadata.get("resting_on_it", ())]
 
 
 def report(
     request: Request, *, check_only: bool, pause_after: float = 0.0, under_way: Optional[Mapping[str, Any]] = None
 ) -> Report:
-    """A copy, or a part of the time that it takes; see ``backup/full/run.py``.
+    """Restore a copy, or return its progress after ``pause_after`` seconds; see ``backup/full/run.py``.
 
-    :raises HaError: as ``restore``.
+    :raises HaError: see ``restore``.
     """
-    known = None if under_way else there(request, check_only=check_only)
+    existing = None if under_way else there(request, check_only=check_only)
     if check_only:
-        with _in_its_place(request):
-            words = [f"{request.into} holds this copy already"] if known else Making(request).foretold()
-        return Report(known is None, {"plan": words, "restored": {}, **_ended("")})
-    if known is not None:
-        return Report(False, {"restored": known, **_ended("")})
+        with _translate_os_errors(request):
+            plan_lines = [f"{request.into} already holds this copy"] if existing else Making(request).describe_plan()
+        return Report(existing is None, {"plan": plan_lines, "restored": {}, **_finished("")})
+    if existing is not None:
+        return Report(False, {"restored": existing, **_finished("")})
     if not pause_after:
-        return Report(True, {"restored": restore(request, lambda _line: None), **_ended("")})
-    with _in_its_place(request):
-        os.makedirs(_beside(request.into), mode=0o750, exist_ok=True)
-    seen = background.part(
-        _beside(request.into),
-        lambda say: restore(request, say),
+        return Report(True, {"restored": restore(request, lambda _line: None), **_finished("")})
+    with _translate_os_errors(request):
+        os.makedirs(_progress_dir(request.into), mode=0o750, exist_ok=True)
+    progress = background.part(
+        _progress_dir(request.into),
+        lambda on_progress: restore(request, on_progress),
         run=str((under_way or {}).get("run", "")),
         seconds=pause_after,
     )
-    if seen.result is not None and not _serves(seen.result, request):
-        raise _taken(request, seen.result)
-    if seen.result is None:
-        return Report(True, {"finished": False, "progress": {"line": seen.line}, "under_way": {"run": seen.run}})
-    return Report(True, {"restored": seen.result, **_ended(seen.line)})
+    if progress.result is not None and not _serves(progress.result, request):
+        raise _taken(request, progress.result)
+    if progress.result is None:
+        return Report(
+            True, {"finished": False, "progress": {"line": progress.line}, "under_way": {"run": progress.run}}
+        )
+    return Report(True, {"restored": progress.result, **_finished(progress.line)})
 
 
-def _beside(into: str) -> str:
-    """Where it is kept how far this copy is: its own directory is emptied first."""
+def _progress_dir(into: str) -> str:
+    """Return the directory for the progress files. It is outside the copy's directory, which a restore empties."""
     return f"{into}.progress"
 
 
-def _ended(line: str) -> dict[str, Any]:
+def _finished(line: str) -> dict[str, Any]:
     return {"finished": True, "progress": {"line": line}}
 
 
 def removed(into: str, *, check_only: bool, within: float) -> bool:
-    """Nothing is left of a copy. :returns: whether there was one."""
+    """Stop any running restore and remove the copy. Return whether there was one."""
     copy = Instance(into)
     if check_only:
         return copy.exists()
-    background.end(_beside(into), within=within)
+    background.end(_progress_dir(into), within=within)
     gone = copy.remove(within=within)
-    background.forget(_beside(into))
+    background.forget(_progress_dir(into))
     with contextlib.suppress(FileNotFoundError):
-        os.rmdir(_beside(into))
+        os.rmdir(_progress_dir(into))
     return gone

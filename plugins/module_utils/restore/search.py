@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What happened to a table: who dropped it, emptied it or changed most of its rows, when, and what came after.
+"""Search the archived binlogs for what happened to a table: which session dropped, truncated or bulk-changed it, when,
+and how many transactions followed.
 
-Read from the stream's files, newest transactions last. Statements are found wherever they are. To see whose rows a
-transaction has, it has to be decompressed; of a long log the small ones are passed over, unless somebody asks.
+Results are ordered oldest first. Statements are always found. Finding the tables of row events requires decompressing
+the transaction, so in a large range of binlogs small transactions are skipped unless ``thorough`` is set.
 """
 
 from __future__ import annotations
@@ -35,25 +36,25 @@ from .changed_rows import Changed, Log, changed
 from .moment import parse
 
 SMALL = 8 << 10
-"""Bytes of a transaction, as it stands in the log."""
+"""Size in the binlog, in bytes, below which a transaction counts as small."""
 SHORT = 64 << 20
-"""Bytes of a log in which every transaction is looked into, unasked."""
+"""Total binlog size in bytes up to which every transaction is examined by default."""
 _LARGEST = {"delete": 3, "update": 3, "write": 1}
-"""Transactions that are shown, of those that changed most in that way."""
-_UNSURE = 3
-"""Statements of one kind that are shown, of those that only may be about the table."""
+"""Number of largest transactions reported for each kind of row change."""
+_MAX_UNCERTAIN = 3
+"""Number of statements reported for each kind, among those that may or may not affect the table."""
 _FOREVER = 1 << 62
-_DID = {"write": "INSERT", "update": "UPDATE", "delete": "DELETE"}
-_SHOWN = 200
-"""Letters of a statement."""
+_STATEMENT_OF = {"write": "INSERT", "update": "UPDATE", "delete": "DELETE"}
+_MAX_STATEMENT_LENGTH = 200
+"""Maximum number of characters reported for a statement."""
 
 
 @dataclasses.dataclass(frozen=True)
 class Sought:
-    """``table``: None for any. ``since``, ``until``: microseconds since the epoch. ``most``: statements to show, of
-    each kind.
+    """Search criteria.
 
-    ``thorough``: small transactions are looked into, too.
+    ``table``: None for any table. ``since``, ``until``: microseconds since the epoch. ``most``: maximum statements
+    reported for each kind. ``thorough``: also examine small transactions.
     """
 
     table: Optional[Named] = None
@@ -65,13 +66,13 @@ class Sought:
 
 @dataclasses.dataclass(frozen=True)
 class Found:
-    """One transaction.
+    """One matching transaction. The fields are result keys.
 
-    :param what: what it did, such as DROP TABLE; ``rows`` where it changed rows.
-    :param rows: how many, in the tables that were asked for; None: it was not a matter of rows, or nobody counted.
-    :param all_rows: whether there are no more.
-    :param thread: of the session on ``server_id``; 0: the log does not say.
-    :param after: how many transactions came after it, up to the end of the time that was asked for.
+    :param what: the operation, such as DROP TABLE or DELETE.
+    :param rows: rows changed in the requested tables; None if it is not a row change or the rows were not counted.
+    :param all_rows: whether the row count is complete.
+    :param thread: thread ID of the session on ``server_id``; 0 if the binlog does not record it.
+    :param after: number of later transactions, up to the end of the requested time range.
     """
 
     gtid: str
@@ -93,12 +94,13 @@ class Found:
             "tables": list(self.tables),
             "at": at,
             "moment": utc(at),
-            "line": f"{utc(at)}  {self._did}  {self.gtid or 'without a name'}, then {self.after} more transactions",
+            "line": f"{utc(at)}  {self._description}  {self.gtid or 'without a GTID'},"
+            f" then {self.after} more transactions",
         }
 
     @property
-    def _did(self) -> str:
-        names = ", ".join(self.tables) or "(of which table is not known)"
+    def _description(self) -> str:
+        names = ", ".join(self.tables) or "(table unknown)"
         if self.rows or not self.all_rows:
             number = f"{'' if self.all_rows else 'more than '}{self.rows}" if self.rows else "some"
             names = f"of {number} {'row' if number == '1' else 'rows'} of {names}"
@@ -108,34 +110,34 @@ class Found:
 def searched(
     directory: str, key_file: str, table: Optional[str], since: Optional[str], until: Optional[str], *, thorough: bool
 ) -> dict[str, object]:
-    """For a module: what happened, from what was typed; and whether every transaction was looked into.
+    """Run a search from module options. Return the matches and whether every transaction was examined.
 
-    :raises HaError: ``restore_target_unclear``; those of ``search``.
+    :raises HaError: ``restore_target_unclear``; see also ``search``.
     """
-    sought = Sought(
+    criteria = Sought(
         table_of(table) if table else None, parse(since) if since else 0, parse(until) if until else _FOREVER
     )
-    files = list(_files(Repository.open(directory), sought))
-    sought = dataclasses.replace(sought, thorough=thorough or sum(file.size for file in files) <= SHORT)
-    found = search(files, sought, stored.read_key(key_file) if key_file else None)
-    return {"found": [each.as_result() for each in found], "thorough": sought.thorough}
+    files = list(_files(Repository.open(directory), criteria))
+    criteria = dataclasses.replace(criteria, thorough=thorough or sum(file.size for file in files) <= SHORT)
+    found = search(files, criteria, stored.read_key(key_file) if key_file else None)
+    return {"found": [each.as_result() for each in found], "thorough": criteria.thorough}
 
 
 def table_of(text: str) -> Named:
-    """What a person means: names with dashes, too, whether or not they stand in backticks."""
+    """Parse ``schema.table`` as given by the user. Names with dashes are accepted with or without backticks."""
     tokens = list(tokens_of(text)) if "`" in text else text.strip().partition(".")
-    named, behind = name_at(tokens, 0, "") if "`" in text else (Named(tokens[0], tokens[2]), len(tokens))
-    if named is None or not all(named) or behind < len(tokens):
+    named, end = name_at(tokens, 0, "") if "`" in text else (Named(tokens[0], tokens[2]), len(tokens))
+    if named is None or not all(named) or end < len(tokens):
         raise HaError(
             "restore_target_unclear",
-            f"{text!r} is no schema and table",
-            next_step="Write schema.table; in backticks where a schema's name has a dot: `my.shop`.orders.",
+            f"{text!r} is not a valid schema.table name",
+            next_step="Write schema.table, with backticks if the schema name contains a dot: `my.shop`.orders.",
         )
     return named
 
 
 class File(NamedTuple):
-    """``repeated``: transactions in it that an earlier one has as well."""
+    """An archived binlog file. ``repeated``: its transactions that are also in an earlier file."""
 
     path: str
     size: int
@@ -146,8 +148,8 @@ class File(NamedTuple):
         return stored.pieces(self.path, key, unfinished=not self.closed)
 
 
-class _Large(NamedTuple):
-    """``size``: bytes of the rows that were sought; ``number``: its place among all transactions."""
+class _LargeChange(NamedTuple):
+    """A large row change. ``size``: bytes of matching row events; ``number``: its position among all transactions."""
 
     size: int
     number: int
@@ -157,46 +159,51 @@ class _Large(NamedTuple):
     heads: Heads
 
 
-def search(files: Iterable[File], sought: Sought, key: Optional[bytes]) -> list[Found]:
-    """Oldest first.
+def search(files: Iterable[File], criteria: Sought, key: Optional[bytes]) -> list[Found]:
+    """Return the matching transactions, oldest first.
 
-    :raises HaError: those of ``stored.pieces``; ``binlog_event_malformed``.
+    :raises HaError: ``binlog_event_malformed``; see also ``stored.pieces``.
     """
-    # By kind: no number of other statements keeps a DROP from being shown.
+    # Keep a list for each kind, so that no number of other statements can hide a DROP.
     found: dict[tuple[str, bool], deque[tuple[int, Found]]] = {}
-    large: dict[str, list[_Large]] = {operation: [] for operation in _LARGEST}
-    number, least = 0, 0 if sought.thorough else SMALL
-    since, until = sought.since, sought.until
+    large: dict[str, list[_LargeChange]] = {operation: [] for operation in _LARGEST}
+    number, least = 0, 0 if criteria.thorough else SMALL
+    since, until = criteria.since, criteria.until
     for file in files:
         heads, log = Heads(), Log(file.pieces(key))
-        again = membership(file.repeated) if file.repeated else None
+        is_repeated = membership(file.repeated) if file.repeated else None
         for head in heads.read(file.pieces(key)):
-            if not since <= head.moment <= until or (again is not None and again(heads.event(head.data).gtid)):
+            if not since <= head.moment <= until or (
+                is_repeated is not None and is_repeated(heads.event(head.data).gtid)
+            ):
                 continue
             number += 1
-            described = _described(head, heads, sought) if head.statements else None
+            described = _match_statement(head, heads, criteria) if head.statements else None
             if described is not None:
-                sure = _names_it(described, sought)
-                kept = found.setdefault((described.what, sure), deque(maxlen=sought.most if sure else _UNSURE))
+                sure = _names_table(described, criteria)
+                kept = found.setdefault((described.what, sure), deque(maxlen=criteria.most if sure else _MAX_UNCERTAIN))
                 kept.append((number, described))
             elif head.length >= least:
-                for operation, did in _changed(log, head, heads, sought).items():
+                for operation, totals in _changed(log, head, heads, criteria).items():
                     push = heapq.heappush if len(large[operation]) < _LARGEST[operation] else heapq.heappushpop
-                    push(large[operation], _Large(did.size, number, operation, file, head, heads))
-    counted = _counted(itertools.chain(*large.values()), sought, key)
+                    push(large[operation], _LargeChange(totals.size, number, operation, file, head, heads))
+    counted = _count_rows(itertools.chain(*large.values()), criteria, key)
     shown = sorted(itertools.chain(*found.values(), counted), key=lambda one: one[0])
-    return [dataclasses.replace(each, after=number - place) for place, each in shown]
+    return [dataclasses.replace(each, after=number - position) for position, each in shown]
 
 
-def _files(repository: Repository, sought: Sought) -> Iterator[File]:
-    """Those that may hold something of that time, in order. Whoever takes over sends whole files: some of it again."""
+def _files(repository: Repository, criteria: Sought) -> Iterator[File]:
+    """Yield the binlogs that may overlap the time range, in order.
+
+    After a change of source, the new source sends whole files, so some transactions appear twice.
+    """
     contents, seen = settled.read(repository), EMPTY
     for entry in contents.entries:
         if not isinstance(entry, Closed) or (entry.epoch, entry.file) in contents.removed:
             continue
         repeated, seen = entry.gtids & seen, seen | entry.gtids
-        of_that_time = entry.transactions and entry.last >= sought.since and entry.first <= sought.until
-        if of_that_time and (entry.epoch, entry.stored) not in contents.absent:
+        in_range = entry.transactions and entry.last >= criteria.since and entry.first <= criteria.until
+        if in_range and (entry.epoch, entry.stored) not in contents.absent:
             yield File(os.path.join(repository.stream, entry.epoch, entry.stored), entry.size, True, repeated)
     status = contents.status
     if status is not None and status.file:
@@ -207,7 +214,7 @@ def _files(repository: Repository, sought: Sought) -> Iterator[File]:
 
 # --- statements ------------------------------------------------------------------------------------------------------
 def _queries(head: Head, heads: Heads) -> Iterator[events.Query]:
-    """The statements of a transaction, as far as it was kept."""
+    """Yield the statements in the retained first part of a transaction."""
     if heads.form is None:
         return
     with contextlib.suppress(EOFError):
@@ -216,26 +223,26 @@ def _queries(head: Head, heads: Heads) -> Iterator[events.Query]:
                 yield events.decode_query(body, form, kind)
 
 
-def _concerns(reach: Reach, sought: Sought) -> bool:
-    if reach == NOTHING or sought.table is None or reach.everything:
+def _concerns(reach: Reach, criteria: Sought) -> bool:
+    if reach == NOTHING or criteria.table is None or reach.everything:
         return reach != NOTHING
-    wanted = folded(sought.table)
+    wanted = folded(criteria.table)
     return any(folded(each) in (wanted, Named(wanted.schema, "")) for each in reach.named)
 
 
-def _names_it(found: Found, sought: Sought) -> bool:
-    return sought.table is None or ".".join(sought.table).lower() in map(str.lower, found.tables)
+def _names_table(found: Found, criteria: Sought) -> bool:
+    return criteria.table is None or ".".join(criteria.table).lower() in map(str.lower, found.tables)
 
 
-def concerned(head: Head, heads: Heads, sought: Sought) -> bool:
-    """Whether a transaction has a statement that is about the table, or may be."""
-    return _described(head, heads, sought) is not None
+def concerned(head: Head, heads: Heads, criteria: Sought) -> bool:
+    """Return whether a transaction has a statement that affects, or may affect, the table."""
+    return _match_statement(head, heads, criteria) is not None
 
 
-def _described(head: Head, heads: Heads, sought: Sought) -> Optional[Found]:
+def _match_statement(head: Head, heads: Heads, criteria: Sought) -> Optional[Found]:
     for query in _queries(head, heads):
         reach = reach_of(query)
-        if _concerns(reach, sought):
+        if _concerns(reach, criteria):
             event = heads.event(head.data)
             return Found(
                 gtid=str(event.gtid or ""),
@@ -247,40 +254,42 @@ def _described(head: Head, heads: Heads, sought: Sought) -> Optional[Found]:
                 size=head.length,
                 server_id=events.decode_header(head.data[:HEADER_LENGTH]).server_id,
                 thread=query.thread_id,
-                statement=" ".join(without_secrets(query.text).split())[:_SHOWN] if reach.why == DDL else "",
+                statement=" ".join(without_secrets(query.text).split())[:_MAX_STATEMENT_LENGTH]
+                if reach.why == DDL
+                else "",
                 after=0,
             )
     return None
 
 
 # --- rows ------------------------------------------------------------------------------------------------------------
-def _changed(log: Log, head: Head, heads: Heads, sought: Sought, *, count: bool = False) -> dict[str, Changed]:
-    """Nothing, of one that is still being received."""
+def _changed(log: Log, head: Head, heads: Heads, criteria: Sought, *, count: bool = False) -> dict[str, Changed]:
+    """Return the row changes of a transaction; none if it is still being received."""
     if heads.form is None:
         return {}
     try:
-        return changed(log.transaction(head.offset, head.length, heads.form), sought.table, count=count)
+        return changed(log.transaction(head.offset, head.length, heads.form), criteria.table, count=count)
     except EOFError:
         return {}
 
 
-def _counted(large: Iterable[_Large], sought: Sought, key: Optional[bytes]) -> Iterator[tuple[int, Found]]:
+def _count_rows(large: Iterable[_LargeChange], criteria: Sought, key: Optional[bytes]) -> Iterator[tuple[int, Found]]:
     for file, wanted in itertools.groupby(sorted(large, key=lambda one: one.number), lambda one: one.file):
         log = Log(file.pieces(key))
         for (number, head, heads), same in itertools.groupby(wanted, lambda one: (one.number, one.head, one.heads)):
-            counted = _changed(log, head, heads, sought, count=True)
+            counted = _changed(log, head, heads, criteria, count=True)
             for each in same:
-                did = counted[each.operation]
+                totals = counted[each.operation]
                 found = Found(
                     gtid=str(heads.event(head.data).gtid or ""),
                     at=head.moment,
-                    what=_DID[each.operation],
-                    tables=tuple(sorted(did.tables)),
-                    rows=did.rows or None,
-                    all_rows=did.all_rows,
+                    what=_STATEMENT_OF[each.operation],
+                    tables=tuple(sorted(totals.tables)),
+                    rows=totals.rows or None,
+                    all_rows=totals.all_rows,
                     size=head.length,
                     server_id=events.decode_header(head.data[:HEADER_LENGTH]).server_id,
-                    thread=did.thread,
+                    thread=totals.thread,
                     statement="",
                     after=0,
                 )

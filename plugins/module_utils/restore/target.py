@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Up to where a cluster's past is restored: always a whole transaction. Pure."""
+"""Recovery targets for PITR. A restore always ends at a transaction boundary. Pure.
+
+The ``repr`` of a target is stored in ``restored.json``, so the names of these classes and their fields are fixed.
+"""
 
 from __future__ import annotations
 
@@ -13,88 +16,91 @@ from ..gtid import GtidSet, union
 
 @dataclasses.dataclass(frozen=True)
 class Moment:
-    """What was committed up to then, this microsecond included; since the epoch."""
+    """Restore everything committed up to and including this time, in microseconds since the epoch."""
 
     at: int
 
 
 @dataclasses.dataclass(frozen=True)
 class Through:
-    """The last transaction that counts."""
+    """Restore up to and including this transaction."""
 
     gtid: Gtid
 
 
 @dataclasses.dataclass(frozen=True)
 class Before:
-    """The first transaction that does not count any more."""
+    """Restore up to, but not including, this transaction."""
 
     gtid: Gtid
 
 
 @dataclasses.dataclass(frozen=True)
 class Newest:
-    """Everything that there is."""
+    """Restore everything available."""
 
 
 Target = Union[Moment, Through, Before, Newest]
 
 
 def one_gtid(text: str) -> Gtid:
-    """:raises HaError: ``gtid_invalid``; ``restore_target_unclear``: it is not one."""
+    """Parse a single GTID.
+
+    :raises HaError: ``gtid_invalid``; ``restore_target_unclear``: the set does not hold exactly one GTID.
+    """
     found = GtidSet.parse(text)
     if len(found) != 1:
         raise HaError(
             "restore_target_unclear",
-            f"{text!r} names {len(found)} transactions, and a target is one",
-            next_step="Name one, as uuid:number.",
+            f"{text!r} contains {len(found)} transactions, but a recovery target must be exactly one",
+            next_step="Give a single GTID, as uuid:number.",
         )
     (uuid, tag), (number, _last) = next(iter(found))
     return Gtid(uuid, tag, number)
 
 
-_MOST_LEFT_OUT = 10_000
+_MAX_SKIPPED = 10_000
 
 
 def gtids(texts: Iterable[str]) -> tuple[Gtid, ...]:
-    """Each transaction of some sets.
+    """Expand GTID sets into individual GTIDs.
 
-    :raises HaError: ``gtid_set_invalid``; ``restore_target_unclear``: they are too many to have been meant one by one.
+    :raises HaError: ``gtid_set_invalid``; ``restore_target_unclear``: there are too many to skip individually.
     """
     found = union(GtidSet.parse(text) for text in texts)
-    if len(found) > _MOST_LEFT_OUT:
+    if len(found) > _MAX_SKIPPED:
         raise HaError(
             "restore_target_unclear",
-            f"{len(found)} transactions are to be left out, and {_MOST_LEFT_OUT} are the most",
-            next_step="End before them instead (before), or restore less.",
+            f"cannot skip {len(found)} transactions: the maximum is {_MAX_SKIPPED}",
+            next_step="End the restore before them (option before), or restore less.",
         )
     return tuple(Gtid(uuid, tag, number) for (uuid, tag), (first, last) in found for number in range(first, last + 1))
 
 
 def committed_at(event: GtidEvent) -> int:
-    """When it was committed where it was made: a replica writes it to its own log later."""
+    """Return the commit time on the original source. A replica writes the transaction to its own binlog later."""
     return event.original_commit_timestamp or event.immediate_commit_timestamp
 
 
 class Course:
-    """Follows transactions in their order, up to the target.
+    """Tracks transactions in binlog order until the recovery target is reached.
 
-    :param held: whether one is there already; such a one ends nothing, whenever it comes.
+    :param held: returns whether a transaction is already in the backup. Such a transaction never ends the restore.
     """
 
     def __init__(self, target: Target, held: Callable[[Optional[Gtid]], bool]) -> None:
         self._target = target
-        self._held = held
+        self._in_backup = held
         self.reached = False
-        """The target is behind us: nothing that comes now counts."""
+        """The target has been passed, so all further transactions are excluded."""
 
-    def takes(self, event: GtidEvent) -> bool:
-        """Whether this transaction still counts. Once one does not, none does."""
+    def includes(self, event: GtidEvent) -> bool:
+        """Return whether to include this transaction. After the first exclusion, all later ones are excluded."""
         target = self._target
         if self.reached:
             return False
         if isinstance(target, Moment):
-            self.reached = committed_at(event) > target.at and not self._held(event.gtid)
+            self.reached = committed_at(event) > target.at and not self._in_backup(event.gtid)
         elif isinstance(target, Before):
             self.reached = event.gtid == target.gtid
         elif isinstance(target, Through) and event.gtid == target.gtid:

@@ -16,14 +16,14 @@ from .run import Request
 
 PATH = "/etc/lossless-mysql-ha/backup/verification.json"
 RUN = "restored"
-"""The name of its comparisons among those on the same cluster."""
-_NEXT_STEP = "Correct the variables of the role backup and run it again."
-_WRITES = "Run the role backup: it writes this file."
+"""Run name that distinguishes its consistency checks from others on the same cluster."""
+_NEXT_STEP = "Correct the variables of the backup role and run it again."
+_WRITES = "Run the backup role, which writes this file."
 
 
 @dataclasses.dataclass(frozen=True)
 class Config:
-    """``place``: where the reports go."""
+    """The parsed configuration. ``place``: where reports are written."""
 
     request: Request
     place: Place
@@ -54,10 +54,10 @@ _OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
 
 
 def load(path: str) -> Config:
-    """Read and check the file, and the key that it names.
+    """Read and validate the configuration file and the key file that it names.
 
-    :raises HaError: ``config_unreadable``, ``config_not_private``, ``config_invalid`` with the line,
-        ``stored_key_invalid``; those of ``assertions.parse``.
+    :raises HaError: ``config_unreadable``, ``config_not_private``, ``config_invalid`` (with the line number),
+        ``stored_key_invalid``; see also ``assertions.parse``.
     """
     document = Document(read_private(path, _WRITES), path, _NEXT_STEP)
     values = document.fields(document.data, (), _REQUIRED, _OPTIONAL)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What came of a restore verification, as a page and as a sentence. Pure. It looks as the comparison's page does."""
+"""Render the result of a restore verification as HTML, styled like the consistency report, and as a headline. Pure."""
 
 from __future__ import annotations
 
@@ -14,52 +14,52 @@ from ..consistency.report.words import counted, duration
 from ..plain_words import utc
 
 PHASES: Mapping[str, str] = {
-    "deciding": "Choosing what is needed",
-    "stream": "Reading the stream",
-    "full_backup": "The full backup",
-    "executing": "Executing the stream",
-    "settling": "Everything on disk",
+    "deciding": "Planning the restore",
+    "stream": "Reading the archived binlogs",
+    "full_backup": "Loading the full backup",
+    "executing": "Replaying the binlogs",
+    "settling": "Flushing to disk",
     "starting": "Starting the server",
     "catching_up": "Catching up with the primary",
     "comparing": "Comparing every row",
     "tearing_down": "Removing the copy",
 }
 RECOVERY = frozenset({"deciding", "full_backup", "stream", "executing", "settling", "starting"})
-"""What a restore takes as well that somebody needs."""
+"""The phases that a real restore also needs."""
 _POLICY = "default-src 'none'; style-src 'unsafe-inline'; img-src data:"
 
 
 def recovery(report: Mapping[str, Any]) -> float:
-    """Seconds from the word to a server that answers."""
+    """Return the recovery time: seconds from the start of the restore until the server accepts connections."""
     return float(sum(seconds for phase, seconds in report["phases"].items() if phase in RECOVERY))
 
 
 def headline(report: Mapping[str, Any]) -> str:
-    """One sentence, for a journal as well."""
+    """Return the result as one sentence, also used in the systemd journal."""
     if report["verdict"] == PASS:
         return (
-            f"{report['backup']} was restored in {duration(recovery(report))}, and is the same as the primary:"
+            f"{report['backup']} was restored in {duration(recovery(report))} and matches the primary:"
             f" {counted(report['tables_compared'], 'table')}, {counted(report['rows_compared'], 'row')}"
         )
     if report["tried"]:
-        return f"{report['backup']} is no good: {report['verdict']}"
-    return f"Whether {report['backup']} is any good is not known: {report['verdict']}"
+        return f"{report['backup']} failed verification: {report['verdict']}"
+    return f"{report['backup']} could not be verified: {report['verdict']}"
 
 
 def render(report: Mapping[str, Any], compared: str = "") -> str:
-    """:param compared: a link to the comparison's page."""
+    """Return the HTML report. ``compared``: link to the consistency check's report."""
     passed, tried = report["verdict"] == PASS, report["tried"]
     tone, sign = (WELL, findings.PASS) if passed else (BAD, findings.DIFFERENT) if tried else (NOTICE, findings.SKIPPED)
-    rows = f'<p><a href="{text(compared)}">Table by table</a></p>' if compared else ""
-    advice = f"<p><b>Now:</b> {text(report['next_step'])}</p>" if report["next_step"] else ""
+    rows = f'<p><a href="{text(compared)}">Results by table</a></p>' if compared else ""
+    advice = f"<p><b>Next step:</b> {text(report['next_step'])}</p>" if report["next_step"] else ""
     numbers = "".join(
         f"<div><dt>{title}</dt><dd>{text(value)}</dd></div>"
         for title, value in (
-            ("Until the server answers", duration(recovery(report))),
+            ("Recovery time", duration(recovery(report))),
             ("Backup", report["method"]),
             ("Taken", utc(report["backup_taken_at"])),
             ("Data", size(report["backup_size"])),
-            ("From the stream", counted(report["restored_from_stream"], "transaction")),
+            ("Replayed from binlogs", counted(report["restored_from_stream"], "transaction")),
             ("Rows compared", f"{report['rows_compared']:,}"),
             ("Differences", report["differences"]),
         )
@@ -75,8 +75,8 @@ def render(report: Mapping[str, Any], compared: str = "") -> str:
         f'<header class="verdict {tone}"><svg class="sign {tone}" aria-hidden="true"><use href="#{sign}"/></svg>'
         f"<div><h1>{text(headline(report))}</h1></div>{advice}{rows}</header>"
         f'<dl class="numbers">{numbers}</dl>{_phases(report)}'
-        f"<footer>Restored up to <code>{text(report['restored_gtid'])}</code>. The copy is gone again; nothing was"
-        " written on a server of the cluster.</footer></main></body></html>\n"
+        f"<footer>Restored up to <code>{text(report['restored_gtid'])}</code>. The copy has been removed; nothing was"
+        " written to any cluster member.</footer></main></body></html>\n"
     )
 
 
@@ -89,6 +89,6 @@ def _phases(report: Mapping[str, Any]) -> str:
         for phase, seconds in report["phases"].items()
     )
     return (
-        '<section><h2>How long each part took</h2><div class="wide"><table><thead><tr><th>Part</th>'
+        '<section><h2>Duration of each phase</h2><div class="wide"><table><thead><tr><th>Phase</th>'
         f"<th class=number>Time</th><th></th></tr></thead><tbody>{rows}</tbody></table></div></section>"
     )

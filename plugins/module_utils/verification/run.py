@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Proves that a backup can be restored: it is, it follows the live primary, every row is compared, and it goes again.
+"""Verify a backup: restore it, catch up with the live primary, compare every row and remove the copy.
 
-What came of it is kept beside the backup (``manifest.Proof``), and as a report. Nothing is written on a server of the
-cluster; the primary is read as by any comparison.
+The result is stored next to the backup (``manifest.Proof``) and as a report. Nothing is written to any cluster member;
+the primary is only read, as in any consistency check.
 """
 
 from __future__ import annotations
@@ -35,16 +35,16 @@ from ..topology.observe import Members
 from .choice import next_backup
 
 COPY = "restored copy"
-_LOOK_WITHIN = 10.0
-_ABOUT_THIS_HOST = frozenset({"restore_place_unusable", "restore_place_taken", "own_server_failed"})
-"""What says nothing of the backup."""
+_OBSERVE_TIMEOUT = 10.0
+_HOST_ERRORS = frozenset({"restore_place_unusable", "restore_place_taken", "own_server_failed"})
+"""Errors caused by this host, which do not indicate a bad backup."""
 
-Say = Callable[[str], None]
+Logger = Callable[[str], None]
 
 
 @dataclasses.dataclass(frozen=True)
 class Patience:
-    """Seconds. ``statement``: for one; ``still``: without any progress."""
+    """Timeouts in seconds. ``statement``: one statement; ``still``: no progress."""
 
     statement: float = 60.0
     still: float = 3600.0
@@ -52,13 +52,14 @@ class Patience:
 
 @dataclasses.dataclass(frozen=True)
 class Request:
-    """What is restored, and compared.
+    """What to restore and compare.
 
-    :param into: a directory for the copy, which is nobody else's. It has to hold all data.
-    :param login: of the duty ``backup``: it reads everything. ``replication``: of the duty ``stream``.
-    :param server_id: a number that no server of the cluster has.
-    :param backup: its name; empty: each method has its turn.
-    :param assertions: see docs/consistency-assertions.md; they are checked on the copy and on the primary.
+    :param into: a dedicated directory for the copy, large enough for all data.
+    :param login: the ``backup`` account, which can read everything.
+    :param replication: the ``stream`` (binlog archiver) account.
+    :param server_id: must be unused in the cluster.
+    :param backup: name of the full backup; empty to rotate through the methods.
+    :param assertions: checked on the copy and on the primary; see docs/consistency-assertions.md.
     """
 
     directory: str
@@ -76,12 +77,12 @@ class Request:
     workers: int = 4
     program: str = ""
     limits: comparison.Limits = comparison.Limits()
-    patience: Patience = Patience()
+    timeouts: Patience = Patience()
 
 
 @dataclasses.dataclass(frozen=True)
 class Outcome:
-    """``report``: as docs/restore.md has it; ``compared``: the comparison's own, where it came to one."""
+    """``report``: the result, see docs/restore.md; ``compared``: the consistency check's report, if it ran."""
 
     report: dict[str, Any]
     compared: Optional[dict[str, Any]] = None
@@ -91,37 +92,37 @@ class Outcome:
         return bool(self.report["verdict"] == PASS)
 
 
-def verify(request: Request, say: Say) -> Outcome:
-    """Restore one backup and compare it. Nothing of the copy is left.
+def verify(request: Request, on_progress: Logger) -> Outcome:
+    """Restore one backup, compare it with the primary and remove the copy.
 
-    :raises HaError: there is no backup; another verification runs; what came of it cannot be kept.
+    :raises HaError: there is no backup, another verification is running, or the result cannot be stored.
     """
     repository = Repository.open(request.directory, request.cluster)
-    with _alone(request.into):
-        full = _chosen(repository, request)
-        say(f"restoring {full.name}")
-        run = _Run(request, full, say)
+    with _exclusive_lock(request.into):
+        full = _choose_backup(repository, request)
+        on_progress(f"restoring {full.name}")
+        run = _Run(request, full, on_progress)
         outcome = run.outcome()
-        _keep(repository, full.name, outcome.report)
+        _record_result(repository, full.name, outcome.report)
     return outcome
 
 
-def _chosen(repository: Repository, request: Request) -> Full:
-    there = frozenset(filter(programs.find, PROGRAMS))
-    able = frozenset(method for method in LOADERS if not lacking(method, there))
+def _choose_backup(repository: Repository, request: Request) -> Full:
+    installed = frozenset(filter(programs.find, PROGRAMS))
+    able = frozenset(method for method in LOADERS if not lacking(method, installed))
     found = next_backup(reading.read(repository).fulls, able, request.backup)
     if found is None:
         raise HaError(
             "backup_unknown" if request.backup else "no_backup",
             f"there is no full backup {request.backup}".rstrip() + " that can be restored",
             evidence={"directory": request.directory},
-            next_step="See mysql-ha backups; take one, or bring one back from off-site.",
+            next_step="List the backups with mysql-ha backups. Take one, or download one from the off-site copy.",
         )
     return found
 
 
 @contextlib.contextmanager
-def _alone(into: str) -> Iterator[None]:
+def _exclusive_lock(into: str) -> Iterator[None]:
     path = f"{into}.lock"
     try:
         durable_file.make_directory(os.path.dirname(path), mode=0o700)
@@ -129,9 +130,9 @@ def _alone(into: str) -> Iterator[None]:
     except BlockingIOError as error:
         raise HaError(
             "verification_runs",
-            "another restore verification is at work here",
+            "another restore verification is running on this host",
             evidence={"lock": path},
-            next_step="Wait for it.",
+            next_step="Wait for it to finish.",
         ) from error
     except OSError as error:
         raise HaError("restore_place_unusable", f"{path}: {error.strerror}", evidence={"directory": into}) from error
@@ -141,7 +142,7 @@ def _alone(into: str) -> Iterator[None]:
         os.close(handle)
 
 
-def _keep(repository: Repository, name: str, report: Mapping[str, Any]) -> None:
+def _record_result(repository: Repository, name: str, report: Mapping[str, Any]) -> None:
     proof = manifest.Proof(report["started_at"], report["verdict"], report["restored_gtid"], tried=report["tried"])
     path = os.path.join(repository.full, manifest.proofs_of(name))
     try:
@@ -160,12 +161,12 @@ def _keep(repository: Repository, name: str, report: Mapping[str, Any]) -> None:
 
 
 class _Run:
-    """One try. ``tried``: what came of it says something of the backup."""
+    """One verification attempt. ``tried``: the result is conclusive about the backup."""
 
-    def __init__(self, request: Request, full: Full, say: Say) -> None:
+    def __init__(self, request: Request, full: Full, on_progress: Logger) -> None:
         self._request = request
         self._full = full
-        self._say = say
+        self._on_progress = on_progress
         self._phases: dict[str, float] = {}
         self._since = time.monotonic()
         self._restored: Mapping[str, Any] = {}
@@ -177,7 +178,7 @@ class _Run:
         compared: Optional[dict[str, Any]] = None
         verdict, next_step = PASS, ""
         try:
-            compared = self._compared()
+            compared = self._restore_and_compare()
             self._tried = words.passed(compared)
             if not self._tried:
                 verdict, next_step = words.headline(compared), words.advice(compared)
@@ -211,15 +212,18 @@ class _Run:
             compared,
         )
 
-    def _end(self, phase: str) -> None:
+    def _end_phase(self, phase: str) -> None:
         now = time.monotonic()
         self._phases[phase] = round(now - self._since, 3)
         self._since = now
 
-    def _compared(self) -> dict[str, Any]:
-        """:raises HaError: it cannot be restored, or not be compared."""
+    def _restore_and_compare(self) -> dict[str, Any]:
+        """Restore the backup, catch up and run the consistency check.
+
+        :raises HaError: the backup cannot be restored or compared.
+        """
         request = self._request
-        wanted = restoring.Request(
+        restore_request = restoring.Request(
             request.directory,
             request.into,
             Target(Newest(), self._full.name),
@@ -228,19 +232,19 @@ class _Run:
             workers=request.workers,
             program=request.program,
         )
-        restoring.plan(wanted)
+        restoring.plan(restore_request)
         self._tried = True
         try:
-            self._restored = restoring.restore(wanted, self._say)
+            self._restored = restoring.restore(restore_request, self._on_progress)
         except HaError as error:
-            self._tried = error.code not in _ABOUT_THIS_HOST
+            self._tried = error.code not in _HOST_ERRORS
             raise
         self._tried = False
         self._reached = GtidSet.parse(self._restored["gtid_executed"])
         self._phases.update(self._restored["phases"])
         self._since = time.monotonic()
-        members = Members(request.members, request.login, connect_within=request.patience.statement)
-        copy = Instance(request.into).session(within=request.patience.statement)
+        members = Members(request.members, request.login, connect_within=request.timeouts.statement)
+        copy = Instance(request.into).session(within=request.timeouts.statement)
         try:
             primary = self._primary(members)
             self._follow(copy, primary, members.session(primary.name))
@@ -250,22 +254,24 @@ class _Run:
             members.close()
 
     def _primary(self, members: Members) -> Member:
-        observation = members.observe(within=_LOOK_WITHIN)
+        observation = members.observe(within=_OBSERVE_TIMEOUT)
         name, _uuid = primary_of_record(observation)
         if not name or name not in observation.states:
-            said = ["no primary answers", *(answer.message for answer in observation.silent.values())]
+            causes = ["no primary is reachable", *(answer.message for answer in observation.silent.values())]
             raise HaError(
                 "primary_unknown",
-                f"the backup was restored, and there is nothing to compare it with: {'; '.join(said)}",
-                next_step="Run it again once there is one.",
+                f"the backup was restored, but cannot be compared: {'; '.join(causes)}",
+                next_step="Run it again when the cluster has a reachable primary.",
             )
         return members.member(name)
 
-    def _follow(self, copy: Session, primary: Member, asked: Session) -> None:
-        request, within = self._request, self._request.patience.statement
+    def _follow(self, copy: Session, primary: Member, primary_session: Session) -> None:
+        request, within = self._request, self._request.timeouts.statement
         follow.follow(copy, primary, request.replication, server_id=request.server_id, within=within)
-        self._reached = follow.catch_up(copy, asked, within=within, patience=request.patience.still, say=self._say)
-        self._end("catching_up")
+        self._reached = follow.catch_up(
+            copy, primary_session, within=within, stall_timeout=request.timeouts.still, on_progress=self._on_progress
+        )
+        self._end_phase("catching_up")
 
     def _compare(self, copy: Session, primary: Member) -> dict[str, Any]:
         request = self._request
@@ -284,15 +290,15 @@ class _Run:
                 now=time.time(),
                 logins={COPY: Instance(request.into).login()},
             ),
-            say=self._say,
+            say=self._on_progress,
         )
-        self._end("comparing")
+        self._end_phase("comparing")
         return found
 
     def _tear_down(self) -> None:
         self._since = time.monotonic()
         try:
-            Instance(self._request.into).remove(within=self._request.patience.statement)
+            Instance(self._request.into).remove(within=self._request.timeouts.statement)
         except (HaError, OSError) as error:
-            self._say(f"the copy in {self._request.into} cannot be removed: {error}")
-        self._end("tearing_down")
+            self._on_progress(f"cannot remove the copy in {self._request.into}: {error}")
+        self._end_phase("tearing_down")

@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""One restore verification, as a timer has it made: ``python3 -m ...module_utils.verification.service --config PATH``.
+"""Run one restore verification, started by a timer: ``python3 -m ...module_utils.verification.service --config PATH``.
 
-``--check`` only reads the configuration; ``--backup NAME`` restores that one, whatever's turn it is. It ends with
+``--check`` only validates the configuration; ``--backup NAME`` verifies that backup instead of the next in rotation.
+Exit codes:
 
-* 0: a backup was restored, and is the same as the live primary;
-* 1: it was not, and the report says why;
-* 75: there was nothing to restore, or nothing that came of it could be kept;
-* 78: the configuration is wrong.
+* 0: a backup was restored and matches the live primary;
+* 1: it was not restored or does not match; the report gives the cause;
+* 75: there was nothing to restore, or the result could not be stored;
+* 78: the configuration is invalid.
 """
 
 from __future__ import annotations
@@ -30,35 +31,34 @@ NOT_PROVEN, COULD_NOT_RUN, WRONG_CONFIG = 1, 75, 78
 """EX_TEMPFAIL and EX_CONFIG of sysexits.h."""
 NEXT = "next"
 REPORT = "restore"
-"""How the names of its reports end, behind the cluster's."""
-_SAY_EVERY = 60.0
+"""Suffix of the report file names, after the cluster name."""
+_PROGRESS_INTERVAL = 60.0
 
-Say = Callable[[str], None]
+Logger = Callable[[str], None]
 
 
-def work(settings: config.Config, say: Say) -> int:
-    """Verify, tell, write. :returns: the exit code."""
+def work(settings: config.Config, log: Logger) -> int:
+    """Verify a backup, log the result and write the reports. Return the exit code."""
     try:
-        outcome = run.verify(settings.request, _seldom(say))
-        say(page.headline(outcome.report))
+        outcome = run.verify(settings.request, _rate_limited(log))
+        log(page.headline(outcome.report))
         if not outcome.passed:
-            say(outcome.report["next_step"])
+            log(outcome.report["next_step"])
         compared = ""
         if outcome.compared is not None:
             compared = files.write(outcome.compared, settings.place).page
-        say(f"report: {write(outcome.report, settings.place, compared)}")
+        log(f"report: {write(outcome.report, settings.place, compared)}")
     except HaError as error:
-        say(str(error))
+        log(str(error))
         return COULD_NOT_RUN
     return 0 if outcome.passed else NOT_PROVEN
 
 
 def write(report: Mapping[str, Any], place: files.Place, compared: str) -> str:
-    """The newest report, as JSON and as a page.
+    """Write the latest report as JSON and HTML.
 
-    :param compared: the path of the comparison's page, in the same directory.
-    :returns: the page's path.
-
+    :param compared: path of the consistency check's HTML report, in the same directory.
+    :returns: path of the HTML report.
     :raises HaError: ``report_unwritable``.
     """
     link = urllib.parse.quote(os.path.basename(compared))
@@ -70,48 +70,50 @@ def write(report: Mapping[str, Any], place: files.Place, compared: str) -> str:
     except OSError as error:
         raise HaError(
             "report_unwritable",
-            f"the report cannot be written: {error.filename or place.directory}: {error.strerror}",
+            f"cannot write the report: {error.filename or place.directory}: {error.strerror}",
             evidence={"path": place.directory},
-            next_step="Make room, or mend that directory's owner.",
+            next_step="Free disk space, or fix the owner of that directory.",
         ) from error
     return f"{newest}.html"
 
 
-def _seldom(say: Say) -> Say:
-    """How far it is, for a journal: each new thing at once, and then not more often than once a minute."""
+def _rate_limited(log: Logger) -> Logger:
+    """Rate-limit progress lines for the systemd journal: log each new activity at once, then at most once a minute."""
     at, last = 0.0, ""
 
-    def tell(line: str) -> None:
+    def log_progress(line: str) -> None:
         nonlocal at, last
         now, what = time.monotonic(), line.partition(":")[0]
-        if what != last or now - at >= _SAY_EVERY:
+        if what != last or now - at >= _PROGRESS_INTERVAL:
             at, last = now, what
-            say(line)
+            log(line)
 
-    return tell
+    return log_progress
 
 
-def _say(text: str) -> None:
+def _log(text: str) -> None:
     sys.stderr.write(words.one_line(text) + "\n")
     sys.stderr.flush()
 
 
 def main(arguments: Optional[Sequence[str]] = None) -> int:
-    parser = argparse.ArgumentParser(prog="mysql-ha-verify", description="Restores a backup, and compares it.")
+    parser = argparse.ArgumentParser(
+        prog="mysql-ha-verify", description="Restore a backup and compare it with the primary."
+    )
     parser.add_argument("--config", default=config.PATH, help=f"the configuration file (default {config.PATH})")
     parser.add_argument("--check", action="store_true", help="only check the configuration")
-    parser.add_argument("--backup", default=NEXT, help=f"this one, by its name (default {NEXT}: whose turn it is)")
+    parser.add_argument("--backup", default=NEXT, help=f"name of the backup (default {NEXT}: the next in rotation)")
     options = parser.parse_args(arguments)
     try:
         settings = config.load(options.config)
     except HaError as error:
-        _say(str(error))
+        _log(str(error))
         return WRONG_CONFIG
     if options.check:
         return 0
     request = dataclasses.replace(settings.request, backup="" if options.backup == NEXT else options.backup)
     with signals.as_exit():
-        return work(dataclasses.replace(settings, request=request), _say)
+        return work(dataclasses.replace(settings, request=request), _log)
 
 
 if __name__ == "__main__":

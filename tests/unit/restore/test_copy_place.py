@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Where a restored copy goes: what is not ours is never touched, and nobody is given another one's copy."""
+"""The directory of a restored copy: foreign files are never modified, and a request never gets another's copy."""
 
 from __future__ import annotations
 
@@ -23,10 +23,10 @@ USES: dict[str, Callable[[str], object]] = {
 
 
 @pytest.mark.parametrize("use", list(USES))
-def test_a_directory_of_somebody_else_is_refused_and_stays_as_it_is(
+def test_foreign_directory_is_refused_and_left_unchanged(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, use: str
 ) -> None:
-    """Such as a server's, with files that a copy has as well."""
+    """For example a live server's directory, which has the same file names as a copy."""
     (tmp_path / "data").mkdir()
     for name in ("login.cnf", "restored.json", "data/ibdata1"):
         (tmp_path / name).write_text("precious")
@@ -38,7 +38,7 @@ def test_a_directory_of_somebody_else_is_refused_and_stays_as_it_is(
     assert len(list(tmp_path.rglob("*"))) == 4
 
 
-def test_what_an_interrupted_restore_left_is_cleared_and_removed(tmp_path: Path) -> None:
+def test_interrupted_restore_is_cleared_and_removed(tmp_path: Path) -> None:
     place = tmp_path / "copies" / "copy"
     copy = Instance(str(place))
     assert not copy.remove(within=1.0)
@@ -53,10 +53,10 @@ def test_what_an_interrupted_restore_left_is_cleared_and_removed(tmp_path: Path)
     assert list(place.parent.iterdir()) == []
 
 
-def test_whoever_asks_for_another_moment_is_not_given_the_copy_that_is_being_made(
+def test_request_for_another_target_does_not_get_the_running_restore(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def made(request: run.Request, _say: object) -> dict[str, Any]:
+    def made(request: run.Request, _on_progress: object) -> dict[str, Any]:
         return {"cluster": "ledger", "moment": "then", "asked": request.asked}
 
     monkeypatch.setattr(run, "restore", made)
@@ -66,7 +66,7 @@ def test_whoever_asks_for_another_moment_is_not_given_the_copy_that_is_being_mad
     )
     seen = run.report(first, check_only=False, pause_after=30.0)
     assert seen.values["restored"]["asked"] == first.asked
-    # As if it had come while the first was at work: it follows that one.
+    # As if the second request had arrived during the first restore, and attached to it.
     at_work = next(tmp_path.glob("copy.progress/*.json")).read_text()
     under_way = {"run": at_work.partition('"run": "')[2].partition('"')[0]}
     with pytest.raises(HaError) as caught:
@@ -75,13 +75,13 @@ def test_whoever_asks_for_another_moment_is_not_given_the_copy_that_is_being_mad
 
 
 @pytest.mark.parametrize("ending", ["", ".part", ".part.enc", ".zst", ".enc", ".zst.enc"])
-def test_the_file_that_was_being_received_is_found_after_it_was_closed(tmp_path: Path, ending: str) -> None:
+def test_current_binlog_is_found_after_it_was_closed(tmp_path: Path, ending: str) -> None:
     (tmp_path / f"binlog.000002{ending}").touch()
     assert received(str(tmp_path), "binlog.000002") == str(tmp_path / f"binlog.000002{ending}")
 
 
-def test_room_that_an_interrupted_restore_takes_is_room(tmp_path: Path) -> None:
-    """Else nobody could begin anew where there is room for one copy."""
+def test_disk_space_of_an_interrupted_restore_counts_as_free(tmp_path: Path) -> None:
+    """Otherwise a restore could not be retried on a disk with space for only one copy."""
     copy = Instance(str(tmp_path / "copy"))
     copy.begin()
     assert copy.size == 0
@@ -89,22 +89,22 @@ def test_room_that_an_interrupted_restore_takes_is_room(tmp_path: Path) -> None:
     (tmp_path / "copy" / "data" / "ibdata1").write_bytes(bytes(1 << 20))
     assert copy.size >= 1 << 20
     (tmp_path / "copy" / ".lossless-restored-copy").unlink()
-    assert copy.size == 0, "it is somebody else's"
+    assert copy.size == 0, "the directory is not a restored copy"
 
 
-def test_nothing_goes_on_at_a_copy_that_is_removed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Whoever asked for it may be gone long since."""
+def test_removing_a_copy_stops_its_running_restore(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The process that started the restore may have exited long ago."""
     place = tmp_path / "copy"
 
-    def endless(request: run.Request, _say: object) -> dict[str, Any]:
+    def endless(request: run.Request, _on_progress: object) -> dict[str, Any]:
         Instance(request.into).begin()
         (place / "data").mkdir()
         while True:
             (place / "data" / "more").touch()
 
     monkeypatch.setattr(run, "restore", endless)
-    wanted = run.Request(str(tmp_path / "r"), str(place), Wanted(Moment(1), ""))
-    seen = run.report(wanted, check_only=False, pause_after=0.5)
+    spec = run.Request(str(tmp_path / "r"), str(place), Wanted(Moment(1), ""))
+    seen = run.report(spec, check_only=False, pause_after=0.5)
     assert not seen.values["finished"] and (place / "data" / "more").exists()
     assert run.removed(str(place), check_only=False, within=10.0)
     assert list(tmp_path.iterdir()) == []

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The newest backup as a server: what is there already, what goes on in parts, and what is found out beforehand."""
+"""A clone donor restored from the newest backup: idempotence, resuming and prechecks."""
 
 from __future__ import annotations
 
@@ -19,44 +19,44 @@ ABOUT = {"backup": "night-clone", "moment": "now", "gtid_executed": "u:1-9", "op
 
 @pytest.fixture
 def request_(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> lend.Request:
-    """Of a backup that takes two parts to restore."""
+    """Return a request whose restore takes two module calls."""
     parts = [
         run.Report(True, {"finished": False, "progress": {"line": "half"}, "under_way": {"run": "7"}}),
         run.Report(True, {"finished": True, "progress": {"line": ""}, "restored": ABOUT}),
     ]
     monkeypatch.setattr(lend, "_foretold", lambda _request: TOLD)
-    monkeypatch.setattr(run, "report", lambda wanted, **_options: (Instance(wanted.into).begin(), parts.pop(0))[1])
+    monkeypatch.setattr(run, "report", lambda spec, **_options: (Instance(spec.into).begin(), parts.pop(0))[1])
     monkeypatch.setattr(lend, "_lend", lambda *_given: None)
     return lend.Request(str(tmp_path / "repository"), str(tmp_path / "donor"), 3306, "cert", "key", "ca")
 
 
-def made(request: lend.Request, monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
+def build_donor(request: lend.Request, monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
     half = lend.report(request, check_only=False, pause_after=5.0)
     monkeypatch.setattr(lend, "_foretold", lambda _request: pytest.fail("a newer backup may be there by now"))
     return dict(lend.report(request, check_only=False, pause_after=5.0, under_way=half.values["under_way"]).values)
 
 
-def test_it_goes_on_with_the_backup_that_it_began_with(request_: lend.Request, monkeypatch: pytest.MonkeyPatch) -> None:
-    found = made(request_, monkeypatch)
+def test_resumed_restore_keeps_its_original_backup(request_: lend.Request, monkeypatch: pytest.MonkeyPatch) -> None:
+    found = build_donor(request_, monkeypatch)
     assert found["finished"] and found["backup"] == "night-clone" and found["donor"]["gtid_executed"] == "u:1-9"
     assert json.loads(Path(request_.into, lend.LENT).read_text())["donor"] == found["donor"]
 
 
-def test_one_that_runs_is_left_as_it_is_and_one_that_does_not_goes(
+def test_running_donor_is_kept_and_stopped_donor_is_rebuilt(
     request_: lend.Request, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    found = made(request_, monkeypatch)
+    found = build_donor(request_, monkeypatch)
     monkeypatch.setattr(Instance, "pid", 4711)
     again = lend.report(request_, check_only=False)
     assert not again.changed and again.values["donor"] == found["donor"]
     monkeypatch.setattr(Instance, "pid", 0)
-    monkeypatch.setattr(lend, "_foretold", lambda _request: pytest.fail("it is made anew"))
-    with pytest.raises(pytest.fail.Exception, match="made anew"):
+    monkeypatch.setattr(lend, "_foretold", lambda _request: pytest.fail("it is rebuilt"))
+    with pytest.raises(pytest.fail.Exception, match="rebuilt"):
         lend.report(request_, check_only=False)
     assert not Path(request_.into).exists()
 
 
-def test_a_port_that_is_taken_is_known_beforehand() -> None:
+def test_port_in_use_is_detected_before_the_restore() -> None:
     with socket.create_server(("127.0.0.1", 0)) as other:
         port = other.getsockname()[1]
         with pytest.raises(HaError) as caught:

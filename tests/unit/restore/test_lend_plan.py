@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Which backup new members are made of, and what they will hold, on a fortnight of backups."""
+"""Choosing the backup for a clone donor and predicting its GTID set, on two weeks of backups."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ def world() -> World:
     return schedule()
 
 
-def test_a_dump_is_no_whole_server(world: World) -> None:
+def test_dump_is_not_chosen_for_a_donor(world: World) -> None:
     *earlier, last = world.contents.fulls
     assert newest(world.contents.fulls) == last.name
     for method in (MYDUMPER, MYSQLDUMP):
@@ -29,7 +29,7 @@ def test_a_dump_is_no_whole_server(world: World) -> None:
     assert newest(world.contents.fulls, earlier[0].name) == earlier[0].name
 
 
-def test_everything_that_the_cluster_committed_until_now_will_be_there(world: World) -> None:
+def test_predicted_donor_has_every_committed_transaction(world: World) -> None:
     last = world.contents.fulls[-1]
     found = foretold(world.contents, last.name, "8.4.9")
     assert found.executed == union(commit.gtid for commit in world.history) and found.version == "8.4.9"

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What is wrong with a full backup is said, and nobody waits for ever."""
+"""Loading a full backup: damage is reported, and no client program hangs."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.load imp
 
 
 @pytest.mark.parametrize("there", [b"rowz", b"row", None])
-def test_a_file_that_is_not_the_manifests_is_named(tmp_path, there):
+def test_file_that_does_not_match_the_manifest_is_reported(tmp_path, there):
     backup, path = Backup(str(tmp_path), None, 2, lambda _line: None), tmp_path / "dump.sql.zst"
     files = [File(path.name, 4, hashlib.sha256(b"rows").hexdigest())]
     path.write_bytes(b"rows")
@@ -27,7 +27,7 @@ def test_a_file_that_is_not_the_manifests_is_named(tmp_path, there):
 
 
 @pytest.mark.timeout(60)
-def test_a_client_does_not_wait_for_the_rest_of_what_cannot_be_read():
+def test_client_is_stopped_when_its_input_cannot_be_read():
     def pieces():
         yield b"SELECT 1;"
         raise HaError("stored_key_wrong", "another key")
@@ -36,12 +36,12 @@ def test_a_client_does_not_wait_for_the_rest_of_what_cannot_be_read():
         clients.feed(["cat"], pieces())
 
 
-def test_a_client_that_gives_up_says_why():
+def test_failed_client_reports_its_stderr():
     with pytest.raises(HaError, match=r"sh failed \(3\): no room"):
         clients.feed(["sh", "-c", "echo no room >&2; exit 3"], [bytes(1 << 20)] * 4)
 
 
-def test_what_was_loaded_is_held_against_the_manifest():
+def test_loaded_tables_are_verified_against_the_manifest():
     was = [Table("shop", "orders", 2, "ab")]
     assert not dump.inexact(was, was)
     rounded = dump.inexact(was, [Table("shop", "orders", 2, "cd")])
@@ -51,7 +51,7 @@ def test_what_was_loaded_is_held_against_the_manifest():
             dump.inexact(was, now)
 
 
-def test_a_dump_gets_the_time_zones_of_this_host_where_it_has_some(tmp_path, monkeypatch):
+def test_dump_gets_the_time_zones_of_the_host_if_available(tmp_path, monkeypatch):
     monkeypatch.setattr(dump, "find", lambda _name: "/bin/echo")
     loaded = tmp_path / "loaded"
     client = ["sh", "-c", f"cat >{loaded}"]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Files of real servers, cut where a target is and searched for what happened, in whatever pieces they come."""
+"""Truncating real binlog files at a recovery target and searching them, with any chunk size."""
 
 from __future__ import annotations
 
@@ -35,16 +35,16 @@ def pieces(data: bytes, size: int) -> Iterator[bytes]:
 
 
 def cut(data: bytes, target: Target, size: int) -> int:
-    found = Cut(Course(target, lambda _gtid: False).takes)
+    found = Cut(Course(target, lambda _gtid: False).includes)
     for piece in pieces(data, size):
         if not found.feed(piece):
             break
-    return found.whole
+    return found.keep_bytes
 
 
 @pytest.mark.parametrize("size", SIZES)
 @pytest.mark.parametrize("name", NAMES)
-def test_a_file_ends_where_its_target_does(name: str, size: int) -> None:
+def test_binlog_is_truncated_at_the_target(name: str, size: int) -> None:
     data = samples.content(name)
     named = [each for each in samples.whole(data) if each.gtid]
     end = samples.whole(data)[-1].end
@@ -56,7 +56,7 @@ def test_a_file_ends_where_its_target_does(name: str, size: int) -> None:
 
 
 @pytest.mark.parametrize("name", ["plain", "compressed"])
-def test_a_moment_is_after_all_that_was_committed_until_then(name: str) -> None:
+def test_time_target_includes_everything_committed_until_then(name: str) -> None:
     data = samples.content(name)
     every = samples.whole(data)
     for before, after in itertools.pairwise(every):
@@ -65,17 +65,17 @@ def test_a_moment_is_after_all_that_was_committed_until_then(name: str) -> None:
             assert cut(data, Moment(after.original_commit_timestamp - 1), 1000) == after.start
 
 
-def test_a_time_that_is_not_the_one_that_was_written_reaches_no_target() -> None:
+def test_corrupt_timestamp_does_not_reach_the_target() -> None:
     data = bytearray(samples.content("plain"))
     last = samples.whole(bytes(data))[-1]
     data[last.start + 19 + 42 + 6] ^= 0x20
     course = Course(Moment(last.original_commit_timestamp), lambda _gtid: False)
-    found = Cut(course.takes)
+    found = Cut(course.includes)
     found.feed(bytes(data))
-    assert found.whole == last.start and not course.reached
+    assert found.keep_bytes == last.start and not course.reached
 
 
-def test_half_a_transaction_is_none() -> None:
+def test_incomplete_transaction_is_dropped() -> None:
     data = samples.content("plain")
     last = samples.whole(data)[-1]
     for missing in (1, last.end - last.start - 1):
@@ -84,7 +84,7 @@ def test_half_a_transaction_is_none() -> None:
 
 @pytest.mark.parametrize("size", SIZES)
 @pytest.mark.parametrize("name", NAMES)
-def test_the_beginnings_of_all_transactions(name: str, size: int) -> None:
+def test_scanner_finds_the_start_of_every_transaction(name: str, size: int) -> None:
     data = samples.content(name)
     heads = Heads()
     found = list(heads.read(pieces(data, size)))
@@ -98,8 +98,8 @@ def test_the_beginnings_of_all_transactions(name: str, size: int) -> None:
     assert found and committed_at(heads.event(found[0].data))
 
 
-def test_no_statement_is_overlooked() -> None:
-    """The mark in a GTID event says whether there may be one."""
+def test_scanner_misses_no_statement() -> None:
+    """A flag in the GTID event shows whether the transaction may contain a statement."""
     with BinlogFile.open(str(samples.FIXTURES / "plain.binlog")) as file:
         wanted = {str(each.gtid) for each in file.transactions() if each.statements}
     heads = Heads()
@@ -117,18 +117,18 @@ def test_no_statement_is_overlooked() -> None:
         ("2026-12-23 14:00:00 -0530", 1798054200_000000),
     ],
 )
-def test_moments_as_people_write_them(text: str, expected: int) -> None:
+def test_timestamps_are_parsed_in_common_formats(text: str, expected: int) -> None:
     assert moment.parse(text) == expected
 
 
 @pytest.mark.parametrize("text", ["", "yesterday", "2026-12-23", "2026-13-23 14:00", "23.12.2026 14:00", "14:00"])
-def test_what_is_no_moment_is_refused(text: str) -> None:
+def test_invalid_timestamp_is_refused(text: str) -> None:
     with pytest.raises(HaError) as caught:
         moment.parse(text)
     assert caught.value.code == "restore_target_unclear"
 
 
-def test_tables_as_people_write_them() -> None:
+def test_table_names_are_parsed_with_and_without_backticks() -> None:
     assert search.table_of("shop.orders") == search.table_of("`shop`.`orders`") == ("shop", "orders")
     assert search.table_of("my-shop.2024_orders") == ("my-shop", "2024_orders")
     for text in ("orders", "shop.", ".orders", "`a`.`b` x"):
@@ -136,7 +136,7 @@ def test_tables_as_people_write_them() -> None:
             search.table_of(text)
 
 
-def test_transactions_one_by_one() -> None:
+def test_gtid_sets_are_expanded_to_single_gtids() -> None:
     uuid = samples.UUID
     assert [each.number for each in gtids([f"{uuid}:5-7", f"{uuid}:6:9"])] == [5, 6, 7, 9]
     assert union(each.as_set() for each in gtids([])) == EMPTY

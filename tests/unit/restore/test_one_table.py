@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""One table back beside the live one: its name, its definition, its rows, and what a swap or a merge would spoil."""
+"""Single-table recovery: staging table names, definitions, rows, and the reasons to refuse a swap or a merge."""
 
 from __future__ import annotations
 
@@ -75,7 +75,7 @@ def codes(reasons: tuple[object, ...]) -> list[str]:
 
 
 # --- names -----------------------------------------------------------------------------------------------------------
-def test_the_name_says_which_second_and_tells_two_restores_to_it_apart() -> None:
+def test_staging_name_has_the_time_and_distinguishes_two_restores() -> None:
     assert BESIDE.restored.startswith("orders__restored_20261223_115958_")
     other = names.mark("orders", "2026-12-23 11:59:58 UTC", "a:1-6")
     assert other != MARK and other[:16] == MARK[:16]
@@ -83,19 +83,19 @@ def test_the_name_says_which_second_and_tells_two_restores_to_it_apart() -> None
 
 
 @given(st.text(min_size=1, max_size=64), st.text(min_size=1, max_size=64), st.text(max_size=9))
-def test_names_are_short_enough_and_nobody_elses(table: str, another: str, held: str) -> None:
+def test_staging_names_fit_the_length_limit_and_are_unique(table: str, another: str, held: str) -> None:
     mark = names.mark(table, "2026-12-23 11:59:58 UTC", held)
-    beside = names.Beside(table, mark)
-    every = (beside.arriving, beside.restored, beside.before)
+    staging = names.Beside(table, mark)
+    every = (staging.arriving, staging.restored, staging.before)
     # The server adds _ibfk_12 to them.
     assert len({*every}) == 3 and all(len(name) <= names.LONGEST - 8 for name in every)
-    assert len(beside.own(another)) <= names.LONGEST
+    assert len(staging.unique_name(another)) <= names.LONGEST
     assert names.marks(table, [*every, table], names.RESTORED) == [mark]
     if table != another:
         assert names.marks(another, every, names.RESTORED) in ([], [mark])  # one in 65536 of those that begin alike
 
 
-def test_the_table_that_is_meant_is_told_from_its_neighbours() -> None:
+def test_staging_tables_of_similar_table_names_are_distinguished() -> None:
     long = "customer_order_items_of_2025"
     other = "customer_order_items_of_2026"
     there = names.Beside(long, names.mark(long, "2026-12-23 11:59:58 UTC", "")).restored
@@ -103,7 +103,7 @@ def test_the_table_that_is_meant_is_told_from_its_neighbours() -> None:
 
 
 # --- definitions -----------------------------------------------------------------------------------------------------
-def test_a_definition_is_taken_apart_whatever_its_names_are() -> None:
+def test_definition_is_parsed_with_any_identifiers() -> None:
     found = parse("shop", "orders", ORDERS)
     assert [each.kind for each in found.parts] == [COLUMN] * 4 + [KEY] * 4 + [FOREIGN] * 2 + [CHECK] * 2
     assert [each.name for each in found.parts[:2]] == ["id", "a,`(b"]
@@ -115,7 +115,7 @@ def test_a_definition_is_taken_apart_whatever_its_names_are() -> None:
     assert found.unique == ((KeyPart("id"),), (KeyPart("a,`(b", 5), KeyPart("total")))
 
 
-def test_it_is_made_again_without_what_would_touch_others_or_collide() -> None:
+def test_staging_table_has_no_foreign_keys_or_colliding_names() -> None:
     made = parse("shop", "orders", ORDERS).create(BESIDE, BESIDE.arriving, encrypted=True)
     assert made.startswith(f"CREATE TABLE `shop`.`{BESIDE.arriving}` (`id` int NOT NULL AUTO_INCREMENT, ")
     assert "FOREIGN KEY" not in made and "`positive`" not in made and "orders_chk_1" not in made
@@ -125,40 +125,40 @@ def test_it_is_made_again_without_what_would_touch_others_or_collide() -> None:
     assert [each.kind for each in again.parts] == [COLUMN] * 4 + [KEY] * 4 + [KEY, CHECK]
 
 
-def test_what_was_altered_since_is_named() -> None:
+def test_definition_differences_are_reported() -> None:
     one = parse("shop", "orders", ORDERS)
     assert not differences(one, parse("shop", "x", ORDERS.replace("AUTO_INCREMENT=7", "AUTO_INCREMENT=9")))
     other = ORDERS.replace("  `my_row`", "  `new` int,\n  `my_row`")
-    assert differences(parse("shop", "orders", other), one) == ("now: `new` int",)
+    assert differences(parse("shop", "orders", other), one) == ("live: `new` int",)
     lines = ORDERS.split("\n")
     lines[1], lines[3] = lines[3], lines[1]
     assert differences(parse("shop", "orders", "\n".join(lines)), one) == ("the order of columns and keys",)
 
 
-def test_what_another_host_is_told_comes_back() -> None:
+def test_definition_survives_serialization() -> None:
     trigger = Trigger("t", "BEFORE", "INSERT", "SET NEW.t = 'a%s'", "me@%", "ANSI", "utf8mb4", "utf8mb4_bin")
-    past = Past("shop", "orders", ORDERS, (trigger,), "InnoDB", 9, MARK, "then")
-    assert Past.from_dict(json.loads(json.dumps(dataclasses.asdict(past)))) == past
+    snapshot = Past("shop", "orders", ORDERS, (trigger,), "InnoDB", 9, MARK, "then")
+    assert Past.from_dict(json.loads(json.dumps(dataclasses.asdict(snapshot)))) == snapshot
     created = trigger.create(Named("shop", BESIDE.restored), "own")
     assert created.startswith("CREATE DEFINER=`me`@`%` TRIGGER `shop`.`own` BEFORE INSERT ON `shop`.`orders__restored_")
 
 
-def test_a_trigger_is_taken_as_it_was_written() -> None:
+def test_trigger_body_is_kept_verbatim() -> None:
     body = "BEGIN /* FOR EACH ROW */ SET NEW.t = 'it''s \\\\n';\nEND"
     assert (
         body_of(f'CREATE DEFINER=`a"`@`%` TRIGGER `x FOR EACH ROW ``` BEFORE INSERT ON "t" FOR EACH ROW {body}') == body
     )
 
 
-def test_labels_that_the_server_does_not_show_are_put_back() -> None:
+def test_garbled_enum_values_are_restored() -> None:
     (column,) = parse("shop", "t", "CREATE TABLE `t` (`a``?` enum('it''s,)','?','x\\\\') COMMENT '?')").parts
     assert doubtful_labels(column) == [1]
     assert with_labels(column, {1: "😀'\\"}) == "`a``?` enum('it''s,)','😀''\\\\','x\\\\') COMMENT '?'"
     assert not any(map(doubtful_labels, parse("shop", "orders", ORDERS).parts))
 
 
-# --- what would be lost or made wrong --------------------------------------------------------------------------------
-def test_a_swap_is_refused_for_each_reason() -> None:
+# --- reasons to refuse -----------------------------------------------------------------------------------------------
+def test_swap_is_refused_for_each_reason() -> None:
     restored = facts(BESIDE.restored)
     assert policy.against_swap(facts(), restored, {}) == policy.against_swap(None, restored, {}) == ()
     parent = Named("shop", "customers")
@@ -168,7 +168,7 @@ def test_a_swap_is_refused_for_each_reason() -> None:
     assert codes(policy.against_swap(live, restored, {parent: 1})) == every
 
 
-def test_a_merge_is_refused_for_each_reason() -> None:
+def test_merge_is_refused_for_each_reason() -> None:
     def against(live: Facts | None, restored: Facts, fire: bool = False) -> list[str]:
         return codes(policy.against_merge(live, restored, {}, fire_triggers=fire))
 
@@ -194,26 +194,26 @@ def test_a_merge_is_refused_for_each_reason() -> None:
         ("int GENERATED ALWAYS AS ((`id` + 1)) VIRTUAL NOT NULL", False),
     ],
 )
-def test_a_column_that_came_since_needs_a_value_that_old_rows_have_not(column: str, refused: bool) -> None:
+def test_merge_is_refused_if_a_new_column_requires_a_value(column: str, refused: bool) -> None:
     live = facts(more=f",\n  `new` {column}")
     assert bool(policy.misfits(live, facts(BESIDE.restored))) == refused
 
 
-def test_what_a_table_has_lost_since_is_named() -> None:
+def test_dropped_triggers_and_foreign_keys_are_reported() -> None:
     key = ",\n  CONSTRAINT `up` FOREIGN KEY (`id`) REFERENCES `other` (`id`)"
     trigger = Trigger("t", "AFTER", "INSERT", "SET @a = 1", "a@b", "", "", "")
-    past = Past("shop", "orders", NARROW.format("orders", key), (trigger,), "InnoDB", 9, MARK, "then")
-    assert policy.gone_since(facts(), past) == ("trigger t", "foreign key up")
+    snapshot = Past("shop", "orders", NARROW.format("orders", key), (trigger,), "InnoDB", 9, MARK, "then")
+    assert policy.gone_since(facts(), snapshot) == ("trigger t", "foreign key up")
     renamed = facts(more=key.replace("up", "up_1"), triggers=(dataclasses.replace(trigger, name="t_1"),))
-    assert not policy.gone_since(renamed, past)
+    assert not policy.gone_since(renamed, snapshot)
 
 
 @pytest.mark.parametrize(("answers", "inserted"), [([None, 1, None, 2, 1], 4), ([None, 1, None, 0], 1)])
-def test_rows_that_come_before_their_parents_are_merged_in_rounds_while_any_gets_in(
+def test_merge_repeats_passes_for_rows_that_precede_their_parents(
     monkeypatch: pytest.MonkeyPatch, answers: list[int | None], inserted: int
 ) -> None:
-    """None: the statement meets a row without its parent."""
-    left, primary, way = list(answers), mock.Mock(), part.Merged()
+    """None stands for a statement that fails on a row without its parent."""
+    left, primary, checkpoint = list(answers), mock.Mock(), part.Merged()
 
     def execute(sql: str, *_values: object, within: float) -> None:
         if sql.startswith("INSERT"):
@@ -224,54 +224,54 @@ def test_rows_that_come_before_their_parents_are_merged_in_rounds_while_any_gets
     primary.session.execute = execute
     monkeypatch.setattr(merge, "next_page", lambda *_all, statement: pages.Page(Range(None, None), 4))
     live = facts(more=",\n  CONSTRAINT `up` FOREIGN KEY (`t`) REFERENCES `orders` (`id`)")
-    merge.Merge(primary, live, facts(BESIDE.restored), sleep=lambda _seconds: None).go_on(way, lambda: False)
-    assert way.done and way.inserted == inserted and not left
+    merge.Merge(primary, live, facts(BESIDE.restored), sleep=lambda _seconds: None).resume(checkpoint, lambda: False)
+    assert checkpoint.done and checkpoint.inserted == inserted and not left
 
 
-def test_a_restored_table_of_another_moment_is_not_said_to_be_gone() -> None:
+def test_discard_reports_a_restored_table_from_another_point_in_time() -> None:
     request = mock.MagicMock(table=Named("shop", "orders"), check_only=False)
     request.primary().__enter__().restored.return_value = [BESIDE.restored]
-    (said,) = run.absent(request).values["summary"]
-    assert said.startswith(f"shop.{BESIDE.restored} is of another moment")
+    (output,) = run.absent(request).values["summary"]
+    assert output.startswith(f"shop.{BESIDE.restored} is from a different point in time")
 
 
-def test_an_expression_that_may_have_lost_a_letter_is_named() -> None:
-    (said,) = tell.garbled(facts(more=",\n  `g` varchar(9) DEFAULT (concat(_utf8mb4'????'))").definition)
-    assert "look at g:" in said and not tell.garbled(facts().definition)
+def test_possibly_garbled_expression_is_reported() -> None:
+    (output,) = tell.garbled(facts(more=",\n  `g` varchar(9) DEFAULT (concat(_utf8mb4'????'))").definition)
+    assert "check g:" in output and not tell.garbled(facts().definition)
 
 
-def test_a_merge_says_which_other_tables_may_lack_rows() -> None:
+def test_merge_summary_names_child_tables_that_may_lack_rows() -> None:
     assert "shop.items" in tell.merged(Named("shop", "orders"), 3, 0, (Named("shop", "items"),))[-1]
 
 
 # --- rows as text ----------------------------------------------------------------------------------------------------
-def test_columns_that_the_server_makes_are_not_written() -> None:
+def test_generated_columns_are_not_written() -> None:
     made = ColumnFacts("g", "int", "int", generated="`id` + 1", stored=True)
     assert literals.written(Layout((ID, made), ())) == (ID,)
 
 
-def test_values_in_a_statement_cannot_end_it() -> None:
-    said = statements.bound(("a > %s AND b = _latin1 X%s AND c = %s AND d LIKE '%%'", (1, "27", "it's \\")))
-    assert said == "a > 1 AND b = _latin1 X'27' AND c = 'it\\'s \\\\' AND d LIKE '%'"
+def test_inlined_values_are_escaped() -> None:
+    output = statements.bound(("a > %s AND b = _latin1 X%s AND c = %s AND d LIKE '%%'", (1, "27", "it's \\")))
+    assert output == "a > 1 AND b = _latin1 X'27' AND c = 'it\\'s \\\\' AND d LIKE '%'"
     assert statements.bound(("%s", (b"'",))) == "X'27'" and statements.bound(("%s", (0.1,))) == "0.1e0"
     assert statements.bound(("a % b", ())) == "a % b"
 
 
 @given(st.lists(st.one_of(st.integers(), st.binary(), st.text(), st.floats(allow_nan=False)), max_size=3))
-def test_a_part_goes_on_where_the_one_before_ended(key: list[object]) -> None:
-    way = part.Compared(after=tuple(key) or None, rows=3, examples={"different": ["id 7"]})
-    assert part.taken_up(part.Compared, json.loads(json.dumps(part.kept(way)))) == way
+def test_checkpoint_survives_json_serialization(key: list[object]) -> None:
+    checkpoint = part.Compared(after=tuple(key) or None, rows=3, examples={"different": ["id 7"]})
+    assert part.taken_up(part.Compared, json.loads(json.dumps(part.kept(checkpoint)))) == checkpoint
 
 
-# --- what a person reads ---------------------------------------------------------------------------------------------
-def test_a_tired_person_reads_what_is_different_and_what_to_type() -> None:
+# --- the summary -----------------------------------------------------------------------------------------------------
+def test_summary_shows_differences_and_next_steps() -> None:
     named = Named("shop", "orders")
-    way = part.Compared(restored=10, live=8, only_restored=3, only_live=1, different=2)
-    way.examples = {part.ONLY_RESTORED: ["id 1", "id 2", "id 3"], part.DIFFERENT: ["id 7"]}
-    said = tell.compared(named, BESIDE, "2026-12-23 11:59:58 UTC", way, live=True)
-    assert [line.split(maxsplit=1)[0] for line in said[1:]] == ["3", "1", "2", "5"]
-    assert said[1].endswith("id 1; id 2; id 3") and said[3].endswith("id 7 ...")
+    checkpoint = part.Compared(restored=10, live=8, only_restored=3, only_live=1, different=2)
+    checkpoint.examples = {part.ONLY_RESTORED: ["id 1", "id 2", "id 3"], part.DIFFERENT: ["id 7"]}
+    output = tell.compared(named, BESIDE, "2026-12-23 11:59:58 UTC", checkpoint, live=True)
+    assert [line.split(maxsplit=1)[0] for line in output[1:]] == ["3", "1", "2", "5"]
+    assert output[1].endswith("id 1; id 2; id 3") and output[3].endswith("id 7 ...")
     reason = policy.against_merge(None, facts(), {}, fire_triggers=False)
-    steps = "\n".join(tell.next_steps(named, BESIDE, way, {"merge": reason}, live=True))
+    steps = "\n".join(tell.next_steps(named, BESIDE, checkpoint, {"merge": reason}, live=True))
     assert "-e mysql_ha_restore_table=shop.orders" in steps and "-e mysql_ha_recover_action=swap" in steps
-    assert "action=merge" not in steps and "No merge: " in steps
+    assert "action=merge" not in steps and "Cannot merge: " in steps

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Where a server begins that has a part of the files already."""
+"""Relay logs for a server that already has some of their transactions."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def written(place: Path, held: GtidSet, name: str = "plain") -> RelayLogs:
     return logs
 
 
-def test_what_a_server_has_is_not_given_to_it_again(tmp_path: Path) -> None:
+def test_transactions_in_the_backup_are_not_replayed(tmp_path: Path) -> None:
     every = [each for each in samples.whole(samples.content("plain")) if each.gtid]
     for number in range(len(every)):
         (tmp_path / str(number)).mkdir()
@@ -34,6 +34,6 @@ def test_what_a_server_has_is_not_given_to_it_again(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("name", [*samples.SERIES, "killed"])
-def test_each_file_ends_with_one_rotation_however_its_server_ended(tmp_path: Path, name: str) -> None:
+def test_each_relay_log_ends_with_exactly_one_rotate_event(tmp_path: Path, name: str) -> None:
     kinds = [event.kind for event in walk([Path(written(tmp_path, EMPTY, name).files[0]).read_bytes()])]
     assert kinds.index(Kind.ROTATE) == len(kinds) - 1

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""From which backup a second is restored, and everything that speaks against it, on a fortnight of backups."""
+"""Choosing the full backup for a restore, and the reasons to refuse, on two weeks of backups."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def world() -> World:
     return schedule()
 
 
-def taken(world: World, target: Any, here: Here = HERE, contents: Contents | None = None, **more: Any) -> Restore:
+def planned(world: World, target: Any, here: Here = HERE, contents: Contents | None = None, **more: Any) -> Restore:
     found = decide(contents or world.contents, Wanted(target, **more), here)
     assert isinstance(found, Restore), found
     return found
@@ -46,42 +46,42 @@ def moment(second: float) -> Moment:
     return Moment(int(second * 1e6))
 
 
-def test_the_newest_backup_before_the_target(world: World) -> None:
+def test_newest_backup_before_the_target_is_chosen(world: World) -> None:
     fulls = world.contents.fulls
     for number in (3, 6, 14):
         between = (fulls[number].manifest.finished_at + fulls[number + 1].manifest.started_at) / 2
-        found = taken(world, moment(between))
+        found = planned(world, moment(between))
         assert found.full == fulls[number].manifest and found.files
-    assert taken(world, Newest()).full == fulls[-1].manifest
-    assert taken(world, moment(world.now - 3600), backup=fulls[-3].name).full == fulls[-3].manifest
+    assert planned(world, Newest()).full == fulls[-1].manifest
+    assert planned(world, moment(world.now - 3600), backup=fulls[-3].name).full == fulls[-3].manifest
 
 
-def test_a_transaction_by_its_name(world: World) -> None:
+def test_gtid_target_is_planned(world: World) -> None:
     late = world.history[-30]
     name = one_gtid(str(late.gtid))
     for target in (Through(name), Before(name)):
-        found = taken(world, target)
+        found = planned(world, target)
         assert not late.gtid <= found.full.gtids and found.full.finished_at < late.at
     gone = one_gtid("99999999-0000-0000-0000-000000000001:1")
     assert refused(world, Through(gone)).codes == ("restore_unreachable",)
 
 
-def test_a_second_in_a_gap_is_refused_with_the_nearest_on_both_sides(world: World) -> None:
+def test_time_in_a_binlog_gap_is_refused_with_the_nearest_times(world: World) -> None:
     missed = sorted(commit.at for commit in world.missed)
     (reason,) = refused(world, moment(missed[len(missed) // 2])).reasons
     assert reason.code == "restore_unreachable"
     before, after = reason.evidence["before"], reason.evidence["after"]
     assert before < missed[-1] and missed[0] < after and "cannot be restored: " in reason.message
     for nearest in (before, after):
-        taken(world, moment(nearest))
-    for offered in reason.message.partition("nearest second is ")[2].split(" and "):
-        taken(world, target_of(offered, None, None))
+        planned(world, moment(nearest))
+    for offered in reason.message.partition("nearest restorable time is ")[2].split(" and "):
+        planned(world, target_of(offered, None, None))
 
 
-def test_everything_up_to_a_gap_is_not_passed_off_as_everything(world: World) -> None:
-    before_it = taken(world, moment(refused(world, moment(_in_the_gap(world))).reasons[0].evidence["before"]))
-    assert not before_it.ends_early and not taken(world, Newest()).ends_early
-    why = taken(world, Newest(), backup=before_it.full.name).ends_early
+def test_latest_restore_that_ends_at_a_gap_is_flagged(world: World) -> None:
+    before_it = planned(world, moment(refused(world, moment(_in_the_gap(world))).reasons[0].evidence["before"]))
+    assert not before_it.ends_early and not planned(world, Newest()).ends_early
+    why = planned(world, Newest(), backup=before_it.full.name).ends_early
     (warning,) = Report(True, {"restored": {"moment": "noon", "ends_early": why}}).warnings
     assert why and warning.endswith(why)
 
@@ -90,21 +90,21 @@ def _in_the_gap(world: World) -> float:
     return sorted(commit.at for commit in world.missed)[len(world.missed) // 2]
 
 
-def test_seconds_of_the_future_and_before_all_backups(world: World) -> None:
+def test_times_outside_the_pitr_window_are_refused(world: World) -> None:
     assert refused(world, moment(world.now + 99)).reasons[0].evidence["after"] is None
     assert refused(world, moment(1.0)).reasons[0].evidence["before"] is None
 
 
 AGAINST: dict[str, tuple[Here, str]] = {
-    "no server here": (dataclasses.replace(HERE, mysqld=""), "backup_program_missing"),
+    "no mysqld on the host": (dataclasses.replace(HERE, mysqld=""), "backup_program_missing"),
     "too new to upgrade it": (dataclasses.replace(HERE, mysqld="10.0.0"), "versions_differ"),
-    "older than who wrote it": (dataclasses.replace(HERE, mysqld="8.4.1"), "versions_differ"),
-    "no room": (dataclasses.replace(HERE, free=1 << 20), "disk_space_short"),
+    "older than the source": (dataclasses.replace(HERE, mysqld="8.4.1"), "versions_differ"),
+    "no disk space": (dataclasses.replace(HERE, free=1 << 20), "disk_space_short"),
 }
 
 
 @pytest.mark.parametrize("name", AGAINST)
-def test_what_speaks_against_it(world: World, name: str) -> None:
+def test_restore_is_refused_for_each_reason(world: World, name: str) -> None:
     here, code = AGAINST[name]
     assert refused(world, Newest(), here).codes == (code,)
 
@@ -115,42 +115,42 @@ def changed(world: World, **changes: Any) -> Contents:
     return dataclasses.replace(world.contents, fulls=(*fulls[:-1], newest))
 
 
-def test_a_key_is_needed_where_it_is_encrypted(world: World) -> None:
+def test_encrypted_backup_requires_a_key(world: World) -> None:
     contents = changed(world, encrypted=True)
     assert refused(world, Newest(), contents=contents).codes == ("stored_key_missing",)
-    assert taken(world, Newest(), dataclasses.replace(HERE, has_key=True), contents).full.encrypted
+    assert planned(world, Newest(), dataclasses.replace(HERE, has_key=True), contents).full.encrypted
 
 
-def test_what_this_host_can_bring_back_comes_first(world: World) -> None:
+def test_backup_that_the_host_can_load_is_preferred(world: World) -> None:
     for method in (MYDUMPER, MYSQLDUMP):
         contents = changed(world, method=method)
-        assert taken(world, Newest(), contents=contents).full.method == method
+        assert planned(world, Newest(), contents=contents).full.method == method
         without = dataclasses.replace(HERE, loaders=frozenset())
-        assert taken(world, Newest(), without, contents).full.method == "clone"
+        assert planned(world, Newest(), without, contents).full.method == "clone"
         name = contents.fulls[-1].name
         assert refused(world, Newest(), without, contents, backup=name).codes == ("backup_program_missing",)
 
 
-def test_a_backup_that_is_not_there(world: World) -> None:
+def test_unknown_backup_is_refused(world: World) -> None:
     assert refused(world, Newest(), backup="yesterday").codes == ("backup_unknown",)
     empty = dataclasses.replace(world.contents, fulls=())
     assert refused(world, Newest(), contents=empty).codes == ("no_backup",)
 
 
-def test_a_clone_is_restored_by_the_next_series_and_by_no_later_one(world: World) -> None:
+def test_physical_backup_is_restored_by_the_next_series_at_most(world: World) -> None:
     newer, name = dataclasses.replace(HERE, mysqld="9.7.4"), world.contents.fulls[-1].name
-    assert taken(world, Newest(), newer).full.name == name
+    assert planned(world, Newest(), newer).full.name == name
     old = changed(world, server_version="8.0.33")
-    assert taken(world, Newest(), contents=old).full.name == name
+    assert planned(world, Newest(), contents=old).full.name == name
     assert refused(world, Newest(), newer, old, backup=name).codes == ("versions_differ",)
 
 
-def test_what_is_left_out_takes_a_backup_of_before_it(world: World) -> None:
+def test_skipping_a_transaction_requires_an_older_backup(world: World) -> None:
     older, newest = (full.manifest for full in world.contents.fulls[-2:])
     assert decide(world.contents, Wanted(Newest()), HERE, newest.gtids - older.gtids).full == older
 
 
-def test_room_is_needed_up_to_the_target_and_for_the_indexes_of_a_dump(world: World) -> None:
+def test_disk_space_covers_binlogs_up_to_the_target_and_dump_indexes(world: World) -> None:
     def needed(target: Any, **more: Any) -> int:
         return refused(world, target, dataclasses.replace(HERE, free=0), **more).reasons[0].evidence["needed"]
 
@@ -159,5 +159,5 @@ def test_room_is_needed_up_to_the_target_and_for_the_indexes_of_a_dump(world: Wo
     assert needed(Newest(), contents=changed(world, method=MYSQLDUMP, source_size=1 << 45)) > 1 << 45
 
 
-def test_the_plain_way_needs_its_program(world: World) -> None:
+def test_mysqlbinlog_replay_requires_its_program(world: World) -> None:
     assert refused(world, Newest(), replay="mysqlbinlog").codes == ("backup_program_missing",)

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""From a full backup through the files of the stream: every second that can be restored is exactly what was committed
-up to then, whatever happened to the cluster, its stream and its backups."""
+"""PITR is exact: every restorable second yields exactly the transactions committed until then, whatever happened to the
+cluster, the binlog archiver and the backups.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +26,7 @@ def restored(world: World, backup: Backup, second: float) -> set[Commit]:
         file = next((file.commits for file in world.files if file.entry == passage.entry), world.open)
         for commit in file:
             event = GtidEvent(one_gtid(str(commit.gtid)), original_commit_timestamp=int(commit.at * 1e6))
-            if commit.gtid <= passage.without or not course.takes(event):
+            if commit.gtid <= passage.without or not course.includes(event):
                 break
             if not commit.gtid <= has:
                 held.add(commit)
@@ -45,7 +46,7 @@ def is_exact(world: World) -> None:
                 assert restored(world, backup, second) == wanted
 
 
-def happens(steps: list[tuple[Any, ...]]) -> None:
+def check_history(steps: list[tuple[Any, ...]]) -> None:
     world = World()
     for step in steps:
         if step[0] != "retain":
@@ -58,11 +59,11 @@ def happens(steps: list[tuple[Any, ...]]) -> None:
 
 
 @pytest.mark.parametrize("history", test_coverage.HISTORIES)
-def test_histories_that_failed_once(history: str) -> None:
-    happens(test_coverage.HISTORIES[history])
+def test_pitr_is_exact_for_regression_histories(history: str) -> None:
+    check_history(test_coverage.HISTORIES[history])
 
 
 @settings(max_examples=150, deadline=None)
 @given(st.lists(test_coverage.STEPS, min_size=12, max_size=40))
-def test_whatever_happened(steps: list[tuple[Any, ...]]) -> None:
-    happens(steps)
+def test_pitr_is_exact_for_any_history(steps: list[tuple[Any, ...]]) -> None:
+    check_history(steps)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What happened to one table, among everything that happened to the others."""
+"""Searching the archived binlogs for changes to one table among changes to others."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def found(tmp_path, data, **more):
     return search.search([search.File(str(path), len(data))], sought, None)
 
 
-def test_a_delete_is_found_among_larger_transactions(tmp_path):
+def test_delete_is_found_among_larger_transactions(tmp_path):
     log = filesmith.Log()
     wrong = log.transaction(*did(Kind.DELETE_ROWS, "orders", 2000))
     for _night in range(50):
@@ -42,7 +42,7 @@ def test_a_delete_is_found_among_larger_transactions(tmp_path):
     assert "DELETE of 2000 rows of bank.orders, by thread 1 of server 7" in first.as_result()["line"]
 
 
-def test_few_rows_are_found_by_who_is_thorough(tmp_path):
+def test_small_change_is_found_by_a_thorough_search(tmp_path):
     log = filesmith.Log()
     log.transaction(*did(Kind.DELETE_ROWS, "orders", 20), *did(Kind.WRITE_ROWS, "orders", 1))
     assert not found(tmp_path, log.data)
@@ -52,7 +52,7 @@ def test_few_rows_are_found_by_who_is_thorough(tmp_path):
     ]
 
 
-def test_no_number_of_other_statements_hides_a_drop(tmp_path):
+def test_drop_is_not_hidden_by_many_other_statements(tmp_path):
     log = filesmith.Log()
     texts = [r"CREATE TABLE other (id INT COMMENT 'a\nb')", "ALTER TABLE orders FORCE"]
     for number, text in enumerate(["DROP TABLE orders", *texts * 30], 1):
@@ -60,17 +60,17 @@ def test_no_number_of_other_statements_hides_a_drop(tmp_path):
         log.put(*filesmith.query(text, schema="bank"))
     shown = found(tmp_path, log.data)
     assert Counter(each.what for each in shown) == {"DROP TABLE": 1, "ALTER TABLE": 20, "CREATE TABLE": 3}
-    assert "CREATE TABLE (of which table is not known), by" in shown[-2].as_result()["line"]
+    assert "CREATE TABLE (table unknown), by" in shown[-2].as_result()["line"]
 
 
-def test_more_rows_than_are_counted(tmp_path, monkeypatch):
+def test_row_count_above_the_limit_is_a_lower_bound(tmp_path, monkeypatch):
     monkeypatch.setattr(changed_rows, "MOST_ROWS", 1000)
     log = filesmith.Log()
     log.transaction(*did(Kind.DELETE_ROWS, "orders", 1000) * 3)
     assert "DELETE of more than 1000 rows" in found(tmp_path, log.data)[0].as_result()["line"]
 
 
-def test_a_transaction_that_is_still_being_received_is_none(tmp_path):
+def test_transaction_still_being_received_is_ignored(tmp_path):
     log = filesmith.Log()
     log.transaction(*did(Kind.DELETE_ROWS, "orders", 1000) * 500)
     assert not found(tmp_path, log.data[:-100])
@@ -78,7 +78,7 @@ def test_a_transaction_that_is_still_being_received_is_none(tmp_path):
 
 @pytest.mark.parametrize("size", [1, 19, 700, 1 << 20])
 @pytest.mark.parametrize("name", ["plain", "compressed"])
-def test_rows_of_real_servers_are_counted_in_any_pieces(name, size):
+def test_rows_in_real_binlogs_are_counted_with_any_chunk_size(name, size):
     data, heads, every = samples.content(name), Heads(), 0
     log = changed_rows.Log(data[at : at + size] for at in range(0, len(data), size))
     with BinlogFile.open(str(samples.FIXTURES / f"{name}.binlog")) as file:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A file that is being compressed is waited for, as long as somebody does it."""
+"""A restore waits for a binlog that is being compressed, as long as the archiver is running."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import s
 
 
 @pytest.mark.parametrize(("age", "indexed"), [(0, 2), (3600, 0)])
-def test_it_is_read_again_until_the_index_has_every_closed_file(tmp_path, monkeypatch, age, indexed):
+def test_repository_is_reread_until_every_closed_binlog_is_indexed(tmp_path, monkeypatch, age, indexed):
     (tmp_path / "epoch").mkdir()
     for name in (".nfs1", "binlog.000001.zst", "binlog.000002.part", "binlog.000003.part"):
         (tmp_path / "epoch" / name).touch()
@@ -22,5 +22,5 @@ def test_it_is_read_again_until_the_index_has_every_closed_file(tmp_path, monkey
     status = Status(time.time() - age, "streaming", epoch="epoch", file="binlog.000003")
     looks = iter(SimpleNamespace(status=status, entries=closed[:number]) for number in range(3))
     monkeypatch.setattr(settled.reading, "read", lambda _repository: next(looks))
-    monkeypatch.setattr(settled, "_EVERY", 0)
+    monkeypatch.setattr(settled, "_POLL_INTERVAL", 0)
     assert len(settled.read(SimpleNamespace(stream=str(tmp_path))).entries) == indexed

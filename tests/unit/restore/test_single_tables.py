@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A copy of some tables alone: made where that is enough, and never taken for a copy of everything."""
+"""Partial restores: used only when sufficient, and never mistaken for a full copy."""
 
 from __future__ import annotations
 
@@ -28,12 +28,12 @@ def dump(method: str = MYDUMPER) -> Any:
     return SimpleNamespace(method=method, files=tuple(File(f"dump/{name}", 1, "") for name in (*NAMES,)))
 
 
-def test_a_table_has_its_own_files_and_no_neighbours() -> None:
+def test_only_the_files_of_the_requested_table_are_selected() -> None:
     found = {file.path[5:] for file in single_tables.files_of(dump(), [ORDERS])}
     assert found == {*NAMES[:7]}
 
 
-def test_what_has_no_files_for_each_table_is_restored_as_a_whole() -> None:
+def test_backup_without_per_table_files_is_restored_in_full() -> None:
     assert single_tables.files_of(dump(CLONE), [ORDERS]) == ()
     assert single_tables.files_of(dump(), []) == ()
     assert single_tables.files_of(dump(), [ORDERS, ITEMS]) == ()
@@ -42,7 +42,7 @@ def test_what_has_no_files_for_each_table_is_restored_as_a_whole() -> None:
 @pytest.mark.parametrize(
     "definition", ["CREATE TABLE `orders` (`id` int)", "... CONSTRAINT `x` FOREIGN KEY (`id`) ..."]
 )
-def test_a_table_that_refers_to_another_one_needs_it(tmp_path: Path, definition: str) -> None:
+def test_table_with_a_foreign_key_requires_a_full_restore(tmp_path: Path, definition: str) -> None:
     (tmp_path / "dump").mkdir()
     (tmp_path / "dump" / "shop.orders-schema.sql").write_text(definition)
     digest = hashlib.sha256(definition.encode()).hexdigest()
@@ -50,7 +50,7 @@ def test_a_table_that_refers_to_another_one_needs_it(tmp_path: Path, definition:
     assert single_tables.depend(Backup(str(tmp_path), None, 1, print), files) == ("FOREIGN" in definition)
 
 
-def test_a_part_is_never_taken_for_the_whole() -> None:
+def test_partial_copy_does_not_satisfy_a_request_for_a_full_copy() -> None:
     def wants(*tables: Named) -> run.Request:
         return run.Request("/r", "/copy", Wanted(Moment(1)), tables=tables)
 
@@ -59,4 +59,4 @@ def test_a_part_is_never_taken_for_the_whole() -> None:
     assert run._serves(whole, wants()) and run._serves(whole, wants(ORDERS))
     assert run._serves(part, wants(ORDERS))
     assert not run._serves(part, wants()) and not run._serves(part, wants(ORDERS, ITEMS))
-    assert "shop.orders alone" in run._taken(wants(), {**part, "cluster": "c"}).message
+    assert "(only shop.orders)" in run._taken(wants(), {**part, "cluster": "c"}).message

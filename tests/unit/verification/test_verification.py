@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Which backup is restored next, what is said of it, and what its configuration may not be."""
+"""Restore verification: choosing the next backup, the report, and configuration errors."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def chosen(*fulls: Full, able: frozenset[str] = ABLE, name: str = "") -> str:
     return found.name if found else ""
 
 
-def test_each_method_has_its_turn_and_the_newest_of_it_is_taken() -> None:
+def test_methods_rotate_and_the_newest_backup_is_chosen() -> None:
     old, new, tables = full(1, "clone", 9), full(5, "clone"), full(3, "mydumper", 8)
     assert chosen(old, new, tables) == "3-mydumper"
     assert chosen(old, new, full(3, "mydumper", 10)) == "5-clone"
@@ -40,7 +40,7 @@ def test_each_method_has_its_turn_and_the_newest_of_it_is_taken() -> None:
     assert chosen(old, name="7-clone") == chosen() == ""
 
 
-def test_what_could_not_be_tried_says_nothing_of_a_backup() -> None:
+def test_inconclusive_attempt_does_not_change_a_backups_status() -> None:
     tried = full(1, "clone", 5)
     not_tried = dataclasses.replace(tried, proofs=(*tried.proofs, Proof(9, "no room", tried=False)))
     failed = dataclasses.replace(tried, proofs=(*tried.proofs, Proof(9, "12 differences")))
@@ -70,14 +70,14 @@ def report(**more: Any) -> dict[str, Any]:
     return {**given, **more}
 
 
-def test_what_is_said_of_it() -> None:
+def test_headline_and_page_report_the_result() -> None:
     assert page.headline(report()) == (
-        "20261223T011500Z-clone was restored in 1 min 10 s, and is the same as the primary: 40 tables, 1,000,000 rows"
+        "20261223T011500Z-clone was restored in 1 min 10 s and matches the primary: 40 tables, 1,000,000 rows"
     )
     bad = report(verdict="3 rows differ", next_step="Look <here>.")
-    assert page.headline(bad) == "20261223T011500Z-clone is no good: 3 rows differ"
+    assert page.headline(bad) == "20261223T011500Z-clone failed verification: 3 rows differ"
     unknown = page.headline(report(verdict="12 GiB are missing", tried=False))
-    assert unknown == "Whether 20261223T011500Z-clone is any good is not known: 12 GiB are missing"
+    assert unknown == "20261223T011500Z-clone could not be verified: 12 GiB are missing"
     shown = page.render(bad, 'ledger-"restored.html')
     assert "&lt;ledger&gt;" in shown and "Look &lt;here&gt;." in shown and 'href="ledger-&quot;restored.html"' in shown
     assert "<ledger>" not in shown
@@ -106,7 +106,7 @@ GIVEN = {
         {"unheard_of": 1},
     ],
 )
-def test_a_wrong_configuration_is_refused(wrong: dict[str, Any], tmp_path: Path) -> None:
+def test_invalid_configuration_is_refused(wrong: dict[str, Any], tmp_path: Path) -> None:
     path = tmp_path / "verification.json"
     path.touch(mode=0o600)
     path.write_text(json.dumps(GIVEN))

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Who may write the rows of one table that is on its way, for as long as that takes, and nothing else.
+"""Manage the temporary account that can write to one staging table, and nothing else, during the transfer.
 
-What is done to accounts on a primary that nobody acknowledges keeps everybody from logging in (``account_change.py``).
-So it is asked first whether a commit returns. Where none does, an account of before stays: the table that it could
-write to is no more, its password ends after a day, and the next run removes it.
+An account statement on a primary without semi-sync acknowledgements blocks all logins (``account_change.py``), so a
+test commit comes first. If it does not return, an earlier account is left in place: its staging table no longer exists,
+its password expires after a day, and the next run removes it.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ _LEFT_BEHIND = (
 
 
 def acknowledged(login: Login, term: int, *, within: float) -> bool:
-    """Whether a commit returns now. A session of its own: who waits for ever is lost."""
+    """Return whether a commit is acknowledged now. Uses its own session, because a blocked session cannot be reused."""
     session = Session.connect("this server", "localhost", 0, login, within=within)
     try:
         schema.write_heartbeat(session, term, within=min(within, _ACKNOWLEDGED_WITHIN))
@@ -39,47 +39,47 @@ def acknowledged(login: Login, term: int, *, within: float) -> bool:
     return True
 
 
-def let_in(session: Session, table: Named, into: Named, host: str, password: str, *, within: float) -> str:
-    """Make the account, for the table ``into`` alone.
+def create_account(session: Session, table: Named, into: Named, host: str, password: str, *, within: float) -> str:
+    """Create the account with privileges on the table ``into`` only.
 
-    :returns: its name.
+    :returns: the user name.
     """
     user = names.account(*table)
-    whose = f"{identifier(user)}@{identifier(host)}"
-    how = "REQUIRE SSL PASSWORD EXPIRE INTERVAL 1 DAY"
-    # A percent sign beside a bound value is written twice.
-    made = f"CREATE USER {whose.replace('%', '%%')} IDENTIFIED BY %s {how}"
-    session.execute(made, (password or random_password(),), within=within, secret=True)
-    session.execute(f"GRANT SELECT, INSERT ON {named_as(into)} TO {whose}", within=within)
+    account = f"{identifier(user)}@{identifier(host)}"
+    options = "REQUIRE SSL PASSWORD EXPIRE INTERVAL 1 DAY"
+    # Percent signs must be doubled in a statement with bound values.
+    sql = f"CREATE USER {account.replace('%', '%%')} IDENTIFIED BY %s {options}"
+    session.execute(sql, (password or random_password(),), within=within, secret=True)
+    session.execute(f"GRANT SELECT, INSERT ON {named_as(into)} TO {account}", within=within)
     return user
 
 
 def ended(session: Session, login: Login, table: Named, term: int, *, within: float) -> bool:
-    """Remove the account of this table, and what interrupted runs have left of others.
+    """Drop this table's account, and expired accounts that interrupted runs left for other tables.
 
-    :returns: whether there was any.
+    :returns: whether there were any.
     :raises HaError: ``recover_unacknowledged``.
     """
     prefix = names.ACCOUNTS
-    left = session.query(_LEFT_BEHIND, (len(prefix), prefix, names.account(*table)), within=within)
-    if not left:
+    leftover = session.query(_LEFT_BEHIND, (len(prefix), prefix, names.account(*table)), within=within)
+    if not leftover:
         return False
     if not acknowledged(login, term, within=within):
         raise HaError(
             "recover_unacknowledged",
-            "too few replicas acknowledge commits, so an account of this run was left for the next one to remove",
-            evidence={"accounts": [str(each["user"]) for each in left]},
-            next_step="Mend replication; then run it again. The account cannot write to any table that is in use.",
+            "cannot drop the temporary account: too few semi-sync replicas acknowledge commits; the next run drops it",
+            evidence={"accounts": [str(each["user"]) for each in leftover]},
+            next_step="Fix replication, then run it again. The account cannot write to any table that is in use.",
         )
-    for each in left:
-        whose = f"{identifier(str(each['user']))}@{identifier(str(each['host']))}"
-        session.execute(f"DROP USER IF EXISTS {whose}", within=within)
+    for each in leftover:
+        account = f"{identifier(str(each['user']))}@{identifier(str(each['host']))}"
+        session.execute(f"DROP USER IF EXISTS {account}", within=within)
         _end_sessions(session, str(each["user"]), within)
     return True
 
 
 def _end_sessions(session: Session, user: str, within: float) -> None:
-    """Whoever is logged in stays so, and could go on writing into the next run's table."""
+    """Kill the account's sessions. They survive DROP USER and could write to the next run's staging table."""
     for row in session.query(_CONNECTED, (user,), within=within):
         try:
             session.execute(f"KILL {int(row['id'])}", within=within)

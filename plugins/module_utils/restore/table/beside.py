@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""On the primary, on its own host: the table beside the live one is made, completed, found again, and removed."""
+"""Create, complete, find and drop the staging table next to the live table. Runs on the primary's host."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ from . import account, facts, names
 from .definition import Facts, Past, identifier, named_as
 from .names import Beside
 
-_SPARE = 2.5
-"""Of the rows' size in the copy: they are written to the table and to the binary log."""
+_SPACE_FACTOR = 2.5
+"""Disk space needed, as a multiple of the table's size in the copy: rows go to both the table and the binlog."""
 _TABLES = (
     "SELECT TABLE_NAME AS name FROM information_schema.TABLES WHERE TABLE_SCHEMA = %s AND TABLE_TYPE = 'BASE TABLE'"
     " AND LEFT(TABLE_NAME, %s) = %s"
@@ -27,16 +27,19 @@ _KEYLESS = (
     "SELECT VARIABLE_NAME AS name FROM performance_schema.session_variables"
     " WHERE VARIABLE_NAME IN ('sql_require_primary_key', 'sql_generate_invisible_primary_key')"
 )
-_IN_USE = 1205
-_COUNTING = 3600
-"""Seconds for counting a table's rows."""
+_LOCK_WAIT_TIMEOUT = 1205
+_COUNT_TIMEOUT = 3600
+"""Timeout in seconds for counting a table's rows."""
 
 
 class Primary:
-    """The server on this host, which has to be the primary. Close it."""
+    """A connection to the local server, which must be the primary. Use it as a context manager."""
 
     def __init__(self, login: Login, table: Named, *, within: float) -> None:
-        """:raises HaError: ``recover_not_primary``."""
+        """Connect, and check that this server is the writable primary.
+
+        :raises HaError: ``recover_not_primary``.
+        """
         self.login = login
         self.table = table
         self.within = within
@@ -65,123 +68,132 @@ class Primary:
         if not own or read_only:
             raise HaError(
                 "recover_not_primary",
-                "the term in force does not name this server as primary" if not own else "this server is read-only",
+                "the membership record does not name this server as primary" if not own else "this server is read-only",
                 evidence={"read_only": bool(read_only)},
-                next_step="Run it again: it asks the cluster who is primary. The playbook status tells, too.",
+                next_step="Run the playbook again; it looks up the current primary. The status playbook also shows it.",
             )
         return int(own["term"])
 
     def execute(self, sql: str) -> None:
-        """:raises HaError: ``recover_table_in_use``."""
+        """Execute a statement.
+
+        :raises HaError: ``recover_table_in_use``: the lock wait timed out.
+        """
         try:
             self.session.execute(sql, within=self.within)
         except StatementFailed as error:
-            if error.errno != _IN_USE:
+            if error.errno != _LOCK_WAIT_TIMEOUT:
                 raise
             raise HaError(
                 "recover_table_in_use",
-                f"a session holds {self.table.schema}.{self.table.table} and did not let go of it within some seconds",
-                next_step="See who: SELECT * FROM sys.schema_table_lock_waits. Then run it again.",
+                f"timed out waiting for a lock that another session holds on {self.table.schema}.{self.table.table}",
+                next_step="Find the session with SELECT * FROM sys.schema_table_lock_waits. Then run it again.",
             ) from error
 
     def facts(self, name: str) -> Optional[Facts]:
-        """Of a table in the same schema."""
+        """Return the facts of a table in the same schema; None if it does not exist."""
         return facts.read(self.session, Named(self.table.schema, name), within=self.within)
 
-    def needs(self, name: str) -> Facts:
-        """:raises HaError: ``recover_nothing_there``."""
+    def require_facts(self, name: str) -> Facts:
+        """Return the facts of a table that must exist.
+
+        :raises HaError: ``recover_nothing_there``.
+        """
         found = self.facts(name)
         if found is None:
             raise nothing_there(self.table)
         return found
 
     def names(self) -> list[str]:
-        """Tables whose names begin as those beside this one do."""
-        begin = self.table.table[: names.KEPT]
-        rows = self.session.query(_TABLES, (self.table.schema, len(begin), begin), within=self.within)
+        """Return the names of all tables that share the prefix of this table's staging tables."""
+        prefix = self.table.table[: names.KEPT]
+        rows = self.session.query(_TABLES, (self.table.schema, len(prefix), prefix), within=self.within)
         return [str(row["name"]) for row in rows]
 
-    # --- it arrives --------------------------------------------------------------------------------------------------
-    def expect(self, past: Past, host: str, password: str) -> str:
-        """An empty table for the rows, and somebody who may write them.
+    # --- during the transfer -----------------------------------------------------------------------------------------
+    def create_staging_table(self, snapshot: Past, host: str, password: str) -> str:
+        """Create the empty staging table and the account that writes to it.
 
-        :returns: the account; empty when all of it is there already, or was swapped in.
-        :raises HaError: refused.
+        :returns: the user name; empty if the table is already complete or was swapped in.
+        :raises HaError: the request was refused.
         """
-        beside, there = past.beside, self.names()
-        if beside.restored in there or beside.before in there:
+        staging, existing = snapshot.staging, self.names()
+        if staging.restored in existing or staging.before in existing:
             return ""
-        self._has_room(past)
-        self.give_up()
+        self._precheck(snapshot)
+        self.abort()
         live = self.facts(self.table.table)
         for row in self.session.query(_KEYLESS, within=self.within):
             self.execute(f"SET SESSION {row['name']} = OFF")
         encrypted = live is not None and live.definition.encrypted
-        self.execute(past.definition.create(beside, beside.arriving, encrypted=encrypted))
-        into = Named(self.table.schema, beside.arriving)
-        return account.let_in(self.session, self.table, into, host, password, within=self.within)
+        self.execute(snapshot.definition.create(staging, staging.arriving, encrypted=encrypted))
+        into = Named(self.table.schema, staging.arriving)
+        return account.create_account(self.session, self.table, into, host, password, within=self.within)
 
-    def _has_room(self, past: Past) -> None:
-        if past.engine != "InnoDB":
+    def _precheck(self, snapshot: Past) -> None:
+        if snapshot.engine != "InnoDB":
             raise HaError(
                 "recover_engine",
-                f"{past.schema}.{past.table} is a table of {past.engine or 'no engine'}, which knows no transactions",
-                next_step="Export it, and load the file when nobody writes to it.",
+                f"{snapshot.schema}.{snapshot.table} uses {snapshot.engine or 'no engine'},"
+                " which does not support transactions",
+                next_step="Export the table, and load the file while no client writes to it.",
             )
-        if not int(self.session.one(_SCHEMA, (past.schema,), within=self.within)["number"]):
+        if not int(self.session.one(_SCHEMA, (snapshot.schema,), within=self.within)["number"]):
             raise HaError(
                 "recover_schema_gone",
-                f"there is no schema {past.schema} any more",
-                next_step=f"CREATE DATABASE {identifier(past.schema)} on the primary; then run it again.",
+                f"the schema {snapshot.schema} no longer exists",
+                next_step=f"Run CREATE DATABASE {identifier(snapshot.schema)} on the primary, then run it again.",
             )
-        place = str(self.session.one("SELECT @@GLOBAL.datadir AS place", within=self.within)["place"])
-        about = os.statvfs(place)
-        free, needed = about.f_bavail * about.f_frsize, int(past.size * _SPARE)
+        datadir = str(self.session.one("SELECT @@GLOBAL.datadir AS place", within=self.within)["place"])
+        stats = os.statvfs(datadir)
+        free, needed = stats.f_bavail * stats.f_frsize, int(snapshot.size * _SPACE_FACTOR)
         if free < needed:
             raise HaError(
                 "disk_space_short",
-                f"{size(free)} are free for the primary's data, and {size(needed)} are needed",
+                f"not enough disk space in the primary's data directory: {size(free)} free, {size(needed)} needed",
                 evidence={"free": free, "needed": needed},
-                next_step="Make room on the primary and on the replicas; or export the table.",
+                next_step="Free disk space on the primary and the replicas, or export the table.",
             )
 
-    def complete(self, past: Past, rows: int) -> bool:
-        """All rows have arrived: the table gets its name.
+    def complete(self, snapshot: Past, rows: int) -> bool:
+        """Verify the row count, rename the staging table to its ``__restored_`` name and drop the account.
 
-        :returns: whether it had not got it before.
+        :returns: whether it was renamed by this call.
         :raises HaError: ``recover_incomplete``.
         """
-        beside, there = past.beside, self.names()
-        if beside.arriving not in there:
+        staging, existing = snapshot.staging, self.names()
+        if staging.arriving not in existing:
             return False
-        arriving = Named(self.table.schema, beside.arriving)
-        count = f"SELECT /*+ MAX_EXECUTION_TIME({_COUNTING * 1000}) */ COUNT(*) AS number FROM {named_as(arriving)}"
-        number = int(self.session.one(count, within=float(_COUNTING))["number"])
+        arriving = Named(self.table.schema, staging.arriving)
+        count = (
+            f"SELECT /*+ MAX_EXECUTION_TIME({_COUNT_TIMEOUT * 1000}) */ COUNT(*) AS number FROM {named_as(arriving)}"
+        )
+        number = int(self.session.one(count, within=float(_COUNT_TIMEOUT))["number"])
         if number != rows:
             raise HaError(
                 "recover_incomplete",
-                f"{number} rows are there, and {rows} were sent",
-                next_step="Run it again: it begins anew.",
+                f"the staging table has {number} rows, but {rows} were sent",
+                next_step="Run it again; the transfer starts over.",
             )
-        self.execute(f"RENAME TABLE {named_as(arriving)} TO {named_as(Named(self.table.schema, beside.restored))}")
+        self.execute(f"RENAME TABLE {named_as(arriving)} TO {named_as(Named(self.table.schema, staging.restored))}")
         account.ended(self.session, self.login, self.table, self.term, within=self.within)
         return True
 
-    def give_up(self) -> bool:
-        """Nothing is left of what was on its way. :returns: whether there was anything."""
+    def abort(self) -> bool:
+        """Drop incomplete staging tables and the temporary account. Return whether there was anything to drop."""
         left = self._of_kind(names.ARRIVING)
         self._drop(left)
         return account.ended(self.session, self.login, self.table, self.term, within=self.within) or bool(left)
 
-    # --- it is there -------------------------------------------------------------------------------------------------
-    def found(self, past: Optional[Past]) -> Beside:
-        """The restore that is meant: that of the copy, or the only one there.
+    # --- after the transfer ------------------------------------------------------------------------------------------
+    def find_restore(self, snapshot: Optional[Past]) -> Beside:
+        """Return the table names of the restore that matches the copy or, without a copy, of the only restore.
 
         :raises HaError: ``recover_nothing_there``; ``recover_several``.
         """
-        if past is not None:
-            return past.beside
-        # What was swapped in is meant as well: swapping it again changes nothing.
+        if snapshot is not None:
+            return snapshot.staging
+        # Include restores that were already swapped in, so that repeating a swap changes nothing.
         kinds = (names.RESTORED, names.BEFORE)
         marks = sorted({mark for kind in kinds for mark in names.marks(self.table.table, self.names(), kind)})
         if not marks:
@@ -191,25 +203,25 @@ class Primary:
                 "recover_several",
                 f"{self.table.schema}.{self.table.table} was restored more than once: {', '.join(marks)}",
                 evidence={"restores": marks},
-                next_step="Name its moment as you did when it was restored (mysql_ha_restore_before, or _until).",
+                next_step="Give the target of that restore (mysql_ha_restore_before or mysql_ha_restore_until).",
             )
         return Beside(self.table.table, marks[0])
 
-    def discard(self, past: Optional[Past]) -> bool:
-        """The restored table goes; what a swap has put aside stays. :returns: whether it was there."""
-        left = [self.found(past).restored] if past is not None else self._of_kind(names.RESTORED)
-        there = self.names()
-        self._drop([name for name in left if name in there])
-        return bool(set(left) & set(there))
+    def discard(self, snapshot: Optional[Past]) -> bool:
+        """Drop the restored table, and return whether it existed. A former live table kept by a swap is not dropped."""
+        left = [self.find_restore(snapshot).restored] if snapshot is not None else self._of_kind(names.RESTORED)
+        existing = self.names()
+        self._drop([name for name in left if name in existing])
+        return bool(set(left) & set(existing))
 
     def restored(self) -> list[str]:
-        """The restored tables that are beside it, of whatever moment."""
+        """Return the names of all restored versions of this table."""
         return self._of_kind(names.RESTORED)
 
     def _of_kind(self, kind: str) -> list[str]:
         marks = names.marks(self.table.table, self.names(), kind)
-        every = (Beside(self.table.table, mark) for mark in marks)
-        return [each.arriving if kind == names.ARRIVING else each.restored for each in every]
+        restores = (Beside(self.table.table, mark) for mark in marks)
+        return [each.arriving if kind == names.ARRIVING else each.restored for each in restores]
 
     def _drop(self, tables: Sequence[str]) -> None:
         for name in tables:
@@ -219,6 +231,7 @@ class Primary:
 def nothing_there(table: Named) -> HaError:
     return HaError(
         "recover_nothing_there",
-        f"no restored table is beside {table.schema}.{table.table}",
-        next_step="Run recover_table with the moment first: mysql_ha_restore_before, _until or _through.",
+        f"there is no restored table for {table.schema}.{table.table} on the primary",
+        next_step="First run recover_table with a target: mysql_ha_restore_before, mysql_ha_restore_until or"
+        " mysql_ha_restore_through.",
     )

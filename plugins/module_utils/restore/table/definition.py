@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What SHOW CREATE TABLE says, taken apart: to make the same table under another name, and to tell two apart. Pure."""
+"""Parse SHOW CREATE TABLE output, to recreate a table under another name and to compare two definitions. Pure."""
 
 from __future__ import annotations
 
@@ -28,18 +28,18 @@ COLUMN, KEY, CHECK, FOREIGN = "column", "key", "check", "foreign"
 
 
 def identifier(name: str) -> str:
-    """For a statement without bound values."""
+    """Quote an identifier for a statement without bound values."""
     return quoted(name).replace("%%", "%")
 
 
 def named_as(named: Named) -> str:
-    """Without a schema, a table of the one that is in use."""
+    """Return the quoted table name. Without a schema it refers to the default database."""
     return ".".join(identifier(name) for name in named if name)
 
 
 @dataclasses.dataclass(frozen=True)
 class Part:
-    """``name``: of a column, or of a constraint; ``text``: without a constraint's name."""
+    """A column, key or constraint. ``name``: of the column or constraint; ``text``: without the constraint name."""
 
     kind: str
     name: str
@@ -48,7 +48,7 @@ class Part:
 
 @dataclasses.dataclass(frozen=True)
 class KeyPart:
-    """``prefix``: letters of the column that count; 0: all of it."""
+    """One column of an index. ``prefix``: the indexed prefix length; 0 for the whole column."""
 
     column: str
     prefix: int = 0
@@ -56,7 +56,7 @@ class KeyPart:
 
 @dataclasses.dataclass(frozen=True)
 class ForeignKey:
-    """``rest``: what happens to the rows when their parent changes."""
+    """A foreign key. ``rest``: its ON DELETE and ON UPDATE clauses."""
 
     name: str
     columns: tuple[str, ...]
@@ -67,7 +67,7 @@ class ForeignKey:
 
 @dataclasses.dataclass(frozen=True)
 class Trigger:
-    """``definer``: ``user@host``. ``sql_mode``, ``charset``, ``collation``: how its body is to be read."""
+    """A trigger. ``definer``: ``user@host``. ``sql_mode``, ``charset``, ``collation``: the context of its body."""
 
     name: str
     timing: str
@@ -79,17 +79,17 @@ class Trigger:
     collation: str
 
     def create(self, named: Named, name: str) -> str:
-        """On a table, under a name of its own there."""
+        """Return the CREATE TRIGGER statement for the given table and trigger name."""
         user, _at, host = self.definer.rpartition("@")
-        whose = f"{identifier(user)}@{identifier(host)}"
-        called = named_as(Named(named.schema, name))
+        definer_account = f"{identifier(user)}@{identifier(host)}"
+        trigger_name = named_as(Named(named.schema, name))
         where = f"{self.timing} {self.event} ON {named_as(named)}"
-        return f"CREATE DEFINER={whose} TRIGGER {called} {where} FOR EACH ROW {self.body}"
+        return f"CREATE DEFINER={definer_account} TRIGGER {trigger_name} {where} FOR EACH ROW {self.body}"
 
 
 @dataclasses.dataclass(frozen=True)
 class Definition:
-    """``tail``: what stands behind the columns and keys: engine, character set, partitions."""
+    """A parsed table definition. ``tail``: the options after the columns and keys: engine, charset, partitions."""
 
     named: Named
     parts: tuple[Part, ...]
@@ -105,25 +105,28 @@ class Definition:
 
     @property
     def unique(self) -> tuple[tuple[KeyPart, ...], ...]:
-        """The columns of each key that is unique, but for those of expressions."""
+        """Return the columns of each unique key, except functional indexes."""
         keys = (_key_parts(part.text) for part in self.parts if part.kind == KEY and part.text.startswith(_UNIQUE))
         return tuple(key for key in keys if key)
 
     def is_generated(self, name: str) -> bool:
-        """Whether the server made that name of a constraint, and makes it anew when the table is renamed."""
+        """Return whether the server generated this constraint name, and so changes it when the table is renamed."""
         return name.startswith(self.named.table) and bool(_GENERATED.fullmatch(name[len(self.named.table) :]))
 
-    def create(self, beside: Beside, name: str, *, encrypted: bool) -> str:
-        """The same table, empty, under another name in its schema. Without its foreign keys: they would keep others
-        from changing their rows.
+    def create(self, staging: Beside, name: str, *, encrypted: bool) -> str:
+        """Return CREATE TABLE for the same table under another name in its schema.
 
-        :param encrypted: its rows are not to lie there in the clear.
+        Foreign keys are omitted, because they would block changes to the parent tables.
+
+        :param encrypted: add ENCRYPTION='Y', so that the rows are not stored in clear text.
         """
         lines = []
         for part in self.parts:
             own = part.kind == CHECK and not self.is_generated(part.name)
             if part.kind != FOREIGN:
-                lines.append(f"CONSTRAINT {identifier(beside.own(part.name))} {part.text}" if own else part.text)
+                lines.append(
+                    f"CONSTRAINT {identifier(staging.unique_name(part.name))} {part.text}" if own else part.text
+                )
         tail = self.tail
         if encrypted and not self.encrypted:
             tail = f"ENCRYPTION='Y' {tail}"
@@ -131,11 +134,11 @@ class Definition:
 
 
 def parse(schema: str, table: str, text: str) -> Definition:
-    """:param text: as the server says it, names in backticks."""
+    """Parse the output of SHOW CREATE TABLE, with identifiers in backticks."""
     parts: list[str] = []
-    depth, current, place = 0, "", 0
+    depth, current, position = 0, "", 0
     for piece in _PIECE.finditer(text):
-        token, place = piece[0], piece.end()
+        token, position = piece[0], piece.end()
         if token == ")":
             depth -= 1
             if not depth:
@@ -148,32 +151,32 @@ def parse(schema: str, table: str, text: str) -> Definition:
         if token == "(":
             depth += 1
     return Definition(
-        Named(schema, table), tuple(_part(each.strip()) for each in [*parts, current]), text[place:].strip()
+        Named(schema, table), tuple(_part(each.strip()) for each in [*parts, current]), text[position:].strip()
     )
 
 
 def body_of(trigger: str) -> str:
-    """:param trigger: as SHOW CREATE TRIGGER says it."""
+    """Return the trigger body from the output of SHOW CREATE TRIGGER."""
     head = _BEFORE_BODY.match(trigger)
     if head is None:
-        raise AssertionError("the server writes these words")
+        raise AssertionError("SHOW CREATE TRIGGER always includes FOR EACH ROW")
     return trigger[head.end() :]
 
 
 def doubtful_labels(column: Part) -> list[int]:
-    """Which labels of an ENUM or a SET may be others, from 0: for a letter of four bytes the server shows ``?``."""
+    """Return the 0-based positions of ENUM or SET values that may be garbled: a 4-byte character is shown as ``?``."""
     found = _LABELS.match(column.text)
-    return [place for place, label in enumerate(_LABEL.findall(found[1])) if "?" in label] if found else []
+    return [position for position, label in enumerate(_LABEL.findall(found[1])) if "?" in label] if found else []
 
 
 def with_labels(column: Part, labels: Mapping[int, str]) -> str:
-    """Its text, with these labels in their places."""
+    """Return the column definition with the ENUM or SET values at these positions replaced."""
     found = _LABELS.match(column.text)
     if found is None:
         return column.text
     shown = _LABEL.findall(found[1])
-    for place, label in labels.items():
-        shown[place] = "'" + label.replace("\\", "\\\\").replace("'", "''") + "'"
+    for position, label in labels.items():
+        shown[position] = "'" + label.replace("\\", "\\\\").replace("'", "''") + "'"
     return f"{column.text[: found.start(1)]}{','.join(shown)}{column.text[found.end(1) :]}"
 
 
@@ -193,41 +196,41 @@ def _first_name(text: str) -> str:
 
 def _foreign(schema: str, part: Part) -> ForeignKey:
     tokens = list(tokens_of(part.text))
-    columns, place = _names(tokens, tokens.index("("))
-    place += 1  # REFERENCES
-    parent = Named(schema, part_at(tokens, place))
-    if tokens[place + 1] == ".":
-        parent, place = Named(parent.table, part_at(tokens, place + 2)), place + 2
-    parent_columns, place = _names(tokens, place + 1)
-    return ForeignKey(part.name, columns, parent, parent_columns, " ".join(tokens[place:]))
+    columns, position = _names(tokens, tokens.index("("))
+    position += 1  # REFERENCES
+    parent = Named(schema, part_at(tokens, position))
+    if tokens[position + 1] == ".":
+        parent, position = Named(parent.table, part_at(tokens, position + 2)), position + 2
+    parent_columns, position = _names(tokens, position + 1)
+    return ForeignKey(part.name, columns, parent, parent_columns, " ".join(tokens[position:]))
 
 
 def _key_parts(text: str) -> tuple[KeyPart, ...]:
     tokens = list(tokens_of(text))
     found, depth = [], 0
-    for place, token in enumerate(tokens):
+    for position, token in enumerate(tokens):
         depth += {"(": 1, ")": -1}.get(token, 0)
         if depth == 1 and token in ("(", ","):
-            name = part_at(tokens, place + 1)
+            name = part_at(tokens, position + 1)
             if not name:
                 return ()
-            prefix = tokens[place + 3] if tokens[place + 2] == "(" else "0"
+            prefix = tokens[position + 3] if tokens[position + 2] == "(" else "0"
             found.append(KeyPart(name, int(prefix)))
         if depth == 0 and found:
             break
     return tuple(found)
 
 
-def _names(tokens: Sequence[str], place: int) -> tuple[tuple[str, ...], int]:
-    end = tokens.index(")", place)
-    return tuple(part_at(tokens, at) for at in range(place + 1, end, 2)), end + 1
+def _names(tokens: Sequence[str], position: int) -> tuple[tuple[str, ...], int]:
+    end = tokens.index(")", position)
+    return tuple(part_at(tokens, at) for at in range(position + 1, end, 2)), end + 1
 
 
 @dataclasses.dataclass(frozen=True)
 class Facts:
-    """What a server knows of a table.
+    """A table's metadata on one server.
 
-    ``children``: other tables whose foreign keys refer to it. ``size`` in bytes, ``estimate`` of its rows.
+    ``children``: other tables whose foreign keys reference it. ``size``: in bytes. ``estimate``: estimated row count.
     """
 
     definition: Definition
@@ -245,9 +248,10 @@ class Facts:
 
 @dataclasses.dataclass(frozen=True)
 class Past:
-    """A table as a restored copy has it, for the host where it is to be again.
+    """A table's definition in the restored copy, passed to the primary's host. The fields are JSON keys.
 
-    ``text``: what SHOW CREATE TABLE says; ``mark``: see ``names.py``; ``moment``: for a person.
+    ``text``: the output of SHOW CREATE TABLE. ``mark``: the name suffix, see ``names.py``. ``moment``: the restore
+    time, for display.
     """
 
     schema: str
@@ -264,7 +268,7 @@ class Past:
         return Named(self.schema, self.table)
 
     @property
-    def beside(self) -> Beside:
+    def staging(self) -> Beside:
         return Beside(self.table, self.mark)
 
     @property
@@ -273,26 +277,31 @@ class Past:
 
     @classmethod
     def from_dict(cls, given: Mapping[str, Any]) -> Past:
-        """:raises KeyError, TypeError: ``dataclasses.asdict`` did not make it."""
+        """Build an instance from the output of ``dataclasses.asdict``.
+
+        :raises KeyError, TypeError: the input has another form.
+        """
         triggers = tuple(Trigger(**each) for each in given["triggers"])
         plain = {field.name: given[field.name] for field in dataclasses.fields(cls)}
         return cls(**{**plain, "triggers": triggers, "size": int(given["size"])})
 
 
-# --- two of them -----------------------------------------------------------------------------------------------------
+# --- comparing definitions -------------------------------------------------------------------------------------------
 def differences(live: Definition, restored: Definition) -> tuple[str, ...]:
-    """In what they are not the same, for a person; nothing where they are. Foreign keys are not compared, for a
-    restored table has none: it gets those of the live one."""
-    now, then = _said(live), _said(restored)
+    """Describe the differences between two definitions; empty if there are none.
+
+    Foreign keys are not compared: a restored table has none, and gets those of the live table in a swap.
+    """
+    now, then = _normalized_parts(live), _normalized_parts(restored)
     found = [
-        *(f"now: {each}" for each in now if each not in then),
-        *(f"then: {each}" for each in then if each not in now),
+        *(f"live: {each}" for each in now if each not in then),
+        *(f"restored: {each}" for each in then if each not in now),
     ]
     if not found and now != then:
-        # INSERT without the names of columns rests on it.
+        # An INSERT without a column list depends on the order.
         found.append("the order of columns and keys")
     return tuple(found)
 
 
-def _said(definition: Definition) -> list[str]:
+def _normalized_parts(definition: Definition) -> list[str]:
     return [as_now(each.text) for each in definition.parts if each.kind != FOREIGN] + [as_now(definition.tail)]

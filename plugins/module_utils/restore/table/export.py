@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""A restored table as a file of SQL. It makes the table under the name that it would have beside the live one, so that
-nobody overwrites anything by loading it."""
+"""Export a restored table as an SQL file.
+
+The file creates the table under its ``__restored_`` name, so that loading it overwrites nothing.
+"""
 
 from __future__ import annotations
 
@@ -27,43 +29,47 @@ USE {schema};
 """
 
 
-def path_of(directory: str, past: Past) -> str:
-    """Whatever letters the names have, it is a file there."""
-    name = re.sub(r"[^\w.-]", "_", f"{past.schema}.{past.beside.restored}", flags=re.ASCII).lstrip(".-")
+def path_of(directory: str, snapshot: Past) -> str:
+    """Return the path of the export file, which stays in ``directory`` whatever characters the names contain."""
+    name = re.sub(r"[^\w.-]", "_", f"{snapshot.schema}.{snapshot.staging.restored}", flags=re.ASCII).lstrip(".-")
     return os.path.join(directory, f"{name}.sql")
 
 
 def export(
     copy: Session,
     table: Table,
-    past: Past,
+    snapshot: Past,
     directory: str,
-    way: Written,
+    checkpoint: Written,
     *,
     paused: Callable[[], bool],
     statement: float,
     bounds: Bounds = BOUNDS,
 ) -> None:
-    """Go on until all is in the file, or ``paused``. A table without a key is written at once.
+    """Write rows until finished or until ``paused`` returns true. A table without a key is written without pausing.
 
     :raises HaError: ``restore_place_unusable``; ``recover_row_too_large``.
     """
-    path = path_of(directory, past)
+    path = path_of(directory, snapshot)
     texts = Texts(copy, table, bounds, statement=statement)
-    into = Named("", past.beside.restored)
+    into = Named("", snapshot.staging.restored)
     try:
         os.makedirs(directory, mode=0o700, exist_ok=True)
-        flags = os.O_WRONLY | os.O_CREAT | os.O_NOFOLLOW | (0 if way.size else os.O_TRUNC)
+        flags = os.O_WRONLY | os.O_CREAT | os.O_NOFOLLOW | (0 if checkpoint.size else os.O_TRUNC)
         with open(os.open(f"{path}.part", flags, 0o600), "wb") as file:
-            file.truncate(way.size)
-            file.seek(way.size)
-            if not way.size:
-                file.write(_head(past).encode("utf-8"))
-            for page, rows in texts.pages(way.after):
+            file.truncate(checkpoint.size)
+            file.seek(checkpoint.size)
+            if not checkpoint.size:
+                file.write(_head(snapshot).encode("utf-8"))
+            for page, rows in texts.pages(checkpoint.after):
                 if rows:
                     file.write(f"{statements.insert(into, texts.columns, rows)};\n".encode())
-                way.rows, way.size, way.after = way.rows + len(rows), file.tell(), page.range.upto
-                if table.key and way.after is not None and paused():
+                checkpoint.rows, checkpoint.size, checkpoint.after = (
+                    checkpoint.rows + len(rows),
+                    file.tell(),
+                    page.range.upto,
+                )
+                if table.key and checkpoint.after is not None and paused():
                     return
             file.flush()
             os.fsync(file.fileno())
@@ -74,13 +80,13 @@ def export(
             "restore_place_unusable",
             f"{error.filename or path}: {error.strerror}",
             evidence={"path": path, "errno": error.errno},
-            next_step="Make room there, or name another directory; then export again.",
+            next_step="Free disk space there or choose another directory, then export again.",
         ) from error
-    way.done = True
+    checkpoint.done = True
 
 
-def _head(past: Past) -> str:
-    create = past.definition.create(past.beside, past.beside.restored, encrypted=False)
-    # No line of a comment may end within a name.
-    table = re.sub(r"\s", " ", f"{past.schema}.{past.table}")
-    return _HEAD.format(table=table, moment=past.moment, schema=identifier(past.schema), create=create)
+def _head(snapshot: Past) -> str:
+    create = snapshot.definition.create(snapshot.staging, snapshot.staging.restored, encrypted=False)
+    # A line break in a name must not end the SQL comment.
+    table = re.sub(r"\s", " ", f"{snapshot.schema}.{snapshot.table}")
+    return _HEAD.format(table=table, moment=snapshot.moment, schema=identifier(snapshot.schema), create=create)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What a server knows of one table."""
+"""Read the metadata of one table from a server."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from .definition import (
     with_labels,
 )
 
-_ABOUT = (
+_TABLE_STATUS = (
     "SELECT ENGINE AS engine, IFNULL(DATA_LENGTH + INDEX_LENGTH, 0) AS size, IFNULL(TABLE_ROWS, 0) AS estimate"
     " FROM information_schema.TABLES WHERE TABLE_SCHEMA = %s AND TABLE_NAME = %s AND TABLE_TYPE = 'BASE TABLE'"
 )
@@ -43,40 +43,40 @@ _LABELS = "lossless_labels"
 
 
 def read(session: Session, named: Named, *, within: float) -> Optional[Facts]:
-    """None where there is no such table, or a view instead."""
-    about = session.one(_ABOUT, named, within=within)
-    found = layout(session, named, within=within) if about else None
+    """Return the table's metadata; None if it does not exist or is a view."""
+    status = session.one(_TABLE_STATUS, named, within=within)
+    found = layout(session, named, within=within) if status else None
     if found is None:
         return None
     children = [
         Named(str(each["schema"]), str(each["table"])) for each in session.query(_CHILDREN, named, within=within)
     ]
     return Facts(
-        parse(named.schema, named.table, _create(session, named, within)),
+        parse(named.schema, named.table, _show_create(session, named, within)),
         found,
         tuple(_trigger(session, named.schema, each, within) for each in session.query(_TRIGGERS, named, within=within)),
         tuple(each for each in children if each != named),
-        str(about["engine"] or ""),
-        int(about["size"]),
-        int(about["estimate"]),
+        str(status["engine"] or ""),
+        int(status["size"]),
+        int(status["estimate"]),
     )
 
 
-def _create(session: Session, named: Named, within: float) -> str:
+def _show_create(session: Session, named: Named, within: float) -> str:
     return str(session.one(f"SHOW CREATE TABLE {named_as(named)}", within=within)["Create Table"])
 
 
 def _trigger(session: Session, schema: str, row: Mapping[str, Any], within: float) -> Trigger:
-    """The body that information_schema has is another one: its texts have lost their escapes, and some letters."""
+    """Read a trigger with SHOW CREATE TRIGGER. The body in information_schema loses escapes and some characters."""
     shown = session.one(f"SHOW CREATE TRIGGER {named_as(Named(schema, str(row['name'])))}", within=within)
     text = shown["SQL Original Statement"]
     known = {**row, "body": body_of(text.decode() if isinstance(text, bytes) else str(text))}
     return Trigger(**{field.name: str(known[field.name]) for field in dataclasses.fields(Trigger)})
 
 
-def past(session: Session, facts: Facts, mark: str, moment: str, *, within: float) -> Past:
-    """The same for another host, which has to make such a table."""
-    text = _create(session, facts.named, within)
+def snapshot(session: Session, facts: Facts, mark: str, moment: str, *, within: float) -> Past:
+    """Return the definition that another host needs to recreate the table."""
+    text = _show_create(session, facts.named, within)
     for part in facts.definition.parts:
         if part.kind == COLUMN and doubtful_labels(part):
             text = text.replace(part.text, with_labels(part, _labels(session, facts, part, within)), 1)
@@ -84,14 +84,18 @@ def past(session: Session, facts: Facts, mark: str, moment: str, *, within: floa
 
 
 def _labels(session: Session, facts: Facts, column: Part, within: float) -> dict[int, str]:
-    """Those that no definition shows as they are. A column of the same type does, once it has them as values."""
-    place, is_set = named_as(Named(facts.named.schema, _LABELS)), facts.layout.column(column.name).data_type == "set"
-    like = f"SELECT {identifier(column.name)} AS label FROM {named_as(facts.named)} LIMIT 0"
-    session.execute(f"CREATE TEMPORARY TABLE {place} {like}", within=within)
-    places = {1 << each if is_set else each + 1: each for each in doubtful_labels(column)}
-    session.execute(f"INSERT INTO {place} VALUES {', '.join(f'({number})' for number in places)}", within=within)
-    rows = session.query(
-        f"SELECT CAST(label AS UNSIGNED) AS number, CONVERT(label USING utf8mb4) AS label FROM {place}", within=within
+    """Return the ENUM or SET values that SHOW CREATE TABLE garbles, by storing them in a column of the same type."""
+    temporary, is_set = (
+        named_as(Named(facts.named.schema, _LABELS)),
+        facts.layout.column(column.name).data_type == "set",
     )
-    session.execute(f"DROP TEMPORARY TABLE {place}", within=within)
-    return {places[int(row["number"])]: str(row["label"]) for row in rows if row["label"] is not None}
+    like = f"SELECT {identifier(column.name)} AS label FROM {named_as(facts.named)} LIMIT 0"
+    session.execute(f"CREATE TEMPORARY TABLE {temporary} {like}", within=within)
+    positions = {1 << each if is_set else each + 1: each for each in doubtful_labels(column)}
+    session.execute(f"INSERT INTO {temporary} VALUES {', '.join(f'({number})' for number in positions)}", within=within)
+    rows = session.query(
+        f"SELECT CAST(label AS UNSIGNED) AS number, CONVERT(label USING utf8mb4) AS label FROM {temporary}",
+        within=within,
+    )
+    session.execute(f"DROP TEMPORARY TABLE {temporary}", within=within)
+    return {positions[int(row["number"])]: str(row["label"]) for row in rows if row["label"] is not None}

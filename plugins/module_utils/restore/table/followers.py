@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The replicas, which are to keep up with whoever writes much: they are asked with the writer's own account."""
+"""Throttle a bulk write so that the replicas keep up. The replicas are queried with the writer's own account."""
 
 from __future__ import annotations
 
@@ -11,26 +11,28 @@ from ...server.executed import executed, wait_executed
 from ...server.session import ConnectFailed, Login, Session
 from ...server.state import LOGIN_FAILED, Member
 
-_AGAIN = 0.2
+_RETRY_INTERVAL = 0.2
 
 
 class Followers:
-    """``keep_up`` returns when each of them has executed what the primary had. One that does not, for ``patience``
-    seconds, is waited for no more: it may be late on purpose."""
+    """Waits in ``keep_up`` until every replica has applied the primary's gtid_executed.
+
+    A replica that takes longer than ``catch_up_timeout`` seconds is not waited for again: it may be a delayed replica.
+    """
 
     def __init__(
         self,
         members: Sequence[Member],
         login: Login,
         *,
-        patience: float,
+        catch_up_timeout: float,
         statement: float,
         clock: Callable[[], float] = time.monotonic,
         sleep: Callable[[float], None] = time.sleep,
     ) -> None:
         self._members = {member.name: member for member in members}
         self._login = login
-        self._patience = patience
+        self._catch_up_timeout = catch_up_timeout
         self._statement = statement
         self._clock = clock
         self._sleep = sleep
@@ -38,24 +40,27 @@ class Followers:
         self.left_out: list[str] = []
 
     def keep_up(self, primary: Session) -> None:
-        """:raises StatementFailed: the primary does not answer."""
+        """Wait for the replicas.
+
+        :raises StatementFailed: the primary does not respond.
+        """
         gtids = executed(primary, within=self._statement)
         for name in list(self._members):
-            if not self._has(name, gtids):
+            if not self._wait_for(name, gtids):
                 del self._members[name]
                 self.left_out.append(name)
 
-    def _has(self, name: str, gtids: str) -> bool:
-        ends = self._clock() + self._patience
+    def _wait_for(self, name: str, gtids: str) -> bool:
+        deadline = self._clock() + self._catch_up_timeout
         try:
-            session = self._session(self._members[name], ends)
-            patience = max(ends - self._clock(), 0.001)
-            return session is not None and wait_executed(session, gtids, patience=patience, statement=self._statement)
+            session = self._session(self._members[name], deadline)
+            remaining = max(deadline - self._clock(), 0.001)
+            return session is not None and wait_executed(session, gtids, patience=remaining, statement=self._statement)
         except HaError:
             return False
 
-    def _session(self, member: Member, ends: float) -> Optional[Session]:
-        """None: the account has not arrived there in time."""
+    def _session(self, member: Member, deadline: float) -> Optional[Session]:
+        """Connect to a replica; return None if the account has not replicated to it by the deadline."""
         while member.name not in self._sessions:
             try:
                 self._sessions[member.name] = Session.connect(
@@ -64,9 +69,9 @@ class Followers:
             except ConnectFailed as error:
                 if error.kind != LOGIN_FAILED:
                     raise
-                if self._clock() >= ends:
+                if self._clock() >= deadline:
                     return None
-                self._sleep(_AGAIN)
+                self._sleep(_RETRY_INTERVAL)
         return self._sessions[member.name]
 
     def close(self) -> None:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Rows of a restored table that the live one lacks are inserted there; a row that is there is never written over."""
+"""Insert the rows of a restored table that the live table lacks. Existing rows are never overwritten."""
 
 from __future__ import annotations
 
@@ -18,13 +18,13 @@ from .part import Merged
 from .send import WRITES
 
 _TRIES = 5
-_AGAIN = frozenset({1062, 1205, 1213})
-"""Somebody else has written such a row meanwhile, or has it locked."""
+_RETRYABLE = frozenset({1062, 1205, 1213})
+"""Errors to retry: another client has inserted or locked such a row in the meantime."""
 _NO_PARENT = 1452
 
 
 class Merge:
-    """``go_on`` with the way. After each piece it rests as long as that took: so replicas have time to apply it."""
+    """A resumable merge. After each batch it sleeps as long as the batch took, so that replicas can apply it."""
 
     def __init__(
         self,
@@ -59,48 +59,48 @@ class Merge:
             if key.parent == live.named and {*key.columns, *key.parent_columns} <= set(same)
         )
 
-    def go_on(self, way: Merged, paused: Callable[[], bool]) -> None:
-        """Until it is done, or ``paused``."""
+    def resume(self, checkpoint: Merged, paused: Callable[[], bool]) -> None:
+        """Merge until finished or until ``paused`` returns true."""
         settings = ", ".join(f"SESSION {name} = %s" for name in WRITES)
         self._session.execute(f"SET {settings}", tuple(WRITES.values()), within=self._within)
-        while not way.done:
-            page = next_page(self._session, self._table, way.after, self._bounds, statement=self._within)
+        while not checkpoint.done:
+            page = next_page(self._session, self._table, checkpoint.after, self._bounds, statement=self._within)
             condition, values = within(self._table.layout, page.range)
             began = self._clock()
-            inserted = self._piece(f"{self._insert} AND {condition}", values, way)
-            way.rows, way.inserted = way.rows + page.rows, way.inserted + inserted
-            way.after = page.range.upto
-            way.done = way.after is None
-            if way.done and way.waiting and way.inserted > way.earlier:
-                way.done, way.waiting, way.earlier = False, False, way.inserted
-            if inserted and not way.done:
+            inserted = self._insert_batch(f"{self._insert} AND {condition}", values, checkpoint)
+            checkpoint.rows, checkpoint.inserted = checkpoint.rows + page.rows, checkpoint.inserted + inserted
+            checkpoint.after = page.range.upto
+            checkpoint.done = checkpoint.after is None
+            if checkpoint.done and checkpoint.waiting and checkpoint.inserted > checkpoint.earlier:
+                checkpoint.done, checkpoint.waiting, checkpoint.earlier = False, False, checkpoint.inserted
+            if inserted and not checkpoint.done:
                 self._sleep(self._clock() - began)
             if paused():
                 return
 
-    def _piece(self, sql: str, values: Sequence[object], way: Merged) -> int:
-        """In a table that refers to itself, a row may come before its parent: it waits for the next round."""
+    def _insert_batch(self, sql: str, values: Sequence[object], checkpoint: Merged) -> int:
+        """Insert one batch. In a self-referencing table, a row that precedes its parent waits for the next pass."""
         try:
-            return self._one(sql, values)
+            return self._insert_with_retry(sql, values)
         except StatementFailed as error:
             if error.errno != _NO_PARENT or not self._parents:
                 raise
-        way.waiting = True
-        return self._one(f"{sql} AND {self._parents}", values)
+        checkpoint.waiting = True
+        return self._insert_with_retry(f"{sql} AND {self._parents}", values)
 
-    def _one(self, sql: str, values: Sequence[object]) -> int:
+    def _insert_with_retry(self, sql: str, values: Sequence[object]) -> int:
         for left in reversed(range(_TRIES)):
             try:
                 self._session.execute(*said(sql, values), within=self._within)
                 return max(int(self._session.one("SELECT ROW_COUNT() AS number", within=self._within)["number"]), 0)
             except StatementFailed as error:
-                if error.errno not in _AGAIN or not left:
+                if error.errno not in _RETRYABLE or not left:
                     raise
-        raise AssertionError("the last one raises")
+        raise AssertionError("the last attempt raises")
 
 
 def _has_parent(key: ForeignKey, ours: str) -> str:
-    """SQL: a row needs none, is its own, or the live table has it."""
+    """Return an SQL condition: the row needs no parent, is its own parent, or has its parent in the live table."""
 
     def is_in(table: str) -> str:
         pairs = zip(key.columns, key.parent_columns)

@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What the tables beside a live one are called, and what belongs to them. Pure.
+"""Names of the staging tables, and of their triggers, constraints and account. Pure.
 
-``orders__restored_20261223_115958_3fa9c17b`` is ``orders`` as it was at that second (UTC). The last letters stand for
-the table's whole name and for the transactions that are in it: two restores to one second are two tables, and one
-restore that is run again is the same. So the name alone says what was done already, on whatever server:
+``orders__restored_20261223_115958_3fa9c17b`` is ``orders`` as of that second (UTC). The last characters are hashes of
+the full table name and of the restored GTID set: two different restores to the same second get different names, and a
+repeated restore gets the same name. The name alone therefore shows the state of the work, on any server:
 
-* ``__arriving_``: its rows are still on their way;
-* ``__restored_``: all of them are there;
-* ``__before_``: the live table that this one was swapped for.
+* ``__arriving_``: the rows are still being transferred;
+* ``__restored_``: the transfer is complete;
+* ``__before_``: the former live table, kept by a swap.
 """
 
 from __future__ import annotations
@@ -20,16 +20,16 @@ from typing import Iterable
 ARRIVING, RESTORED, BEFORE = "__arriving_", "__restored_", "__before_"
 LONGEST = 64
 _LONGEST_TABLE = 56
-"""The server makes names of it, such as ``..._ibfk_12``, which have 64 letters at most as well."""
+"""The server derives names such as ``..._ibfk_12`` from the table name, and they are also limited to 64 characters."""
 _MARK = re.compile(r"\d{8}_\d{6}_([0-9a-f]{4})[0-9a-f]{4}")
 _MARK_LENGTH = 24
 KEPT = _LONGEST_TABLE - _MARK_LENGTH - len(RESTORED)
-"""Letters of a table's name that these names begin with."""
+"""Number of leading characters of the table name that are kept in these names."""
 
 
 @dataclasses.dataclass(frozen=True)
 class Beside:
-    """The names of one restore of one table."""
+    """The table names used by one restore of one table."""
 
     table: str
     mark: str
@@ -46,15 +46,16 @@ class Beside:
     def before(self) -> str:
         return f"{self.table[:KEPT]}{BEFORE}{self.mark}"
 
-    def own(self, name: str) -> str:
-        """A name for what has to be called otherwise than its like at the live table: a trigger, a constraint."""
+    def unique_name(self, name: str) -> str:
+        """Return a name for a trigger or constraint that does not collide with its counterpart on the live table."""
         return f"{name[: LONGEST - 9]}_{_digest(name, self.mark)}{_digest(self.mark)}"
 
 
 def mark(table: str, moment: str, transactions: str) -> str:
-    """
-    :param moment: ``2026-12-23 11:59:58 UTC``.
-    :param transactions: whatever tells apart what is in it.
+    """Return the name suffix that identifies one restore of a table.
+
+    :param moment: such as ``2026-12-23 11:59:58 UTC``.
+    :param transactions: any text that identifies the restored transactions.
     """
     digits = re.sub(r"\D", "", moment).ljust(14, "0")
     return f"{digits[:8]}_{digits[8:14]}_{_digest(table)}{_digest(transactions)}"
@@ -65,14 +66,14 @@ def _digest(*parts: str) -> str:
 
 
 def marks(table: str, names: Iterable[str], kind: str) -> list[str]:
-    """The restores of a table of which there is one of that kind, newest last."""
-    begin = f"{table[:KEPT]}{kind}"
-    found = (_MARK.fullmatch(name, len(begin)) for name in names if name.startswith(begin))
+    """Return the suffixes of this table's restores that have a table of this kind, newest last."""
+    prefix = f"{table[:KEPT]}{kind}"
+    found = (_MARK.fullmatch(name, len(prefix)) for name in names if name.startswith(prefix))
     return sorted(each[0] for each in found if each and each[1] == _digest(table))
 
 
 def account(schema: str, table: str) -> str:
-    """Who may write the rows of a table that is on its way."""
+    """Return the user name of the temporary account that writes to the staging table."""
     return f"{ACCOUNTS}{_digest(schema, table)}{_digest(table, schema)}"
 
 

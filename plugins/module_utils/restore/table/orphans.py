@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Rows of a restored table whose parents are gone by now."""
+"""Count the rows of a restored table whose foreign key parents no longer exist."""
 
 from __future__ import annotations
 
@@ -12,15 +12,15 @@ from .beside import Primary
 from .definition import Facts, ForeignKey
 from .pages import said, source
 
-_AT_ONCE = 50_000
+_BATCH_ROWS = 50_000
 
 
 def count(
     primary: Primary, restored: Facts, keys: Sequence[ForeignKey], *, lacking_in: Optional[Facts] = None
 ) -> dict[Named, int]:
-    """How many there are, by parent.
+    """Return the number of orphaned rows for each parent table.
 
-    :param lacking_in: only rows that this table lacks; parents in the restored table itself count then, too.
+    :param lacking_in: count only rows that this table lacks. Parents in the restored table itself then count too.
     """
     found: dict[Named, int] = {}
     for key in keys:
@@ -36,7 +36,7 @@ def _in_ranges(
     primary: Primary, restored: Facts, key: ForeignKey, parents: Sequence[Named], lacking_in: Optional[Facts]
 ) -> list[int]:
     table, numbers, after = Table(restored.named, restored.layout), [], None
-    conditions = [f"{_own(restored, name)} IS NOT NULL" for name in key.columns]
+    conditions = [f"{_qualified_column(restored, name)} IS NOT NULL" for name in key.columns]
     pairs = list(zip(key.columns, key.parent_columns))
     conditions += [_missing(restored, parent, pairs) for parent in parents]
     if lacking_in is not None:
@@ -44,7 +44,7 @@ def _in_ranges(
     while True:
         upto: Bound = None
         if table.key:
-            row = primary.session.one(*table.boundary(Range(after, None), _AT_ONCE), within=primary.within)
+            row = primary.session.one(*table.boundary(Range(after, None), _BATCH_ROWS), within=primary.within)
             upto = table.key_of(row) if row else None
         condition, values = within(restored.layout, Range(after, upto))
         sql = f"SELECT COUNT(*) AS number FROM {source(restored.named)} WHERE {' AND '.join([condition, *conditions])}"
@@ -54,11 +54,11 @@ def _in_ranges(
         after = upto
 
 
-def _own(restored: Facts, column: str) -> str:
+def _qualified_column(restored: Facts, column: str) -> str:
     return f"{quoted(restored.named.table)}.{quoted(column)}"
 
 
 def _missing(restored: Facts, other: Named, pairs: Sequence[tuple[str, str]]) -> str:
-    """SQL: the other table has no row with these values; pairs of a column here and one there."""
-    same = " AND ".join(f"other.{quoted(there)} = {_own(restored, here)}" for here, there in pairs)
+    """Return an SQL condition: the other table has no matching row. ``pairs``: (restored column, other column)."""
+    same = " AND ".join(f"other.{quoted(there)} = {_qualified_column(restored, here)}" for here, there in pairs)
     return f"NOT EXISTS (SELECT 1 FROM {source(other)} AS other WHERE {same})"

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""A table in pieces of few rows and few bytes, one after the other: whatever its size, one piece is in memory."""
+"""Read a table in pages limited by rows and bytes. Only one page is in memory, whatever the table's size."""
 
 from __future__ import annotations
 
@@ -17,13 +17,13 @@ from . import statements
 from .definition import identifier
 
 _TEMPORARY = "lossless_rows"
-_ALL_OF_IT = 86_400.0
-"""Seconds for a statement that reads a whole table."""
+_TABLE_SCAN_TIMEOUT = 86_400.0
+"""Timeout in seconds for a statement that reads a whole table."""
 
 
 @dataclasses.dataclass(frozen=True)
 class Page:
-    """``rows``: how many; ``range``: where they are; of a table without a key, all of it."""
+    """One page. ``rows``: its row count; ``range``: its key range, or the whole table if there is no key."""
 
     range: Range
     rows: int
@@ -31,7 +31,7 @@ class Page:
 
 @dataclasses.dataclass(frozen=True)
 class Bounds:
-    """Of a piece. A single row may be larger."""
+    """Size limits of a page. A single row may exceed them."""
 
     rows: int = 5_000
     bytes: int = 1 << 20
@@ -41,22 +41,22 @@ BOUNDS = Bounds()
 
 
 def said(sql: str, values: Sequence[Any]) -> Statement:
-    """Only beside bound values is a percent sign written twice."""
+    """Return a statement with its values. Percent signs stay doubled only if there are bound values."""
     return (sql, tuple(values)) if values else (sql.replace("%%", "%"), ())
 
 
 def source(named: Named) -> str:
-    """SQL: the table, beside bound values."""
+    """Return the quoted table name, for a statement with bound values."""
     return f"{quoted(named.schema)}.{quoted(named.table)}"
 
 
 def order(table: Table) -> str:
-    """SQL: by its key. With the table's name, for a column may be called like one of ours."""
+    """Return the ORDER BY list for the table's key, qualified because a column may share a name with an alias."""
     return ", ".join(f"{quoted(table.named.table)}.{quoted(column.name)}" for column in table.key)
 
 
 def next_page(session: Session, table: Table, after: Bound, bounds: Bounds, *, statement: float) -> Page:
-    """The piece behind a key; the last one goes on to whatever is behind it."""
+    """Return the page after a key. The last page has no upper bound."""
     begin = Range(after, None)
     condition, values = _within(table, begin)
     size = literals.length(literals.written(table.layout))
@@ -78,13 +78,15 @@ def _within(table: Table, range_: Range) -> Statement:
     try:
         return within(table.layout, range_)
     except Unfit as error:
-        raise HaError("recover_row_too_large", f"{table}: {error}", next_step="Take it with mysqldump.") from error
+        raise HaError(
+            "recover_row_too_large", f"{table}: {error}", next_step="Dump the table from the copy with mysqldump."
+        ) from error
 
 
 class Texts:
-    """The rows of a table as ``literals.row`` shows them, on a server that nobody writes to.
+    """Reads a table's rows as SQL literals (``literals.row``) from a server that is not being written to.
 
-    Where no key leads through the table, its rows are numbered first, in a temporary table.
+    The rows of a table without a usable key are first numbered in a temporary table.
     """
 
     def __init__(self, session: Session, table: Table, bounds: Bounds, *, statement: float) -> None:
@@ -96,7 +98,10 @@ class Texts:
         self._row = literals.row(self.columns)
 
     def pages(self, after: Bound = None) -> Iterator[tuple[Page, list[str]]]:
-        """:raises HaError: ``recover_row_too_large``."""
+        """Yield each page with its rows.
+
+        :raises HaError: ``recover_row_too_large``.
+        """
         if not self._table.key:
             yield from self._numbered()
             return
@@ -114,11 +119,11 @@ class Texts:
         try:
             found = self._session.query_exact(sql, within=self._statement, most=self._bounds.rows)
         except StatementFailed as error:
-            error.evidence["statement"] = ""  # it has keys in it
+            error.evidence["statement"] = ""  # the statement contains key values
             raise
         if found.more:
             raise HaError(
-                "recover_inexact", f"{self._table} was written to in the copy", next_step="Make the copy anew."
+                "recover_inexact", f"{self._table} was modified in the copy", next_step="Restore the copy again."
             )
         return [self._text(value) for (value,) in found.rows]
 
@@ -127,31 +132,31 @@ class Texts:
             raise HaError(
                 "recover_row_too_large",
                 f"{self._table} has a value that is larger than max_allowed_packet of the copy",
-                next_step="Take the table out of the copy with mysqldump.",
+                next_step="Dump the table from the copy with mysqldump.",
             )
         return literals.one_line(bytes(value)).decode("utf-8")
 
     def _numbered(self) -> Iterator[tuple[Page, list[str]]]:
-        place = f"{identifier(self._table.named.schema)}.{_TEMPORARY}"
-        self._session.execute(f"DROP TEMPORARY TABLE IF EXISTS {place}", within=self._statement)
+        temporary = f"{identifier(self._table.named.schema)}.{_TEMPORARY}"
+        self._session.execute(f"DROP TEMPORARY TABLE IF EXISTS {temporary}", within=self._statement)
         self._session.execute(
-            f"CREATE TEMPORARY TABLE {place} (number BIGINT UNSIGNED AUTO_INCREMENT PRIMARY KEY, shown LONGBLOB)"
+            f"CREATE TEMPORARY TABLE {temporary} (number BIGINT UNSIGNED AUTO_INCREMENT PRIMARY KEY, shown LONGBLOB)"
             f" SELECT {self._row.replace('%%', '%')} AS shown FROM {source(self._table.named).replace('%%', '%')}",
-            within=_ALL_OF_IT,
+            within=_TABLE_SCAN_TIMEOUT,
         )
         after = 0
         while True:
             row = self._session.one(
                 f"SELECT IFNULL(MAX(IF(total <= {self._bounds.bytes}, number, NULL)), MIN(number)) AS upto FROM"
                 " (SELECT number, SUM(size) OVER (ORDER BY number) AS total FROM"
-                f" (SELECT number, LENGTH(shown) AS size FROM {place} WHERE number > {after} ORDER BY number"
+                f" (SELECT number, LENGTH(shown) AS size FROM {temporary} WHERE number > {after} ORDER BY number"
                 f" LIMIT {self._bounds.rows}) AS part) AS counted",
                 within=self._statement,
             )
             if row["upto"] is None:
                 return
             upto = int(row["upto"])
-            wanted = f"SELECT shown FROM {place} WHERE number > {after} AND number <= {upto} ORDER BY number"
-            shown = self._texts((wanted, ()))
+            select = f"SELECT shown FROM {temporary} WHERE number > {after} AND number <= {upto} ORDER BY number"
+            shown = self._texts((select, ()))
             yield Page(Range(None, None), len(shown)), shown
             after = upto

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""How far a long task is, as JSON: it is done in parts, and each part is told where the one before ended. Pure."""
+"""JSON checkpoints of long tasks. A task runs in several module calls, each resuming from a checkpoint. Pure.
+
+The fields of these classes are the keys of the module option ``under_way``.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +15,7 @@ from ...rows.lookup import Bound
 
 @dataclasses.dataclass
 class Way:
-    """``after``: the key behind which it goes on; ``done``: it is over."""
+    """Base checkpoint. ``after``: the key after which to resume; ``done``: the task has finished."""
 
     after: Bound = None
     rows: int = 0
@@ -21,7 +24,7 @@ class Way:
 
 @dataclasses.dataclass
 class Sent(Way):
-    """``size``: bytes of the statements."""
+    """Checkpoint of a transfer. ``size``: bytes of statements sent."""
 
     size: int = 0
 
@@ -32,7 +35,7 @@ class Sent(Way):
 
 @dataclasses.dataclass
 class Written(Way):
-    """``size``: bytes of the file."""
+    """Checkpoint of an export. ``size``: bytes written to the file."""
 
     size: int = 0
 
@@ -43,8 +46,11 @@ class Written(Way):
 
 @dataclasses.dataclass
 class Merged(Way):
-    """``rows`` were looked at, ``inserted`` were missing. In this round through the table, ``waiting``: rows were left
-    for their parents to come first; ``earlier``: how many were inserted before it."""
+    """Checkpoint of a merge.
+
+    ``rows``: rows examined. ``inserted``: rows that were missing. ``waiting``: this pass deferred rows until their
+    parents are inserted. ``earlier``: rows inserted before this pass.
+    """
 
     inserted: int = 0
     waiting: bool = False
@@ -52,7 +58,7 @@ class Merged(Way):
 
     @property
     def line(self) -> str:
-        return f"merging: {self.inserted} rows inserted, {self.rows} looked at"
+        return f"merging: {self.inserted} rows inserted, {self.rows} examined"
 
 
 ONLY_RESTORED, ONLY_LIVE, DIFFERENT = "only_restored", "only_live", "different"
@@ -60,8 +66,12 @@ ONLY_RESTORED, ONLY_LIVE, DIFFERENT = "only_restored", "only_live", "different"
 
 @dataclasses.dataclass
 class Compared(Way):
-    """``restored``, ``live``: rows there. ``examples``: the keys of a few, by what they are examples of. ``by_rows``:
-    whether they could be compared, and not only counted. ``second``: the live table's own rows are looked for."""
+    """Checkpoint and result of a comparison.
+
+    ``restored``, ``live``: row counts. ``examples``: a few keys for each kind of difference. ``by_rows``: the rows
+    could be compared, not just counted. ``second``: in the second pass, which finds rows that are only in the live
+    table.
+    """
 
     restored: int = 0
     live: int = 0
@@ -74,7 +84,7 @@ class Compared(Way):
 
     @property
     def line(self) -> str:
-        return f"comparing: {self.restored} rows of the restored table, {self.live} of the live one"
+        return f"comparing: {self.restored} rows of the restored table, {self.live} of the live table"
 
     @property
     def same(self) -> int:
@@ -84,17 +94,17 @@ class Compared(Way):
 W = TypeVar("W", bound=Way)
 
 
-def kept(way: Way) -> dict[str, Any]:
-    said = dataclasses.asdict(way)
-    if way.after is not None:
-        said["after"] = [{"hex": value.hex()} if isinstance(value, bytes) else value for value in way.after]
-    return said
+def kept(checkpoint: Way) -> dict[str, Any]:
+    data = dataclasses.asdict(checkpoint)
+    if checkpoint.after is not None:
+        data["after"] = [{"hex": value.hex()} if isinstance(value, bytes) else value for value in checkpoint.after]
+    return data
 
 
-def taken_up(kind: type[W], said: Optional[Mapping[str, Any]]) -> W:
-    if not said:
+def taken_up(kind: type[W], data: Optional[Mapping[str, Any]]) -> W:
+    if not data:
         return kind()
-    known = {field.name: said[field.name] for field in dataclasses.fields(kind)}
+    known = {field.name: data[field.name] for field in dataclasses.fields(kind)}
     after = known["after"]
     if after is not None:
         known["after"] = tuple(bytes.fromhex(each["hex"]) if isinstance(each, dict) else each for each in after)

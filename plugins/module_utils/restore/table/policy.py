@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What swapping a restored table in, or merging its rows, would lose or make wrong: said before, and refused. Pure."""
+"""Find the reasons to refuse a swap or a merge that would lose or corrupt data. Pure."""
 
 from __future__ import annotations
 
@@ -11,13 +11,14 @@ from ...rows.layout import Layout
 from .definition import COLUMN, Facts, Past, differences, named_as
 
 SWAP, MERGE = "swap", "merge"
-_SHOWN = 8
+_MAX_LISTED = 8
 
 
 def against_swap(live: Optional[Facts], restored: Facts, orphans: Mapping[Named, int]) -> tuple[Reason, ...]:
-    """
-    :param live: None: it was dropped.
-    :param orphans: by parent: rows of the restored table that refer to a row which is no more.
+    """Return the reasons to refuse a swap.
+
+    :param live: None if the live table was dropped.
+    :param orphans: for each parent table, the number of restored rows whose parent row no longer exists.
     """
     return tuple(_against_swap(live, restored, orphans))
 
@@ -28,17 +29,17 @@ def _against_swap(live: Optional[Facts], restored: Facts, orphans: Mapping[Named
         if other:
             yield Reason(
                 "recover_definition_changed",
-                f"{_name(live.named)} was altered since: {'; '.join(other[:_SHOWN])}",
+                f"{_name(live.named)} was altered after the restore point: {'; '.join(other[:_MAX_LISTED])}",
                 {"differences": list(other)},
-                f"ALTER TABLE {named_as(restored.named)} until it is the same, then swap again; or merge.",
+                f"Use ALTER TABLE {named_as(restored.named)} to make the definitions match and swap again, or merge.",
             )
         if live.children:
             children = ", ".join(map(_name, live.children))
             yield Reason(
                 "recover_table_referenced",
-                f"foreign keys of {children} refer to {_name(live.named)}, and would stay with the table put aside",
+                f"foreign keys of {children} reference {_name(live.named)}, and would keep referencing the old table",
                 {"children": [_name(each) for each in live.children]},
-                "Merge; or drop these foreign keys, swap, and add them again.",
+                "Merge instead, or drop these foreign keys, swap, and add them again.",
             )
     yield from _orphans(restored, orphans)
 
@@ -46,7 +47,7 @@ def _against_swap(live: Optional[Facts], restored: Facts, orphans: Mapping[Named
 def against_merge(
     live: Optional[Facts], restored: Facts, orphans: Mapping[Named, int], *, fire_triggers: bool
 ) -> tuple[Reason, ...]:
-    """:param fire_triggers: a person wants what the table's triggers do to each row that is inserted."""
+    """Return the reasons to refuse a merge. ``fire_triggers``: the operator allows INSERT triggers to fire."""
     return tuple(_against_merge(live, restored, orphans, fire_triggers))
 
 
@@ -55,31 +56,31 @@ def _against_merge(
 ) -> Iterator[Reason]:
     if live is None:
         yield Reason(
-            "recover_table_gone", "there is no live table to merge into", {}, "Swap: the restored one becomes it."
+            "recover_table_gone", "there is no live table to merge into", {}, "Swap to make the restored table live."
         )
         return
     if not same_key(live.layout, restored.layout):
         yield Reason(
             "recover_no_key",
-            f"no key says which rows {_name(live.named)} lacks",
+            f"cannot identify the rows missing from {_name(live.named)}: the tables have no common key",
             {"live": list(live.layout.key), "restored": list(restored.layout.key)},
-            "Swap, or export.",
+            "Swap or export instead.",
         )
     wrong = misfits(live, restored)
     if wrong:
         yield Reason(
             "recover_definition_changed",
-            f"rows of before do not fit into {_name(live.named)} any more, for {', '.join(wrong[:_SHOWN])}",
+            f"the restored rows no longer fit {_name(live.named)} in the columns {', '.join(wrong[:_MAX_LISTED])}",
             {"columns": list(wrong)},
-            f"ALTER TABLE {named_as(restored.named)} until they fit, then merge again.",
+            f"Use ALTER TABLE {named_as(restored.named)} to make the columns match, then merge again.",
         )
     fired = [trigger.name for trigger in live.triggers if trigger.event == "INSERT"]
     if fired and not fire_triggers:
         yield Reason(
             "recover_triggers_fire",
-            f"each row that is merged would set off {', '.join(fired)}, as when it was written first",
+            f"each merged row would fire {', '.join(fired)}, as it did when it was first inserted",
             {"triggers": fired},
-            "See what they do. Where that is right, -e mysql_ha_recover_fire_triggers=yes; else swap.",
+            "Review the triggers. If they should fire, add -e mysql_ha_recover_fire_triggers=yes; otherwise swap.",
         )
     yield from _orphans(restored, orphans)
 
@@ -89,52 +90,54 @@ def _orphans(restored: Facts, orphans: Mapping[Named, int]) -> Iterator[Reason]:
         if number:
             yield Reason(
                 "recover_rows_orphaned",
-                f"{number} rows refer to rows that {_name(parent)} has no more",
+                f"{number} rows reference rows that no longer exist in {_name(parent)}",
                 {"parent": _name(parent), "rows": number},
-                f"Recover {_name(parent)} first; or DELETE these rows from {named_as(restored.named)}.",
+                f"Recover {_name(parent)} first, or DELETE these rows from {named_as(restored.named)}.",
             )
 
 
-def gone_since(live: Facts, past: Past) -> tuple[str, ...]:
-    """Triggers and foreign keys of then that the live table has not, as after DROP and CREATE. A swap or a merge keeps
-    those of the live one."""
-    # An earlier swap has given them other names.
+def gone_since(live: Facts, snapshot: Past) -> tuple[str, ...]:
+    """Return the triggers and foreign keys of the restore point that the live table lacks, as after DROP and CREATE.
+
+    A swap or a merge keeps only those of the live table.
+    """
+    # Compare by content, because an earlier swap may have renamed them.
     triggers = {(each.timing, each.event, each.body) for each in live.triggers}
     keys = {(each.columns, each.parent, each.parent_columns) for each in live.definition.foreign_keys}
     return (
-        *(f"trigger {each.name}" for each in past.triggers if (each.timing, each.event, each.body) not in triggers),
+        *(f"trigger {each.name}" for each in snapshot.triggers if (each.timing, each.event, each.body) not in triggers),
         *(
             f"foreign key {each.name}"
-            for each in past.definition.foreign_keys
+            for each in snapshot.definition.foreign_keys
             if (each.columns, each.parent, each.parent_columns) not in keys
         ),
     )
 
 
 def same_key(live: Layout, restored: Layout) -> bool:
-    """Whether a row of one can be looked for in the other."""
+    """Return whether both tables have the same key, so that a row of one can be looked up in the other."""
     return bool(live.key) and live.key == restored.key and live.key_columns == restored.key_columns
 
 
 def shared(live: Layout, restored: Layout) -> tuple[str, ...]:
-    """Names of the columns that are the same in both."""
+    """Return the names of the columns that are identical in both tables."""
     theirs = {column.name: column for column in live.columns}
     return tuple(column.name for column in restored.columns if theirs.get(column.name) == column)
 
 
 def misfits(live: Facts, restored: Facts) -> tuple[str, ...]:
-    """Columns for which an old row has no place, or no value."""
+    """Return the restored columns that the live table cannot take, and new live columns that require a value."""
     same = shared(live.layout, restored.layout)
-    no_place = [column.name for column in restored.layout.columns if not column.generated and column.name not in same]
+    unmatched = [column.name for column in restored.layout.columns if not column.generated and column.name not in same]
     old = {column.name for column in restored.layout.columns}
     needed = [part.name for part in live.definition.parts if part.kind == COLUMN and _needs_value(part.text)]
-    return (*no_place, *(name for name in needed if name not in old))
+    return (*unmatched, *(name for name in needed if name not in old))
 
 
 def _needs_value(column: str) -> bool:
     words = [token.upper() for token in tokens_of(column)]
-    has_one = {"DEFAULT", "AUTO_INCREMENT", "GENERATED"} & set(words)
-    return not has_one and any(pair == ("NOT", "NULL") for pair in zip(words, words[1:]))
+    has_default = {"DEFAULT", "AUTO_INCREMENT", "GENERATED"} & set(words)
+    return not has_default and any(pair == ("NOT", "NULL") for pair in zip(words, words[1:]))
 
 
 def _name(named: Named) -> str:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What the modules call: on the backup host, which has the copy (``Copy...``), and on the primary (``Beside...``)."""
+"""Entry points of the single-table recovery modules: on the backup host (``CopyRequest``) and on the primary."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ from .swap import Swap
 
 @dataclasses.dataclass(frozen=True)
 class Report:
-    """What was, or in check mode would be, done. Without ``finished`` in its values it goes on in the next part."""
+    """A module result, also in check mode. Unless ``finished`` is true in its values, the next call continues."""
 
     changed: bool
     values: Mapping[str, Any]
@@ -40,25 +40,28 @@ class Report:
 
 @dataclasses.dataclass(frozen=True)
 class Pausing:
-    """``after``: seconds until a part of a long task is over; 0: it has one part. ``under_way``: what the part before
-    handed over."""
+    """Splits a long task over several module calls.
+
+    ``after``: seconds until a call returns; 0 to finish in one call. ``under_way``: the previous call's checkpoint.
+    """
 
     after: float = 0.0
     under_way: Optional[Mapping[str, Any]] = None
 
     def begin(self) -> Callable[[], bool]:
-        """:returns: whether this part is over by now."""
+        """Start the timer. Return a function that reports whether it is time to pause."""
         ends = time.monotonic() + self.after if self.after else float("inf")
         return lambda: time.monotonic() >= ends
 
     def changed(self) -> bool:
-        """In an earlier part."""
+        """Return whether an earlier call changed anything."""
         return bool(self.under_way and self.under_way.get("changed"))
 
 
-def _paused(way: Way, line: str, changed: bool, **more: Any) -> Report:
+def _paused(checkpoint: Way, line: str, changed: bool, **more: Any) -> Report:
     return Report(
-        changed, {"finished": False, "progress": {"line": line}, "under_way": {**kept(way), "changed": changed, **more}}
+        changed,
+        {"finished": False, "progress": {"line": line}, "under_way": {**kept(checkpoint), "changed": changed, **more}},
     )
 
 
@@ -66,10 +69,10 @@ def _finished(changed: bool, line: str = "", **values: Any) -> Report:
     return Report(changed, {"finished": True, "progress": {"line": line}, **values})
 
 
-# --- the copy --------------------------------------------------------------------------------------------------------
+# --- on the backup host ----------------------------------------------------------------------------------------------
 @dataclasses.dataclass(frozen=True)
 class CopyRequest:
-    """A table of the restored copy in ``directory``. ``program``: mysqld, where it is not found by its name."""
+    """A table of the restored copy in ``directory``. ``program``: path of mysqld, if it is not found by name."""
 
     directory: str
     table: Named
@@ -79,11 +82,11 @@ class CopyRequest:
 
 
 class _Copy:
-    """It runs, and somebody is logged in. Close it."""
+    """A session on the restored copy, which is started if necessary. Use it as a context manager."""
 
-    def __init__(self, request: CopyRequest, about: Mapping[str, Any]) -> None:
+    def __init__(self, request: CopyRequest, metadata: Mapping[str, Any]) -> None:
         instance = Instance(request.directory)
-        instance.start(program_of("mysqld", request.program).path, about["options"], within=request.start)
+        instance.start(program_of("mysqld", request.program).path, metadata["options"], within=request.start)
         self.session = instance.session(within=request.statement)
         try:
             barrier.prepare(self.session, statement=request.statement)
@@ -91,14 +94,14 @@ class _Copy:
             if found is None:
                 raise HaError(
                     "recover_table_unknown",
-                    f"{request.table.schema}.{request.table.table} was not there at {about['moment']}",
-                    evidence={"moment": about["moment"], "directory": request.directory},
-                    next_step="See how it is written, and when it was there: the playbook point_in_time says it.",
+                    f"{request.table.schema}.{request.table.table} did not exist at {metadata['moment']}",
+                    evidence={"moment": metadata["moment"], "directory": request.directory},
+                    next_step="Check the spelling. The point_in_time playbook shows when the table existed.",
                 )
             self.facts: Facts = found
-            told_apart = f"{about['gtid_executed']} without {about['left_out']}"
-            mark = names.mark(request.table.table, str(about["moment"]), told_apart)
-            self.past = facts.past(self.session, found, mark, str(about["moment"]), within=request.statement)
+            contents_id = f"{metadata['gtid_executed']} without {metadata['left_out']}"
+            mark = names.mark(request.table.table, str(metadata["moment"]), contents_id)
+            self.snapshot = facts.snapshot(self.session, found, mark, str(metadata["moment"]), within=request.statement)
         except HaError:
             self.session.close()
             raise
@@ -114,24 +117,24 @@ class _Copy:
         return Table(self.facts.named, self.facts.layout)
 
 
-def _copy(request: CopyRequest) -> _Copy:
-    about = Instance(request.directory).about()
-    if not about:
+def _open_copy(request: CopyRequest) -> _Copy:
+    metadata = Instance(request.directory).metadata()
+    if not metadata:
         raise HaError(
             "recover_copy_gone",
             f"{request.directory} holds no restored copy",
             evidence={"directory": request.directory},
-            next_step="Make it: mysql_restore, or the playbook recover_table with a moment.",
+            next_step="Create it with mysql_restore, or run the recover_table playbook with a recovery target.",
         )
-    return _Copy(request, about)
+    return _Copy(request, metadata)
 
 
 def described(request: CopyRequest) -> Report:
-    """The table as the copy has it; nothing where there is no copy."""
-    if not Instance(request.directory).about():
+    """Return the table's definition in the restored copy; empty if there is no copy."""
+    if not Instance(request.directory).metadata():
         return _finished(False, definition={})
-    with _copy(request) as copy:
-        return _finished(False, definition=dataclasses.asdict(copy.past))
+    with _open_copy(request) as copy:
+        return _finished(False, definition=dataclasses.asdict(copy.snapshot))
 
 
 def sent(
@@ -141,61 +144,74 @@ def sent(
     login: Login,
     pausing: Pausing,
     *,
-    patience: float,
+    catch_up_timeout: float,
     check_only: bool,
 ) -> Report:
-    """Its rows are on the primary, in the table that was made for them.
+    """Send the table's rows to the staging table on the primary.
 
     :param members: each with name, host and replication_port.
     """
     if check_only:
         return _finished(True, rows=0, not_waited_for=[])
-    every = {str(each["name"]): Member(**each) for each in members}
-    if primary not in every:
+    by_name = {str(each["name"]): Member(**each) for each in members}
+    if primary not in by_name:
         raise HaError(
             "unknown_member",
             f"there is no member {primary!r}",
-            evidence={"members": list(every)},
-            next_step="Name one of the members.",
+            evidence={"members": list(by_name)},
+            next_step="Set the option primary to a name from the option servers.",
         )
-    to, others = every.pop(primary), list(every.values())
-    paused, way = pausing.begin(), taken_up(Sent, pausing.under_way)
-    with _copy(request) as copy:
-        there = Session.connect(to.name, to.host, to.replication_port, login, within=request.statement)
-        followers = Followers(others, login, patience=patience, statement=request.statement)
+    primary_member, others = by_name.pop(primary), list(by_name.values())
+    paused, checkpoint = pausing.begin(), taken_up(Sent, pausing.under_way)
+    with _open_copy(request) as copy:
+        primary_session = Session.connect(
+            primary_member.name, primary_member.host, primary_member.replication_port, login, within=request.statement
+        )
+        followers = Followers(others, login, catch_up_timeout=catch_up_timeout, statement=request.statement)
         try:
-            barrier.prepare(there, statement=request.statement, settings=WRITES)
-            into = Named(request.table.schema, copy.past.beside.arriving)
-            send(copy.session, copy.table, there, into, followers, way, paused=paused, statement=request.statement)
+            barrier.prepare(primary_session, statement=request.statement, settings=WRITES)
+            into = Named(request.table.schema, copy.snapshot.staging.arriving)
+            send(
+                copy.session,
+                copy.table,
+                primary_session,
+                into,
+                followers,
+                checkpoint,
+                paused=paused,
+                statement=request.statement,
+            )
         finally:
             followers.close()
-            there.close()
-    if not way.done:
-        return _paused(way, way.line, True)
-    return _finished(True, way.line, rows=way.rows, not_waited_for=followers.left_out)
+            primary_session.close()
+    if not checkpoint.done:
+        return _paused(checkpoint, checkpoint.line, True)
+    return _finished(True, checkpoint.line, rows=checkpoint.rows, not_waited_for=followers.left_out)
 
 
 def exported(request: CopyRequest, directory: str, pausing: Pausing, *, check_only: bool) -> Report:
-    """The table as a file."""
-    paused, way = pausing.begin(), taken_up(Written, pausing.under_way)
-    with _copy(request) as copy:
-        path = path_of(directory, copy.past)
+    """Export the table to an SQL file."""
+    paused, checkpoint = pausing.begin(), taken_up(Written, pausing.under_way)
+    with _open_copy(request) as copy:
+        path = path_of(directory, copy.snapshot)
         if check_only or (not pausing.under_way and os.path.exists(path)):
             return _finished(not os.path.exists(path), path=path)
-        export(copy.session, copy.table, copy.past, directory, way, paused=paused, statement=request.statement)
-    if not way.done:
-        return _paused(way, way.line, True)
-    return _finished(True, way.line, path=path, rows=way.rows)
+        export(
+            copy.session, copy.table, copy.snapshot, directory, checkpoint, paused=paused, statement=request.statement
+        )
+    if not checkpoint.done:
+        return _paused(checkpoint, checkpoint.line, True)
+    return _finished(True, checkpoint.line, path=path, rows=checkpoint.rows)
 
 
-# --- the primary -----------------------------------------------------------------------------------------------------
+# --- on the primary --------------------------------------------------------------------------------------------------
 @dataclasses.dataclass(frozen=True)
 class BesideRequest:
-    """:param past: the table as the copy has it; None: there is no copy any more."""
+    """A request for the primary. ``snapshot``: the table's definition in the copy; None if the copy is gone."""
 
     login: Login
     table: Named
-    past: Optional[Past] = None
+    snapshot: Optional[Past] = None
     statement: float = 60.0
     check_only: bool = False
     fire_triggers: bool = False
@@ -203,18 +219,22 @@ class BesideRequest:
     def primary(self) -> Primary:
         return Primary(self.login, self.table, within=self.statement)
 
-    def needed(self) -> Past:
-        if self.past is None:
+    def require_snapshot(self) -> Past:
+        if self.snapshot is None:
             raise HaError(
                 "recover_copy_gone",
                 "there is no restored copy to take the table from",
-                next_step="Name the moment: mysql_ha_restore_before, _until or _through.",
+                next_step="Give a recovery target: mysql_ha_restore_before, mysql_ha_restore_until or"
+                " mysql_ha_restore_through.",
             )
-        return self.past
+        return self.snapshot
 
 
 def past_of(definition: Optional[Mapping[str, Any]]) -> Optional[Past]:
-    """:raises HaError: ``recover_definition_unreadable``."""
+    """Parse the module option ``definition``.
+
+    :raises HaError: ``recover_definition_unreadable``.
+    """
     if not definition:
         return None
     try:
@@ -222,28 +242,27 @@ def past_of(definition: Optional[Mapping[str, Any]]) -> Optional[Past]:
     except (KeyError, TypeError, ValueError) as error:
         raise HaError(
             "recover_definition_unreadable",
-            f"that is no definition of a table: {error}",
-            next_step="Give what mysql_restored_rows returns with the state described.",
+            f"the option definition is not a valid table definition: {error}",
+            next_step="Pass the definition that mysql_restored_rows returns with state described.",
         ) from error
 
 
 def expected(request: BesideRequest, host: str, password: str) -> Report:
-    """An empty table for the rows, and an account for whoever sends them."""
-    past = request.needed()
+    """Create the empty staging table and the account that sends the rows."""
+    snapshot = request.require_snapshot()
     with request.primary() as primary:
-        there = primary.names()
+        existing = primary.names()
         if request.check_only:
-            return _finished(not {past.beside.restored, past.beside.before} & {*there}, account="")
-        user = primary.expect(past, host, password)
+            return _finished(not {snapshot.staging.restored, snapshot.staging.before} & {*existing}, account="")
+        user = primary.create_staging_table(snapshot, host, password)
     return _finished(bool(user), account=user)
 
 
 def given_up(request: BesideRequest) -> Report:
-    """Nothing is left of a table that was on its way, nor of the account; where this server is the primary no more, the
-    next run sees to that."""
+    """Drop an incomplete staging table and its account. If this server is no longer the primary, the next run does."""
     try:
         with request.primary() as primary:
-            return _finished(not request.check_only and primary.give_up())
+            return _finished(not request.check_only and primary.abort())
     except HaError as error:
         if error.code != "recover_not_primary":
             raise
@@ -251,120 +270,128 @@ def given_up(request: BesideRequest) -> Report:
 
 
 def present(request: BesideRequest, rows: int, pausing: Pausing) -> Report:
-    """All rows have arrived; what is different from the live table, and what may be done now."""
-    paused, way, changed = pausing.begin(), taken_up(Compared, pausing.under_way), pausing.changed()
+    """Complete the staging table, compare it with the live table and list the possible actions."""
+    paused, checkpoint, changed = pausing.begin(), taken_up(Compared, pausing.under_way), pausing.changed()
     with request.primary() as primary:
-        if request.past is not None and not pausing.under_way and not request.check_only:
-            changed = primary.complete(request.past, rows)
-        beside = primary.found(request.past)
-        if beside.restored not in primary.names() and (beside.before in primary.names() or request.check_only):
-            return _finished(changed, restored="", summary=_swapped(primary, beside, request.check_only))
-        return _compared(request, primary, beside, way, paused, changed)
+        if request.snapshot is not None and not pausing.under_way and not request.check_only:
+            changed = primary.complete(request.snapshot, rows)
+        staging = primary.find_restore(request.snapshot)
+        if staging.restored not in primary.names() and (staging.before in primary.names() or request.check_only):
+            return _finished(changed, restored="", summary=_swap_status(primary, staging, request.check_only))
+        return _compare(request, primary, staging, checkpoint, paused, changed)
 
 
-def _swapped(primary: Primary, beside: Beside, check_only: bool) -> list[str]:
+def _swap_status(primary: Primary, staging: Beside, check_only: bool) -> list[str]:
     name = f"{primary.table.schema}.{primary.table.table}"
-    if check_only and beside.before not in primary.names():
-        return [f"{name} would be put on the primary as {primary.table.schema}.{beside.restored}, and compared"]
-    return [f"{name} is the restored one already; the one of before is {primary.table.schema}.{beside.before}"]
+    if check_only and staging.before not in primary.names():
+        return [f"{name} would be restored on the primary as {primary.table.schema}.{staging.restored} and compared"]
+    return [f"{name} is already the restored table; the previous table is {primary.table.schema}.{staging.before}"]
 
 
-def _compared(
+def _compare(
     request: BesideRequest,
     primary: Primary,
-    beside: Beside,
-    way: Compared,
+    staging: Beside,
+    checkpoint: Compared,
     paused: Callable[[], bool],
     changed: bool,
     *,
     merged: Optional[int] = None,
 ) -> Report:
-    """:param merged: rows that were put back before."""
-    restored, live = primary.needs(beside.restored), primary.facts(request.table.table)
-    Comparison(primary.session, live, restored, statement=request.statement).go_on(way, paused)
-    if not way.done:
-        return _paused(way, way.line, changed, **({} if merged is None else {"merged": merged}))
-    keys = live.definition.foreign_keys if live else request.past.definition.foreign_keys if request.past else ()
-    alone = orphans.count(primary, restored, keys)
-    against = {
-        policy.SWAP: policy.against_swap(live, restored, alone),
-        policy.MERGE: policy.against_merge(live, restored, _to_merge(primary, live, restored), fire_triggers=False),
-    }
-    moment = request.past.moment if request.past else ""
-    lines = (
-        [] if merged is None else tell.merged(request.table, merged, way.only_restored, live.children if live else ())
+    """Compare the two tables and build the summary. ``merged``: rows inserted by a preceding merge."""
+    restored, live = primary.require_facts(staging.restored), primary.facts(request.table.table)
+    Comparison(primary.session, live, restored, statement=request.statement).resume(checkpoint, paused)
+    if not checkpoint.done:
+        return _paused(checkpoint, checkpoint.line, changed, **({} if merged is None else {"merged": merged}))
+    keys = (
+        live.definition.foreign_keys if live else request.snapshot.definition.foreign_keys if request.snapshot else ()
     )
-    lines += tell.compared(request.table, beside, moment, way, live=live is not None)
+    orphan_counts = orphans.count(primary, restored, keys)
+    against = {
+        policy.SWAP: policy.against_swap(live, restored, orphan_counts),
+        policy.MERGE: policy.against_merge(
+            live, restored, _merge_orphans(primary, live, restored), fire_triggers=False
+        ),
+    }
+    moment = request.snapshot.moment if request.snapshot else ""
+    lines = (
+        []
+        if merged is None
+        else tell.merged(request.table, merged, checkpoint.only_restored, live.children if live else ())
+    )
+    lines += tell.compared(request.table, staging, moment, checkpoint, live=live is not None)
     lines += tell.garbled(restored.definition)
-    if live is not None and request.past is not None:
-        lines += tell.gone_since(policy.gone_since(live, request.past))
-    numbers = {name: getattr(way, name) for name in ("restored", "live", "only_restored", "only_live", "different")}
+    if live is not None and request.snapshot is not None:
+        lines += tell.gone_since(policy.gone_since(live, request.snapshot))
+    numbers = {
+        name: getattr(checkpoint, name) for name in ("restored", "live", "only_restored", "only_live", "different")
+    }
     return _finished(
         changed,
-        restored=beside.restored,
-        rows={**numbers, "examples": way.examples},
-        against={word: [reason.as_result() for reason in reasons] for word, reasons in against.items()},
-        summary=[*lines, *tell.next_steps(request.table, beside, way, against, live=live is not None)],
+        restored=staging.restored,
+        rows={**numbers, "examples": checkpoint.examples},
+        against={action: [reason.as_result() for reason in reasons] for action, reasons in against.items()},
+        summary=[*lines, *tell.next_steps(request.table, staging, checkpoint, against, live=live is not None)],
     )
 
 
-def _to_merge(primary: Primary, live: Optional[Facts], restored: Facts) -> Mapping[Named, int]:
-    """Orphans among the rows that the live table lacks."""
+def _merge_orphans(primary: Primary, live: Optional[Facts], restored: Facts) -> Mapping[Named, int]:
+    """Count the orphans among the rows that the live table lacks."""
     if live is None or not policy.same_key(live.layout, restored.layout):
         return {}
     return orphans.count(primary, restored, live.definition.foreign_keys, lacking_in=live)
 
 
 def swapped(request: BesideRequest) -> Report:
-    """The restored table is the live one."""
+    """Make the restored table the live table."""
     with request.primary() as primary:
-        beside = primary.found(request.past)
-        swap = Swap(primary, beside, request.past)
+        staging = primary.find_restore(request.snapshot)
+        swap = Swap(primary, staging, request.snapshot)
         changed = swap.run(dry=request.check_only)
-        aside = beside.before in primary.names()
+        aside = staging.before in primary.names()
         others = [] if changed else tell.still_beside(request.table, primary.restored())
     if others and not aside:
         return _finished(False, summary=["Nothing was swapped.", *others])
-    said = tell.swapped(request.table, beside, swap.renamed, changed=changed, aside=aside)
-    return _finished(changed, summary=[*said, *others])
+    lines = tell.swapped(request.table, staging, swap.renamed, changed=changed, aside=aside)
+    return _finished(changed, summary=[*lines, *others])
 
 
 def merged(request: BesideRequest, pausing: Pausing) -> Report:
-    """The live table has every row of the restored one that it can take; then both are compared again."""
-    paused, said = pausing.begin(), pausing.under_way or {}
+    """Insert every missing row that the live table can take, then compare the tables again."""
+    paused, saved = pausing.begin(), pausing.under_way or {}
     with request.primary() as primary:
-        beside = primary.found(request.past)
-        live, restored = primary.facts(request.table.table), primary.needs(beside.restored)
-        if "merged" in said:
-            number, found = int(said["merged"]), taken_up(Compared, said)
+        staging = primary.find_restore(request.snapshot)
+        live, restored = primary.facts(request.table.table), primary.require_facts(staging.restored)
+        if "merged" in saved:
+            number, found = int(saved["merged"]), taken_up(Compared, saved)
         else:
-            if not said:
-                lacking = _to_merge(primary, live, restored)
+            if not saved:
+                lacking = _merge_orphans(primary, live, restored)
                 against = policy.against_merge(live, restored, lacking, fire_triggers=request.fire_triggers)
                 if against:
                     raise Refusal(against).as_error()
             if live is None:
-                raise AssertionError("that was refused")
+                raise AssertionError("a merge without a live table is refused above")
             if request.check_only:
                 missing = Compared()
-                Comparison(primary.session, live, restored, statement=request.statement).go_on(missing, lambda: False)
+                Comparison(primary.session, live, restored, statement=request.statement).resume(missing, lambda: False)
                 return _finished(
-                    missing.only_restored > 0, summary=[f"{missing.only_restored} rows would be put back."]
+                    missing.only_restored > 0, summary=[f"{missing.only_restored} rows would be inserted."]
                 )
-            way = taken_up(Merged, said)
-            Merge(primary, live, restored).go_on(way, paused)
-            if not way.done:
-                return _paused(way, way.line, way.inserted > 0)
-            number, found = way.inserted, Compared()
-        return _compared(request, primary, beside, found, paused, number > 0, merged=number)
+            checkpoint = taken_up(Merged, saved)
+            Merge(primary, live, restored).resume(checkpoint, paused)
+            if not checkpoint.done:
+                return _paused(checkpoint, checkpoint.line, checkpoint.inserted > 0)
+            number, found = checkpoint.inserted, Compared()
+        return _compare(request, primary, staging, found, paused, number > 0, merged=number)
 
 
 def absent(request: BesideRequest) -> Report:
-    """The restored table is gone; the live one stays, and so does one that was put aside."""
+    """Drop the restored table. The live table, and a previous table kept by a swap, are not dropped."""
     with request.primary() as primary:
         if request.check_only:
             return _finished(bool(names.marks(request.table.table, primary.names(), names.RESTORED)), summary=[])
-        changed = primary.discard(request.past)
+        changed = primary.discard(request.snapshot)
         name = f"{request.table.schema}.{request.table.table}"
         others = tell.still_beside(request.table, primary.restored())
-        return _finished(changed, summary=others or [f"No restored table is beside {name}."])
+        return _finished(changed, summary=others or [f"There is no restored table for {name} on the primary."])

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The rows of a restored copy's table, written into an empty one on the primary.
+"""Copy a table's rows from the restored copy into the empty staging table on the primary.
 
-Many small transactions, so that none of them holds up the others that wait for their acknowledgement; and no more of
-them than the replicas apply. Each piece is compared where it has arrived before the next one is sent.
+The transactions are small, so that none delays other commits that wait for a semi-sync acknowledgement, and are sent no
+faster than the replicas apply them. Each page is verified on the primary before the next is sent.
 """
 
 from __future__ import annotations
@@ -21,9 +21,9 @@ from .pages import BOUNDS, Bounds, Texts
 from .part import Sent
 
 KEEP_UP_EVERY = 16 << 20
-"""Bytes after which the replicas are waited for."""
+"""Bytes sent between two waits for the replicas."""
 WRITES: Mapping[str, str] = {"sql_mode": "ALLOW_INVALID_DATES,NO_AUTO_VALUE_ON_ZERO"}
-"""A row is written as it was, however odd. Whatever the server changes is noticed by the digests."""
+"""Session settings that write each row unchanged, however unusual. Checksums detect any value the server alters."""
 _READ_ONLY, _TOO_LARGE = 1290, 1153
 
 
@@ -33,84 +33,94 @@ def send(
     primary: Session,
     into: Named,
     followers: Followers,
-    way: Sent,
+    checkpoint: Sent,
     *,
     paused: Callable[[], bool],
     statement: float,
     bounds: Bounds = BOUNDS,
 ) -> None:
-    """Go on until all is there, or ``paused``. A table without a key has no place to go on from, and is sent at once.
+    """Send rows until finished or until ``paused`` returns true. A table without a key is sent without pausing.
 
     :raises HaError: ``recover_interrupted``; ``recover_inexact``; ``recover_row_too_large``.
     """
-    there = Table(into, table.layout)
+    staging = Table(into, table.layout)
     if layout(primary, into, within=statement) != table.layout:
-        raise _inexact(f"{there} is not what was made for these rows")
+        raise _inexact(f"the definition of {staging} does not match the restored table")
     texts = Texts(copy, table, bounds, statement=statement)
     packet = int(primary.one("SELECT @@SESSION.max_allowed_packet AS bytes", within=statement)["bytes"])
     since = 0
     try:
-        for page, rows in texts.pages(way.after):
+        for page, rows in texts.pages(checkpoint.after):
             if rows:
                 sql = statements.insert(into, texts.columns, rows)
                 length = len(sql.encode("utf-8"))
                 if length >= packet:
                     raise _too_large(table, length, packet)
                 primary.execute(sql, within=statement, secret=True)
-                way.rows, way.size, since = way.rows + len(rows), way.size + length, since + length
+                checkpoint.rows, checkpoint.size, since = (
+                    checkpoint.rows + len(rows),
+                    checkpoint.size + length,
+                    since + length,
+                )
             if table.key:
-                _compare(copy, table, primary, there, page.range, statement)
+                _compare(copy, table, primary, staging, page.range, statement)
             if since >= KEEP_UP_EVERY:
                 followers.keep_up(primary)
                 since = 0
-            way.after = page.range.upto
-            if table.key and way.after is not None and paused():
+            checkpoint.after = page.range.upto
+            if table.key and checkpoint.after is not None and paused():
                 return
         if not table.key:
-            _equal(copy, table.multiset(), primary, there.multiset(), _called(f"{there}", table), statement)
+            _check_equal(
+                copy, table.multiset(), primary, staging.multiset(), _with_likely_cause(f"{staging}", table), statement
+            )
         followers.keep_up(primary)
     except StatementFailed as error:
         if error.evidence.get("member") != primary.name:
             raise
-        raise _interrupted(error, there) from error
-    way.done = True
+        raise _interrupted(error, staging) from error
+    checkpoint.done = True
 
 
-def _compare(copy: Session, table: Table, primary: Session, there: Table, range_: Range, statement: float) -> None:
-    what = _called(f"a part of {there}", table)
-    _equal(copy, table.aggregate(range_), primary, there.aggregate(range_), what, statement)
+def _compare(copy: Session, table: Table, primary: Session, staging: Table, range_: Range, statement: float) -> None:
+    what = _with_likely_cause(f"a part of {staging}", table)
+    _check_equal(copy, table.aggregate(range_), primary, staging.aggregate(range_), what, statement)
 
 
-def _called(what: str, table: Table) -> str:
-    """With the likely cause."""
+def _with_likely_cause(what: str, table: Table) -> str:
+    """Append the likely cause of a mismatch to a description."""
     if any(column.data_type == "json" for column in table.layout.columns):
         return f"{what} (in JSON, a DECIMAL such as 1.50 becomes the DOUBLE 1.5, in an export as well)"
     return what
 
 
-def _equal(copy: Session, one: Statement, primary: Session, other: Statement, what: str, statement: float) -> None:
+def _check_equal(
+    copy: Session, one: Statement, primary: Session, other: Statement, what: str, statement: float
+) -> None:
     if copy.one(*one, within=statement) != primary.one(*other, within=statement):
-        raise _inexact(f"{what} did not arrive as it is in the copy")
+        raise _inexact(f"{what} differs from the restored copy after the transfer")
 
 
 def _inexact(what: str) -> HaError:
-    return HaError("recover_inexact", what, next_step="Export the table instead, and report this with its definition.")
+    return HaError(
+        "recover_inexact", what, next_step="Export the table instead, and report this error with the table definition."
+    )
 
 
 def _too_large(table: Table, length: int, packet: int) -> HaError:
     return HaError(
         "recover_row_too_large",
-        f"a row of {table} takes a statement of {length} bytes, and the primary's max_allowed_packet is {packet}",
+        f"a row of {table} needs a statement of {length} bytes, but the primary's max_allowed_packet is {packet}",
         evidence={"needed": length, "max_allowed_packet": packet},
-        next_step=f"SET GLOBAL max_allowed_packet = {2 * length} there, on the replicas too; then run it again.",
+        next_step=f"Run SET GLOBAL max_allowed_packet = {2 * length} on the primary and all replicas, then retry.",
     )
 
 
-def _interrupted(error: StatementFailed, there: Table) -> HaError:
-    why = "it is the primary no more" if error.errno == _READ_ONLY else error.message
+def _interrupted(error: StatementFailed, staging: Table) -> HaError:
+    why = "the server is no longer the primary" if error.errno == _READ_ONLY else error.message
     return HaError(
         "recover_interrupted",
-        f"the rows of {there} could not be written to their end: {why}",
+        f"the transfer of rows to {staging} was interrupted: {why}",
         evidence={**error.evidence, "statement": "", "errno": error.errno},
-        next_step="Run it again: it finds the primary, clears away what is there of it, and begins anew.",
+        next_step="Run the playbook again: it finds the primary, drops the incomplete table and starts over.",
     )

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Statements that have their values in them. Pure."""
+"""Build SQL statements with literal values. Pure."""
 
 from __future__ import annotations
 
@@ -13,13 +13,13 @@ from .definition import identifier, named_as
 
 
 def insert(named: Named, columns: Sequence[ColumnFacts], rows: Iterable[str]) -> str:
-    """One statement for rows as ``literals.row`` shows them."""
+    """Return one INSERT statement for rows formatted by ``literals.row``."""
     names = ", ".join(identifier(column.name) for column in columns)
     return f"INSERT INTO {named_as(named)} ({names}) VALUES\n" + ",\n".join(rows)
 
 
 def bound(statement: Statement) -> str:
-    """A statement with its values in it, for whoever cannot bind them."""
+    """Return the statement with its values inlined, for callers that cannot bind parameters."""
     sql, values = statement
     return sql % tuple(map(_literal, values)) if values else sql
 

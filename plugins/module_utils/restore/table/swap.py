@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The restored table becomes the live one, and the live one is put aside, in one instant.
+"""Atomically swap the restored table in, and keep the live table under another name.
 
-What belongs to the live table and does not go by its name is made for the restored one before: foreign keys, triggers,
-the counter. An interrupted swap is run again from its beginning, until the instant is over; then only its rest.
+Foreign keys, triggers and the AUTO_INCREMENT counter do not follow a table's name, so they are created on the restored
+table first. A swap interrupted before the RENAME TABLE starts over; after it, only the cleanup is repeated.
 """
 
 from __future__ import annotations
@@ -22,12 +22,12 @@ _COUNTER = re.compile(r"AUTO_INCREMENT=(\d+)")
 
 
 class Swap:
-    """``run`` it. ``renamed``: what of the table is called otherwise from now on."""
+    """One swap. After ``run``, ``renamed`` lists the triggers and constraints that have new names."""
 
-    def __init__(self, primary: Primary, beside: Beside, past: Optional[Past]) -> None:
+    def __init__(self, primary: Primary, staging: Beside, snapshot: Optional[Past]) -> None:
         self._primary = primary
-        self._beside = beside
-        self._past = past
+        self._staging = staging
+        self._snapshot = snapshot
         self._schema = primary.table.schema
         self.renamed: list[str] = []
 
@@ -35,24 +35,25 @@ class Swap:
         return Named(self._schema, name)
 
     def run(self, *, dry: bool = False) -> bool:
-        """:returns: whether it was not swapped before.
-        :raises HaError: refused, with every reason.
+        """Swap the tables. Return False if they were already swapped.
+
+        :raises HaError: the swap was refused; all reasons are in the evidence.
         """
-        there = self._primary.names()
+        existing = self._primary.names()
         live = self._primary.facts(self._primary.table.table)
-        if self._beside.restored not in there:
+        if self._staging.restored not in existing:
             if live is None:
                 raise nothing_there(self._primary.table)
-            if self._beside.before in there and not dry:
-                self._set_free()
+            if self._staging.before in existing and not dry:
+                self._release_previous_table()
             return False
-        restored = self._primary.needs(self._beside.restored)
+        restored = self._primary.require_facts(self._staging.restored)
         keys = self._foreign_keys(live)
         against = policy.against_swap(live, restored, orphans.count(self._primary, restored, keys))
         if against:
             raise Refusal(against).as_error()
         if not dry:
-            self._make(live, restored, keys)
+            self._swap(live, restored, keys)
         return True
 
     def _foreign_keys(self, live: Optional[Facts]) -> tuple[ForeignKey, ...]:
@@ -61,12 +62,13 @@ class Swap:
             return definition.foreign_keys
         raise HaError(
             "recover_copy_gone",
-            f"{self._schema}.{self._primary.table.table} is gone, and so is the copy that knows what belonged to it",
-            next_step="Run recover_table with the moment again: it makes the copy. Then swap.",
+            f"cannot swap: {self._schema}.{self._primary.table.table} was dropped, and the restored copy that has its"
+            " triggers and foreign keys no longer exists",
+            next_step="Run recover_table with the recovery target again to recreate the copy, then swap.",
         )
 
-    def _make(self, live: Optional[Facts], restored: Facts, keys: tuple[ForeignKey, ...]) -> None:
-        self._take_triggers(live, restored)
+    def _swap(self, live: Optional[Facts], restored: Facts, keys: tuple[ForeignKey, ...]) -> None:
+        self._copy_triggers(live, restored)
         self._name_checks(live)
         self._drop_foreign_keys(restored)
         self._add_foreign_keys(live, keys)
@@ -76,53 +78,55 @@ class Swap:
                 raise Refusal(policy.against_swap(None, restored, late)).as_error()
             self._exchange(live)
         except HaError:
-            # Beside the live table they would keep others from changing its parents.
+            # Left on the staging table, the foreign keys would block changes to the parent tables.
             if self._primary.session.usable:
-                left = self._primary.facts(self._beside.restored)
+                left = self._primary.facts(self._staging.restored)
                 if left is not None:
                     self._drop_foreign_keys(left)
             raise
-        self._set_free()
+        self._release_previous_table()
 
-    # --- what belongs to it ------------------------------------------------------------------------------------------
-    def _own(self, name: str, live: Optional[Facts]) -> str:
-        """While the live table is there, the name is taken."""
+    # --- triggers and constraints ------------------------------------------------------------------------------------
+    def _new_name(self, name: str, live: Optional[Facts]) -> str:
+        """Return the name for a trigger or constraint: a new one if the live table still uses the original."""
         if live is None:
             return name
-        own = self._beside.own(name)
+        own = self._staging.unique_name(name)
         self.renamed.append(f"{name} is now {own}")
         return own
 
     def _name_checks(self, live: Optional[Facts]) -> None:
-        """Those that have names of their own got others when the restored table was made."""
+        """Record the new names that explicitly named CHECK constraints got when the staging table was created."""
         definition = self._definition(live)
         if definition is None:
             return
         for part in definition.parts:
             if part.kind == CHECK and not definition.is_generated(part.name):
-                self.renamed.append(f"{part.name} is now {self._beside.own(part.name)}")
+                self.renamed.append(f"{part.name} is now {self._staging.unique_name(part.name)}")
 
     def _definition(self, live: Optional[Facts]) -> Optional[Definition]:
-        """What the table has to be like."""
+        """Return the definition to match: the live table's, or the copy's if the live table was dropped."""
         if live is not None:
             return live.definition
-        return self._past.definition if self._past is not None else None
+        return self._snapshot.definition if self._snapshot is not None else None
 
-    def _take_triggers(self, live: Optional[Facts], restored: Facts) -> None:
+    def _copy_triggers(self, live: Optional[Facts], restored: Facts) -> None:
         primary = self._primary
         for trigger in restored.triggers:
             primary.execute(f"DROP TRIGGER IF EXISTS {named_as(self._named(trigger.name))}")
-        wanted = live.triggers if live is not None else self._past.triggers if self._past is not None else ()
-        if not wanted:
+        triggers_to_create = (
+            live.triggers if live is not None else self._snapshot.triggers if self._snapshot is not None else ()
+        )
+        if not triggers_to_create:
             return
-        asked = "SELECT @@SESSION.sql_mode AS sql_mode, @@SESSION.collation_connection AS collation"
-        before = primary.session.one(asked, within=primary.within)
-        for trigger in wanted:
-            self._read_as(trigger.sql_mode, trigger.collation)
-            primary.execute(trigger.create(restored.named, self._own(trigger.name, live)))
-        self._read_as(str(before["sql_mode"]), str(before["collation"]))
+        query = "SELECT @@SESSION.sql_mode AS sql_mode, @@SESSION.collation_connection AS collation"
+        before = primary.session.one(query, within=primary.within)
+        for trigger in triggers_to_create:
+            self._set_session_context(trigger.sql_mode, trigger.collation)
+            primary.execute(trigger.create(restored.named, self._new_name(trigger.name, live)))
+        self._set_session_context(str(before["sql_mode"]), str(before["collation"]))
 
-    def _read_as(self, sql_mode: str, collation: str) -> None:
+    def _set_session_context(self, sql_mode: str, collation: str) -> None:
         values = (sql_mode, collation)
         self._primary.session.execute(
             "SET SESSION sql_mode = %s, SESSION collation_connection = %s", values, within=self._primary.within
@@ -131,18 +135,18 @@ class Swap:
     def _add_foreign_keys(self, live: Optional[Facts], keys: tuple[ForeignKey, ...]) -> None:
         if not keys:
             return
-        restored, definition = self._named(self._beside.restored), self._definition(live)
+        restored, definition = self._named(self._staging.restored), self._definition(live)
         added = []
         for key in keys:
-            # One that the server has named is named anew when the table is.
+            # A generated constraint name changes automatically when the table is renamed.
             generated = definition is not None and definition.is_generated(key.name)
-            name = "" if generated else f"CONSTRAINT {identifier(self._own(key.name, live))} "
+            name = "" if generated else f"CONSTRAINT {identifier(self._new_name(key.name, live))} "
             parent = restored if key.parent == self._primary.table else key.parent
             columns, others = (", ".join(map(identifier, each)) for each in (key.columns, key.parent_columns))
             added.append(
                 f"ADD {name}FOREIGN KEY ({columns}) REFERENCES {named_as(parent)} ({others}) {key.rest}".strip()
             )
-        # Checked by itself it would copy the table, here and on every replica.
+        # With foreign_key_checks on, ALTER TABLE would copy the table, here and on every replica.
         self._primary.execute("SET SESSION foreign_key_checks = 0")
         self._primary.execute(f"ALTER TABLE {named_as(restored)} {', '.join(added)}")
         self._primary.execute("SET SESSION foreign_key_checks = 1")
@@ -152,17 +156,17 @@ class Swap:
         if dropped:
             self._primary.execute(f"ALTER TABLE {named_as(table.named)} {dropped}")
 
-    # --- the instant -------------------------------------------------------------------------------------------------
+    # --- the rename --------------------------------------------------------------------------------------------------
     def _exchange(self, live: Optional[Facts]) -> None:
-        restored, now = named_as(self._named(self._beside.restored)), named_as(self._primary.table)
+        restored, now = named_as(self._named(self._staging.restored)), named_as(self._primary.table)
         if live is None:
             self._primary.execute(f"RENAME TABLE {restored} TO {now}")
             return
-        before = named_as(self._named(self._beside.before))
+        before = named_as(self._named(self._staging.before))
         self._primary.execute(f"LOCK TABLES {now} WRITE, {restored} WRITE")
         try:
-            # Numbers that were given out since are not given out again.
-            counters = [self._counter(name) for name in (self._primary.table.table, self._beside.restored)]
+            # Do not reuse AUTO_INCREMENT values that were assigned after the restore point.
+            counters = [self._counter(name) for name in (self._primary.table.table, self._staging.restored)]
             if counters[0] > counters[1]:
                 self._primary.execute(f"ALTER TABLE {restored} AUTO_INCREMENT = {counters[0]}")
             self._primary.execute(f"RENAME TABLE {now} TO {before}, {restored} TO {now}")
@@ -172,11 +176,11 @@ class Swap:
 
     def _counter(self, name: str) -> int:
         found = self._primary.facts(name)
-        said = _COUNTER.search(found.definition.tail) if found else None
-        return int(said[1]) if said else 0
+        match = _COUNTER.search(found.definition.tail) if found else None
+        return int(match[1]) if match else 0
 
-    def _set_free(self) -> None:
-        """What was put aside keeps nobody from changing its parents."""
-        before = self._primary.facts(self._beside.before)
+    def _release_previous_table(self) -> None:
+        """Drop the foreign keys of the previous table, so that it does not block changes to its parent tables."""
+        before = self._primary.facts(self._staging.before)
         if before is not None:
             self._drop_foreign_keys(before)

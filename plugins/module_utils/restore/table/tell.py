@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What became of a table, and what may be done next, for a person who is tired. Pure."""
+"""Format the result of a table recovery, and the possible next steps, for the operator. Pure."""
 
 from __future__ import annotations
 
@@ -16,22 +16,24 @@ from .policy import MERGE, SWAP
 _WIDTH = 9
 
 
-def compared(named: Named, beside: Beside, moment: str, found: Compared, *, live: bool) -> list[str]:
-    """What the comparison has come to."""
+def compared(named: Named, staging: Beside, moment: str, found: Compared, *, live: bool) -> list[str]:
+    """Summarize the comparison."""
     name = f"{named.schema}.{named.table}"
-    lines = [f"{name}{f' as it was at {moment}' if moment else ''} is on the primary: {named.schema}.{beside.restored}"]
+    lines = [
+        f"{name}{f' as it was at {moment}' if moment else ''} is on the primary: {named.schema}.{staging.restored}"
+    ]
     if not live:
-        return [*lines, f"{_rows(found.restored)}. {name} itself is gone."]
+        return [*lines, f"{_rows(found.restored)}. {name} itself no longer exists."]
     if not found.by_rows:
-        lines.append(f"{_rows(found.restored)} in the restored one, {found.live} in the live one.")
-        return [*lines, "No key tells which of them are the same."]
+        lines.append(f"{_rows(found.restored)} in the restored table, {found.live} in the live table.")
+        return [*lines, "The rows cannot be matched without a common key."]
     for number, what, kind in (
-        (found.only_restored, "only in the restored one", ONLY_RESTORED),
-        (found.only_live, "only in the live one", ONLY_LIVE),
+        (found.only_restored, "only in the restored table", ONLY_RESTORED),
+        (found.only_live, "only in the live table", ONLY_LIVE),
         (found.different, "different", DIFFERENT),
     ):
         lines.append(f"{_rows(number)} {what}{_examples(number, found.examples.get(kind, []))}")
-    return [*lines, f"{_rows(found.same)} the same"]
+    return [*lines, f"{_rows(found.same)} identical"]
 
 
 def _rows(number: int) -> str:
@@ -45,80 +47,81 @@ def _examples(number: int, examples: Sequence[str]) -> str:
 
 
 def next_steps(
-    named: Named, beside: Beside, found: Compared, against: Mapping[str, Sequence[Reason]], *, live: bool
+    named: Named, staging: Beside, found: Compared, against: Mapping[str, Sequence[Reason]], *, live: bool
 ) -> list[str]:
-    """:param against: by what one may want, the reasons for which it would be refused now."""
+    """List the available actions. ``against``: for each action, the reasons why it would be refused now."""
     offers = {
-        MERGE: f"puts back the {_rows(found.only_restored).strip()} that the live one lacks, and changes no other",
-        SWAP: f"makes the restored one the live one, which stays as {beside.before}",
-        "export": "writes the restored one into a file of SQL on the backup host",
-        "discard": "removes the restored one",
+        MERGE: f"inserts the {_rows(found.only_restored).strip()} missing from the live table, and changes no others",
+        SWAP: f"makes the restored table live, and keeps the current table as {staging.before}",
+        "export": "writes the restored table to an SQL file on the backup host",
+        "discard": "drops the restored table",
     }
     if not live:
-        offers[SWAP] = f"makes it {named.schema}.{named.table} again"
+        offers[SWAP] = f"renames the restored table to {named.schema}.{named.table}"
     table = shlex.quote(f"mysql_ha_restore_table={named.schema}.{named.table}")
-    lines = [f"What now? The same playbook with -e {table} and one of these:"]
-    for word, does in offers.items():
-        if not against.get(word) and (word != MERGE or found.only_restored):
-            lines.append(f"  -e mysql_ha_recover_action={word:<7}  {does}")
-    # Into what is gone nobody wants to merge.
-    for word in offers if live else (SWAP,):
-        lines += [f"No {word}: {reason.message}. {reason.next_step}" for reason in against.get(word, ())]
+    lines = [f"Next step: run the same playbook with -e {table} and one of:"]
+    for action, effect in offers.items():
+        if not against.get(action) and (action != MERGE or found.only_restored):
+            lines.append(f"  -e mysql_ha_recover_action={action:<7}  {effect}")
+    # If the live table was dropped, there is no need to explain why a merge is refused.
+    for action in offers if live else (SWAP,):
+        lines += [f"Cannot {action}: {reason.message}. {reason.next_step}" for reason in against.get(action, ())]
     return lines
 
 
 def gone_since(what: Sequence[str]) -> list[str]:
-    """:param what: belonged to the table then."""
+    """Warn about triggers and foreign keys that the table had at the restore point and has since lost."""
     if not what:
         return []
     return [
-        f"Gone or changed since, and not brought back by a merge or a swap: {', '.join(what)}. The copy shows them."
+        f"Dropped or changed since the restore point, and not restored by a merge or a swap: {', '.join(what)}."
+        " The restored copy has their definitions."
     ]
 
 
 def garbled(definition: Definition) -> list[str]:
-    """In an expression the server shows a letter of four bytes as four question marks, and the table was made so."""
+    """Warn about expressions in which SHOW CREATE TABLE may have replaced a 4-byte character with ``????``."""
     return [
-        f"Before a swap, look at {part.name or 'a key'}: its ???? may have been an emoji, which MySQL does not show."
+        f"Before a swap, check {part.name or 'a key'}: its ???? may have been an emoji, which MySQL does not show."
         for part in definition.parts
         if "????" in part.text
     ]
 
 
 def still_beside(named: Named, tables: Sequence[str]) -> list[str]:
-    """:param tables: restored ones, of other moments than the one that was meant."""
+    """Report restored tables from other restore points, which were left in place."""
     return [
-        f"{named.schema}.{name} is of another moment than the copy on the backup host, and stays. To mean it, remove"
-        " the copy (point_in_time, mysql_ha_restore_state=absent)."
+        f"{named.schema}.{name} is from a different point in time than the copy on the backup host, and was kept. To"
+        " act on it, remove the copy (playbook point_in_time with mysql_ha_restore_state=absent)."
         for name in tables
     ]
 
 
 def merged(named: Named, number: int, left: int, children: Sequence[Named] = ()) -> list[str]:
-    """:param left: rows that the live table lacks still; ``children``: tables that refer to it."""
-    said = [f"{_rows(number).strip()} put back into {named.schema}.{named.table}."]
+    """Summarize a merge. ``left``: rows that are still missing; ``children``: tables that reference this one."""
+    lines = [f"{_rows(number).strip()} inserted into {named.schema}.{named.table}."]
     if left:
-        said.append(
-            f"{_rows(left).strip()} could not be: another one has by now what only one row may have, or it refers to a"
-            " row that is not back."
+        lines.append(
+            f"{_rows(left).strip()} could not be inserted: another row now has the same unique key, or the parent row"
+            " is still missing."
         )
     if number and children:
         names = ", ".join(f"{each.schema}.{each.table}" for each in children)
-        said.append(f"What ON DELETE did to {names} is not undone. Recover these too, from the same moment.")
-    return said
+        lines.append(f"ON DELETE actions on {names} were not undone. Recover these tables from the same point in time.")
+    return lines
 
 
-def swapped(named: Named, beside: Beside, renamed: Sequence[str], *, changed: bool, aside: bool) -> list[str]:
-    """:param renamed: what of the table is called otherwise now; ``aside``: there was a live table, and it is kept."""
+def swapped(named: Named, staging: Beside, renamed: Sequence[str], *, changed: bool, aside: bool) -> list[str]:
+    """Summarize a swap. ``renamed``: renamed triggers and constraints; ``aside``: the previous table was kept."""
     name = f"{named.schema}.{named.table}"
     if not aside:
         return [
-            f"{name} is {'back' if changed else 'there, and nothing is beside it that could be swapped in'}.",
+            f"{name} {'was restored' if changed else 'exists, and there is no restored table to swap in'}.",
             *renamed,
         ]
-    before = f"{named.schema}.{beside.before}"
+    before = f"{named.schema}.{staging.before}"
     return [
-        f"{name} is the restored one{'' if changed else ' already'}. The one of before is {before}.",
+        f"{name} is {'now' if changed else 'already'} the restored table. The previous table is {before}.",
         *renamed,
-        f"When nobody needs it any more: DROP TABLE {named_as(Named(named.schema, beside.before))}",
+        f"When it is no longer needed: DROP TABLE {named_as(Named(named.schema, staging.before))}",
     ]
