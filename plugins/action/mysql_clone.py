@@ -1,6 +1,6 @@
 # GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""How far a clone is, on the screen while it runs; the copy itself goes on in the servers."""
+"""Action plugin that shows the progress of a clone. The copy itself runs in the MySQL servers."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from ansible_collections.lossless.mysql_ha.plugins.plugin_utils.followed import 
 
 
 class ActionModule(Followed):
-    """Calls the module until the clone has finished."""
+    """Calls the module repeatedly until the clone has finished."""
 
     WORD = "clone"
     FIRST = ("passed_over", "diff")

@@ -1,6 +1,6 @@
 # GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Cloning: the documentation of CLONE_SPEC in module_utils/ansible.py."""
+"""Documentation of the clone options (CLONE_SPEC in module_utils/ansible.py)."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ class ModuleDocFragment:
 options:
   clone_user:
     description:
-      - The account by which a recipient clones from its donor.
+      - The account that a recipient uses to clone from its donor.
     type: str
     default: lossless_clone
   clone_password:
@@ -21,13 +21,14 @@ options:
     type: str
   clone_timeout:
     description:
-      - Seconds for the copy. After that the module fails, and the copy goes on; run again to wait for it.
+      - Timeout in seconds for the copy. When it expires the module fails but the clone continues; run the module again
+        to wait for it.
     type: float
     default: 86400.0
   restart_timeout:
     description:
-      - Seconds for the recipient to come back, after its restart or when it gives no answer. Where nothing supervises
-        its mysqld, that is the time to start it by hand.
+      - Timeout in seconds for the recipient to become reachable after its restart or a lost connection. If no
+        supervisor restarts its mysqld, start it manually within this time.
     type: float
     default: 300.0
 """

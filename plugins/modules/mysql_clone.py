@@ -8,68 +8,68 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: mysql_clone
-short_description: Make a server a verified copy of another one, by the clone plugin
+short_description: Provision a server as a verified copy of another, with the clone plugin
 version_added: 0.2.0
 description:
   - >-
-    With O(recipient), replaces the data of that member by a copy of a donor's, over the network, waits for its restart,
-    and verifies what it then holds. With O(directory), copies a server into a directory on its own host and leaves a
-    record of the position beside it.
+    With O(recipient), replaces that member's data with a copy of a donor's over the network, waits for its restart and
+    verifies its GTID set. With O(directory), clones a server into a directory on its own host and writes a record of
+    the position next to it.
   - >-
-    Idempotent. A recipient that was cloned from that donor, follows the primary, or holds everything that the donor
-    holds is left as it is; so is a directory that is a whole clone of that donor.
+    Idempotent. A recipient that was cloned from that donor, replicates from the primary or has all of the donor's
+    transactions is left unchanged, as is a directory that holds a complete clone of that donor.
   - >-
-    Looks at everything first and names all that speaks against it at once: releases, plugins, character sets, page
-    size, disk space, tables that are not InnoDB, C(max_allowed_packet), running DDL, the clone account, TLS, and
-    whether the recipient's data may go.
+    Runs all checks first and reports every problem at once. It checks versions, plugins, character sets, page size,
+    disk space, non-InnoDB tables, C(max_allowed_packet), running DDL, the clone account, TLS, and whether the
+    recipient's data may be overwritten.
   - >-
-    Refuses a recipient that is the primary, takes writes, is registered as an acknowledger, acknowledges, is somebody's
-    source, or holds data and is not named in O(expendable).
+    Refuses a recipient that is the primary, is writable, is a registered or active semi-sync replica, is a replication
+    source, or has data and is not listed in O(expendable).
   - >-
-    Shows how far it is while it runs, as lines on the screen of C(ansible-playbook) and in the output of an AWX job.
+    Shows progress lines in the output of C(ansible-playbook) and of an AWX job.
   - >-
-    A clone that broke is never reported as done. What it did not bring counts as not there, whatever C(gtid_executed)
-    says. When the connection to the recipient is lost, the copy goes on in the servers and is followed again; a run
-    that was killed is taken up by the next one.
+    A failed clone is never reported as complete, and data that it did not copy counts as missing, whatever
+    C(gtid_executed) shows. If the connection to the recipient is lost, the clone continues and the module
+    reconnects. If a run is killed, the next run resumes monitoring.
   - >-
-    The cluster's lock is held while it begins and while the server is attached, not while it copies: a failover remains
-    possible meanwhile.
+    The cluster lock is held while the clone starts and while replication is configured, but not during the copy, so a
+    failover remains possible.
 options:
   state:
     description:
-      - There is one state.
+      - V(cloned) is the only state.
     type: str
     choices: [cloned]
     default: cloned
   recipient:
     description:
-      - The member whose data are replaced. The module runs on a control host, and needs no SSH to the servers.
-      - Exactly one of O(recipient) and O(directory) is needed.
+      - The member whose data is replaced. The module runs on a control host and needs no SSH access to the servers.
+      - Exactly one of O(recipient) and O(directory) is required.
     type: str
   directory:
     description:
-      - The directory to be made on the host of O(donor). The module has to run on that host, as root.
-      - It must not be there, and its parent directory must; MySQL's user has to be able to write there.
+      - The directory to create on the host of O(donor). The module must run on that host, as root.
+      - It must not exist. Its parent directory must exist and be writable for the MySQL user.
     type: path
   donor:
     description:
-      - The member that is copied. Needed with O(directory).
-      - By default it is chosen. A replica that does not acknowledge comes first, then an acknowledger while more than
-        C(k) acknowledge, the primary last.
+      - The member to clone from. Required with O(directory).
+      - By default it is selected automatically. An asynchronous replica comes first, then a semi-sync replica if more
+        than C(k) are active, and the primary last.
     type: str
   restored:
     description:
       - >-
-        A restored backup that is copied instead of a member, as M(lossless.mysql_ha.mysql_donor) makes one. No member
-        is slowed by it. It counts as no member.
+        A restored backup to clone from instead of a member, as created by M(lossless.mysql_ha.mysql_donor). It puts no
+        load on any member, and is not itself a member.
     type: dict
     suboptions:
       name:
-        description: What it is called in what is said.
+        description: Its name in messages.
         type: str
         required: true
       host:
-        description: Where O(recipient) and this module reach it.
+        description: The address at which O(recipient) and this module connect to it.
         type: str
         required: true
       port:
@@ -78,81 +78,82 @@ options:
         default: 3306
       foretold:
         description:
-          - What it will be, as M(lossless.mysql_ha.mysql_donor) returns it. With that, check mode says all that speaks
-            against the copy before anything is restored.
+          - The predicted donor, as returned by M(lossless.mysql_ha.mysql_donor). With it, check mode reports every
+            reason for a refusal before anything is restored.
         type: dict
         suboptions:
           version:
-            description: The server's release.
+            description: The MySQL version.
             type: str
             required: true
           gtid_executed:
-            description: The transactions that it will hold.
+            description: The GTID set that it will have.
             type: str
             required: true
           bytes:
-            description: How large its data are.
+            description: The size of its data.
             type: int
             required: true
           settings:
-            description: Variables in which the recipient has to be like it.
+            description: Variables that the recipient must match.
             type: dict
             default: {}
   expendable:
     description:
-      - Names of members whose data may be thrown away. The recipient has to be among them unless it is empty.
-      - Never implied. A named server that needs no clone is left as it is.
+      - Names of members whose data may be overwritten. The recipient must be listed unless it is empty.
+      - Never implied. A listed server that needs no clone is left unchanged.
     type: list
     elements: str
     default: []
   replicate:
     description:
-      - Let the recipient follow the primary afterwards. It does not acknowledge and is no candidate until
-        M(lossless.mysql_ha.mysql_replication) registers it, or M(lossless.mysql_ha.mysql_member) brings it back.
+      - Start replication from the primary afterwards. The recipient is neither a semi-sync replica nor a failover
+        candidate until M(lossless.mysql_ha.mysql_replication) registers it, or M(lossless.mysql_ha.mysql_member)
+        returns it to service.
     type: bool
     default: false
   data_bandwidth:
     description:
-      - MiB a second that are copied at most; V(0) for no limit. By default as the server has it.
-      - The limits are for this clone only.
+      - Maximum copy rate in MiB/s; V(0) for no limit. The default is the server's setting.
+      - The limits apply to this clone only.
     type: int
   network_bandwidth:
     description:
-      - MiB a second over the network at most; V(0) for no limit. By default as the server has it.
+      - Maximum network rate in MiB/s; V(0) for no limit. The default is the server's setting.
     type: int
   threads:
     description:
-      - How many threads copy at most. By default as the server has it.
+      - Maximum number of clone threads. The default is the server's setting.
     type: int
   free_bytes:
     description:
-      - The bytes that are free where the recipient's data directory lies, as its host says (see the playbook
-        C(add_replica)). The module itself sees them only on that host; a warning says so when they were not checked.
+      - Free bytes in the recipient's data directory, as measured on its host (see the C(add_replica) playbook). The
+        module can measure them only when it runs on that host, and warns if they were not checked.
     type: int
   progress_every:
     description:
-      - Seconds between two lines that say how far it is; V(0) for none.
+      - Seconds between progress lines; V(0) disables them.
     type: float
     default: 5.0
   connect_retry:
     description:
-      - Seconds after which the replica tries again to reach its source.
+      - Seconds between the replica's attempts to reconnect to its source.
     type: int
     default: 1
   receiver_timeout:
     description:
-      - Seconds for the recipient to connect to its source.
+      - Timeout in seconds for the recipient to connect to its source.
     type: float
     default: 10.0
   pause_after:
     description:
-      - Seconds after which the module returns while the copy goes on; V(0) for not before its end.
-      - It is between the action plugin and the module, and is set by the plugin.
+      - Seconds after which the module returns while the clone continues; V(0) waits until it ends.
+      - Internal; set by the action plugin.
     type: float
     default: 0.0
   under_way:
     description:
-      - What the module returned when it paused, to go on from there. Likewise set by the plugin.
+      - The state that the module returned when it paused, used to resume. Internal; set by the action plugin.
     type: dict
 extends_documentation_fragment:
   - lossless.mysql_ha.attributes
@@ -164,14 +165,13 @@ extends_documentation_fragment:
 notes:
   - "Grants: those of the account C(lossless_admin); see M(lossless.mysql_ha.mysql_account)."
   - >-
-    In check mode it looks, names everything that speaks against it, and returns the plan with the donor that it would
-    take.
+    Check mode reports every reason for a refusal, or returns the plan with the donor that would be used.
   - >-
-    The lines come from an action plugin of the same name, which lets the module return while the copy goes on and calls
-    it again. With C(async) the module waits by itself, and there are none.
+    The progress lines come from an action plugin of the same name, which calls the module repeatedly while the clone
+    runs. With C(async), the module waits by itself and shows no progress.
   - >-
-    The exact position of a copy in a directory is known once a server was started on it: the record says which
-    transactions it holds at least, and at most.
+    The exact position of a clone in a directory is known only after a server has been started on it. The record gives
+    a lower and an upper bound for its GTID set.
 seealso:
   - module: lossless.mysql_ha.mysql_donor
   - module: lossless.mysql_ha.mysql_replication
@@ -182,7 +182,7 @@ author:
 """
 
 EXAMPLES = r"""
-- name: Make the new server db4 a copy of the best donor, and let it follow
+- name: Clone the new server db4 from the best donor and start replication
   lossless.mysql_ha.mysql_clone:
     recipient: db4
     replicate: true
@@ -194,7 +194,7 @@ EXAMPLES = r"""
     replication_password: "{{ mysql_ha_replication_password }}"
   run_once: true
 
-- name: The same for a server whose data were archived and may go, gently
+- name: Overwrite a server whose data was archived, with a bandwidth limit
   lossless.mysql_ha.mysql_clone:
     recipient: db1
     expendable: [db1]
@@ -207,7 +207,7 @@ EXAMPLES = r"""
     clone_password: "{{ mysql_ha_clone_password }}"
   run_once: true
 
-- name: A copy of a restored backup, which costs no member anything
+- name: Clone from a restored backup, without load on any member
   lossless.mysql_ha.mysql_clone:
     recipient: db4
     restored: {name: last night's backup, host: 192.0.2.30}
@@ -220,7 +220,7 @@ EXAMPLES = r"""
     replication_password: "{{ mysql_ha_replication_password }}"
   run_once: true
 
-- name: A copy of db3 on its own host
+- name: Clone db3 into a directory on its own host
   lossless.mysql_ha.mysql_clone:
     donor: db3
     directory: /srv/copies/2026-11-27
@@ -242,24 +242,24 @@ why:
   description: With O(recipient), why no clone was needed; empty when one was.
   returned: success
   type: str
-  sample: db4 follows db1 and lacks nothing that db1 cannot send
+  sample: db4 replicates from db1, and db1 has every binlog that it needs
 finished:
-  description: Always true with the action plugin, which does not return before.
+  description: Always true when called through the action plugin, which waits for completion.
   returned: success
   type: bool
 plan:
-  description: What was, or in check mode would be, done, in sentences.
+  description: The steps that were taken, or in check mode would be taken.
   returned: success
   type: list
   elements: str
-  sample: ["clone db4 from db3, 4.8 GiB", "db4 follows db1 as lossless_repl_4: it has no source"]
+  sample: ["clone db4 from db3, 4.8 GiB"]
 passed_over:
-  description: With O(recipient), better donors that could not be used, and why.
+  description: With O(recipient), preferred donors that were rejected, and why.
   returned: success
   type: dict
-  sample: {db2: "only db2 has 3e11fa47-71ca-11e1-9e33-c80aa9429562:101: a copy of it would have it, too"}
+  sample: {db2: "db2 has the errant transactions 3e11fa47-71ca-11e1-9e33-c80aa9429562:101, which a clone would inherit"}
 position:
-  description: With O(recipient), where the copy ends in the donor's binary log, and how much was copied.
+  description: With O(recipient), the copy's position in the donor's binlog, and the bytes copied.
   returned: success
   type: dict
   sample:
@@ -269,11 +269,11 @@ position:
     bytes: 5153960755
     network_bytes: 5161201664
 following:
-  description: With O(recipient), whether it has a source now.
+  description: With O(recipient), whether it now has a replication source.
   returned: success
   type: bool
 record:
-  description: With O(directory), what stands in the record beside it (C(<directory>.clone.json)).
+  description: With O(directory), the contents of the clone record (C(<directory>.clone.json)).
   returned: success
   type: dict
   sample:
@@ -286,7 +286,7 @@ record:
     files: 214
     bytes: 5153960755
 progress:
-  description: What the server says of the clone, and the last line that was shown.
+  description: The clone status that the server reports, and the last progress line.
   returned: success
   type: dict
   sample: {state: Completed, stage: RECOVERY, source: "192.0.2.13:3306", bytes: 5153960755, line: ""}
@@ -296,11 +296,11 @@ code:
   type: str
   sample: recipient_has_data
 evidence:
-  description: On failure, what it rests on; on a refusal C(reasons) holds all reasons.
+  description: On failure, the supporting data. On a refusal, C(reasons) lists all reasons.
   returned: failure
   type: dict
 next_step:
-  description: On failure, what to do now.
+  description: On failure, the recommended action.
   returned: failure
   type: str
 """
@@ -356,7 +356,7 @@ SPEC = dict(
 
 
 def work(params, check_mode, warn):
-    """One clone; see ``replication/seed.py`` and ``clone/directory.py``."""
+    """Run one clone; see ``replication/seed.py`` and ``clone/directory.py``."""
     begun = Begun.of(params["under_way"]) if params["under_way"] else None
     throttle = Throttle(params["data_bandwidth"], params["network_bandwidth"], params["threads"])
     if params["directory"]:
@@ -397,10 +397,10 @@ def work(params, check_mode, warn):
 
 
 def _restored(params, restored):
-    """Where it is reached. It must have no member's name."""
+    """Return the restored backup as a ``Member``. Its name must differ from every member's."""
     address = {"name": restored["name"], "host": restored["host"]}
-    its = {**address, "port": restored["port"], "replication_port": restored["port"], "acknowledges": False}
-    return glue.members({"members": [*params["members"], its]})[-1]
+    entry = {**address, "port": restored["port"], "replication_port": restored["port"], "acknowledges": False}
+    return glue.members({"members": [*params["members"], entry]})[-1]
 
 
 def _into_directory(params, throttle, begun, check_mode):

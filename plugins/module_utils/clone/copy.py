@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Seeding a server by remote CLONE: its data are replaced by a donor's.
+"""Provision a server with remote CLONE, replacing its data with a donor's.
 
-``clone`` does all of it and returns when the recipient is back and holds everything the donor held at the start. Its
-parts may be called by different processes, one after the other: ``prepare``, ``Statement``, ``follow``, ``finish``. The
-copy runs in the recipient's mysqld, and goes on without whoever asked for it.
+``clone`` runs the whole procedure, and returns when the recipient has restarted and has every transaction that the
+donor had at the start. Different processes may instead call the steps in order: ``prepare``, ``Statement``, ``follow``,
+``finish``. The copy runs in the recipient's mysqld and continues if the client that started it exits.
 
-Whether the recipient's data may go is decided by the caller (``clone_plan``); here it is only checked that the server
-is the one that was meant, read-only, and that it does not acknowledge anything. How a clone ended is judged by what the
-recipient says after its restart (``clone_status``) and by what it then holds, never by how the statement ended.
+The caller decides whether the recipient's data may be overwritten (``plan.py``). This module only checks that the
+server is the expected one, is read-only and is not an active semi-sync replica. The outcome is judged by the
+recipient's ``clone_status`` and GTID set after its restart, never by how the CLONE statement ended.
 """
 
 from __future__ import annotations
@@ -30,14 +30,14 @@ _GOING_DOWN = frozenset({1053, 3169})
 """Server shutdown in progress; session was killed."""
 POLL_EVERY = 0.2
 GRACE = 10.0
-"""Seconds for a statement to show up in ``clone_status``, and for a clone that has lost its thread to be marked so."""
+"""Seconds allowed for a clone to appear in ``clone_status``, or to be marked as failed after its thread is gone."""
 _JOINS_BY_DEFAULT = """SELECT 1 FROM performance_schema.variables_info
     WHERE VARIABLE_NAME = 'group_replication_start_on_boot' AND VARIABLE_SOURCE = 'COMPILED'"""
 
 
 @dataclasses.dataclass(frozen=True)
 class CloneLogin:
-    """The donor's account for CLONE. ``ca``: on the recipient, empty for an encrypted and unverified connection."""
+    """The clone account on the donor. ``ca``: CA file on the recipient; empty for TLS without verification."""
 
     user: str
     password: str = dataclasses.field(repr=False)
@@ -46,8 +46,7 @@ class CloneLogin:
 
 @dataclasses.dataclass(frozen=True)
 class Throttle:
-    """``data``, ``network``: MiB a second, 0 without a limit. ``threads``: how many at most. None: as the server has
-    it."""
+    """Clone limits. ``data``, ``network``: MiB/s, 0 for unlimited. ``threads``: maximum. None: server's value."""
 
     data: Optional[int] = None
     network: Optional[int] = None
@@ -67,12 +66,12 @@ class Throttle:
 
 @dataclasses.dataclass(frozen=True)
 class Seen:
-    """What has been seen of a clone so far, by all that followed it. Durations in seconds; ``at``: of the wall clock.
+    """The monitoring state of a clone, passed from one module call to the next. The fields are JSON keys.
 
-    ``lasted``: since it was first followed. ``away``: the recipient has given no answer for. ``dead``: no connection
-    works on it for. ``still``: nothing has moved for, at ``data`` bytes. ``measured``: what the rate is counted over,
-    ``measured_data``: from how many bytes on. ``handed_over``: everything is copied. ``unsupervised``: nothing restarts
-    its mysqld.
+    Durations are in seconds. ``at``: wall-clock time. ``lasted``: time since monitoring began. ``away``: how long the
+    recipient has been unreachable. ``dead``: how long the clone has had no thread. ``still``: how long it has been
+    stalled at ``data`` bytes. ``measured``: the window of the transfer rate, which starts at ``measured_data`` bytes.
+    ``handed_over``: all data is copied. ``unsupervised``: no supervisor restarts mysqld.
     """
 
     at: float = 0.0
@@ -89,11 +88,11 @@ class Seen:
 
 @dataclasses.dataclass(frozen=True)
 class Begun:
-    """A clone that was prepared: plain values, so that another process can follow it.
+    """A prepared clone, as plain values so that another process can monitor it. The fields are JSON keys.
 
-    ``before``: when the earlier clone there began, as the server says it. ``held``: what the donor held.
-    ``settings``: what was changed for it, and is put back where no restart does that. ``opened``: the recipient's
-    super_read_only was switched off for it.
+    ``before``: BEGIN_TIME of the server's previous clone. ``held``: the donor's GTID set. ``settings``: previous values
+    of the variables changed for the clone, restored unless a restart resets them. ``opened``: the recipient's
+    super_read_only was turned off for the clone.
     """
 
     donor: str
@@ -105,7 +104,7 @@ class Begun:
 
     @classmethod
     def of(cls, values: Mapping[str, Any]) -> Begun:
-        """From ``as_dict``."""
+        """Build an instance from the output of ``as_dict``."""
         return cls(**{**values, "seen": Seen(**values.get("seen", {}))})
 
     def as_dict(self) -> dict[str, Any]:
@@ -114,8 +113,11 @@ class Begun:
 
 @dataclasses.dataclass(frozen=True)
 class Cloned:
-    """A clone that is done and verified. ``executed``, ``binlog_file``, ``binlog_position``: where the copy ends in the
-    donor's binary log. ``session``: the connection after the restart. ``data``, ``network`` in bytes."""
+    """A completed and verified clone.
+
+    ``executed``, ``binlog_file``, ``binlog_position``: the copy's position in the donor's binlog. ``session``: the
+    connection after the restart. ``data``, ``network``: bytes.
+    """
 
     session: Session
     donor: str
@@ -136,10 +138,10 @@ class Cloned:
 
 
 class Statement:
-    """A CLONE statement on a connection of its own. ``run`` returns when the server answered, or never will.
+    """A CLONE statement on its own connection. ``run`` returns when the server responds or the connection ends.
 
-    ``error``: what ended it. Where a server is replaced and everything is well that is a lost connection, for it
-    restarts under it.
+    ``error``: what ended the statement. A successful remote clone ends with a lost connection, because the server
+    restarts.
     """
 
     def __init__(self, session: Session, sql: str, values: Sequence[Any], *, within: float) -> None:
@@ -161,25 +163,25 @@ class Statement:
         return self
 
     def start(self) -> Statement:
-        """In a thread, so that it can be looked at meanwhile. The copy outlives this process."""
+        """Run the statement in a thread, so that it can be monitored. The clone outlives this process."""
         threading.Thread(target=self.run, name="clone", daemon=True).start()
         return self
 
     @property
     def unsupervised(self) -> bool:
-        """Everything was copied, and mysqld went down for good, for nothing restarts it."""
+        """Return whether the copy finished and mysqld shut down with no supervisor to restart it."""
         return self.error is not None and self.error.errno == NO_SUPERVISOR
 
     @property
     def refused(self) -> Optional[StatementFailed]:
-        """The server's own error; a lost connection or a deadline says nothing about the clone."""
+        """Return the server's error, if any. A lost connection or a timeout does not mean that the clone failed."""
         if self.error is None or self.unsupervised or self.error.code in ("connection_lost", "deadline_exceeded"):
             return None
         return self.error
 
 
 def from_donor(recipient: Session, address: tuple[str, int], login: CloneLogin, *, within: float) -> Statement:
-    """The statement that replaces a server's data by those of the donor at that address."""
+    """Return the CLONE INSTANCE statement that replaces a server's data with that of the donor at ``address``."""
     host, port = address
     return Statement(
         recipient,
@@ -203,12 +205,13 @@ def clone(
     throttle: Throttle = Throttle(),
     progress: Optional[Callable[[], None]] = None,
 ) -> Cloned:
-    """Replace the recipient's data by the donor's, wait for its restart, and leave it without a source.
+    """Replace the recipient's data with the donor's, wait for its restart, and leave it without a replication source.
 
-    :param recipient: a connection to it, which this closes. Read-only, not acknowledging; its data may go.
-    :param donor_address: host and port as the recipient reaches the donor.
+    :param recipient: a connection, which this function closes. The server must be read-only and not an active semi-sync
+        replica, and its data may be overwritten.
+    :param donor_address: the donor's host and port, as seen from the recipient.
     :param reconnect: opens a new connection to the recipient.
-    :param progress: called while waiting for the restart; may raise to give up.
+    :param progress: called while waiting for the restart; may raise to abort.
     :raises HaError: ``another_server``, ``server_is_writable``, ``still_acknowledges``, ``clone_failed``,
         ``no_supervisor``, ``not_back_after_clone``, ``clone_incomplete``, ``clone_timed_out``.
     """
@@ -227,7 +230,7 @@ def clone(
         progress=progress,
     )
     if isinstance(session, Begun):
-        raise defect("a clone that was to be followed to its end was left")
+        raise defect("monitoring of a clone paused although it was to run to completion")
     return finish(session, begun, within=statement_within)
 
 
@@ -241,11 +244,11 @@ def prepare(
     throttle: Throttle = Throttle(),
     within: float,
 ) -> Begun:
-    """Everything before the statement: the guards once more, replication stopped, the donor allowed, the limits set.
+    """Prepare the recipient: repeat the safety checks, stop replication, allow the donor and set the limits.
 
     :raises HaError: ``another_server``, ``server_is_writable``, ``still_acknowledges``.
     """
-    _guard(recipient, recipient_uuid, within)
+    _check_recipient(recipient, recipient_uuid, within)
     held = GtidSet.parse(str(donor.one("SELECT @@GLOBAL.gtid_executed AS gtids", within=within)["gtids"]))
     before = read_progress(recipient, within=within).began
     host, port = donor_address
@@ -254,39 +257,42 @@ def prepare(
     if login.ca:
         recipient.execute("SET GLOBAL clone_ssl_ca = %s", (login.ca,), within=within)
     settings = limit(recipient, throttle, within=within)
-    # Dropping what is there is a write. read_only stays on, so only our account may; after the restart the
-    # configuration file makes it read-only again.
+    # Dropping the existing data is a write. read_only stays on, so only our account can write. After the restart, the
+    # configuration file makes the server fully read-only again.
     recipient.execute("SET GLOBAL read_only = ON", within=within)
     recipient.execute("SET GLOBAL super_read_only = OFF", within=within)
     return Begun(donor.name, before, str(held), settings)
 
 
 def close_wreck(recipient: Session, *, within: float) -> None:
-    """What a failed clone left may still be as it was opened for it: read_only, but not super_read_only.
+    """Set super_read_only on a server that a failed clone may have left with only read_only.
 
-    It has no data. Only for a server whose ``wrecked`` was seen; any other one that is open is refused by ``prepare``.
+    Such a server has no data. Call this only if ``wrecked`` was observed; ``prepare`` refuses any other server without
+    super_read_only.
     """
     recipient.execute("SET GLOBAL super_read_only = ON", within=within)
 
 
 def limit(session: Session, throttle: Throttle, *, within: float) -> dict[str, Any]:
-    """Set the limits where the clone runs.
+    """Set the clone limits on the server that runs the clone.
 
-    :returns: what they were.
+    :returns: the previous values.
     """
-    wanted = throttle.settings
+    new_values = throttle.settings
     if throttle.threads is not None:
-        # Otherwise it begins with few threads and adds to them: fewer than asked for, and never more.
-        wanted["clone_autotune_concurrency"] = "ON"
-    before = {name: session.one(f"SELECT @@GLOBAL.{name} AS value", within=within)["value"] for name in sorted(wanted)}
-    put(session, wanted, within=within)
+        # With autotuning, the clone starts with few threads and adds more, never exceeding the requested number.
+        new_values["clone_autotune_concurrency"] = "ON"
+    before = {
+        name: session.one(f"SELECT @@GLOBAL.{name} AS value", within=within)["value"] for name in sorted(new_values)
+    }
+    put(session, new_values, within=within)
     return before
 
 
 def put(session: Session, settings: Mapping[str, Any], *, within: float) -> None:
     for name, value in settings.items():
         if name not in _LIMITS:
-            raise defect(f"{name} is no limit of a clone")
+            raise defect(f"{name} is not a clone limit")
         session.execute(f"SET GLOBAL {name} = %s", (value,), within=within)
 
 
@@ -313,17 +319,19 @@ def follow(
     progress: Optional[Callable[[], None]] = None,
     say: Optional[Callable[[str, Progress], None]] = None,
 ) -> Union[Session, Begun]:
-    """Follow a clone to its end: through lost connections, the restart, and a start by hand where nothing supervises.
+    """Monitor a clone until it ends, across lost connections and the automatic or manual restart of mysqld.
 
-    :param name: the recipient. :param connect: opens, or has, a connection to it.
-    :param statement: when this process asked for it.
-    :param leave: asked with what is seen and the seconds of this call; once it is true, what to go on with is returned.
-    :param progress: called again and again; may raise to give up.
-    :param say: takes a line for a person, and what it is made of.
-    :returns: a connection to the recipient, whose clone says that it is complete.
+    :param name: the recipient's name.
+    :param connect: returns a connection to the recipient.
+    :param statement: the CLONE statement, if this process issued it.
+    :param leave: called with the progress and the seconds spent in this call; when it returns true, this
+        function returns the state to resume from.
+    :param progress: called on each poll; may raise to abort.
+    :param say: receives a progress line and the values behind it.
+    :returns: a connection to the recipient, whose ``clone_status`` reports completion.
     :raises HaError: ``clone_failed``, ``no_supervisor``, ``not_back_after_clone``, ``clone_timed_out``.
     """
-    watch = _Watch(name, begun, statement, statement_within, clone_within, restart_within)
+    monitor = _Monitor(name, begun, statement, statement_within, clone_within, restart_within)
     session: Optional[Session] = None
     while True:
         if progress is not None:
@@ -332,32 +340,31 @@ def follow(
         try:
             session = session if session is not None and session.usable else connect()
             seen = read_progress(session, within=statement_within)
-            if watch.judge(session, seen, now):
+            if monitor.is_complete(session, seen, now):
                 return session
         except ConnectFailed as error:
             session = None
-            watch.away(error, now)
+            monitor.away(error, now)
         except StatementFailed as error:
-            # The server goes down under us, or is too busy to answer: the copy may well go on.
+            # The server is shutting down or too busy to respond; the clone may still be running.
             if error.code not in ("connection_lost", "deadline_exceeded") and error.errno not in _GOING_DOWN:
                 raise
             if session is not None:
                 session.close()
             session = None
-            watch.away(error, now)
+            monitor.away(error, now)
         if say is not None:
-            say(watch.line(now), watch.seen)
+            say(monitor.line(now), monitor.seen)
         now = time.monotonic()
-        if leave is not None and leave(watch.seen, now - watch.started):
+        if leave is not None and leave(monitor.seen, now - monitor.started):
             if session is not None:
                 session.close()
-            return dataclasses.replace(begun, seen=watch.so_far(now))
+            return dataclasses.replace(begun, seen=monitor.checkpoint(now))
         time.sleep(POLL_EVERY)
 
 
-class _Watch:
-    """What is known of a clone while it is followed. Moments are of this process's monotonic clock, also those that an
-    earlier one has seen."""
+class _Monitor:
+    """Tracks a running clone. All times use this process's monotonic clock, even those from an earlier process."""
 
     def __init__(
         self,
@@ -377,7 +384,7 @@ class _Watch:
         self.started = time.monotonic()
         self.seen = Progress()
         earlier = begun.seen
-        # Nobody looked between two processes: what was so at the end of the first is taken to be so until now.
+        # Nothing was polled between the two processes: assume that the last observed state lasted until now.
         gap = max(time.time() - earlier.at, 0.0) if earlier.at else 0.0
         self._first = self.started - earlier.lasted - gap
         self._away_since = self.started - earlier.away - gap if earlier.away else None
@@ -387,8 +394,8 @@ class _Watch:
         samples = ((at - earlier.measured, earlier.measured_data), (at, earlier.data))
         self.meter = Meter(samples, at - earlier.still) if earlier.data else Meter()
 
-    def so_far(self, now: float) -> Seen:
-        """For whoever goes on."""
+    def checkpoint(self, now: float) -> Seen:
+        """Return the monitoring state for the next process."""
         oldest = self.meter.oldest or (now, 0)
         return Seen(
             at=time.time(),
@@ -411,10 +418,10 @@ class _Watch:
     def handed_over(self) -> bool:
         return self._handed_over or self.seen.handed_over or self.unsupervised
 
-    def judge(self, session: Session, seen: Progress, now: float) -> bool:
-        """Whether it is complete.
+    def is_complete(self, session: Session, seen: Progress, now: float) -> bool:
+        """Return whether the clone is complete.
 
-        :raises HaError: it failed, or takes too long.
+        :raises HaError: it failed or timed out.
         """
         self._away_since = None
         ours = bool(seen.began) and seen.began != self.begun.before
@@ -437,17 +444,18 @@ class _Watch:
         if now - self._first > self.clone_within:
             raise HaError(
                 "clone_timed_out",
-                f"{self.name}: the clone from {self.begun.donor} takes longer than {self.clone_within:g} s; it goes on",
+                f"{self.name}: the clone from {self.begun.donor} did not finish within {self.clone_within:g} s and is"
+                " still running",
                 evidence={"member": self.name, "clone": self.seen.as_result()},
-                next_step="Run again to wait for it, with a higher clone_timeout; or end it (KILL QUERY of its"
-                " connection on that server).",
+                next_step="Run again with a higher clone_timeout to wait for it, or abort it with KILL QUERY on its"
+                " connection on that server.",
             )
         return False
 
     def away(self, error: HaError, now: float) -> None:
-        """No answer.
+        """Record that the recipient is unreachable.
 
-        :raises HaError: for too long.
+        :raises HaError: it has been unreachable for too long.
         """
         if self._away_since is None:
             self._away_since = now
@@ -459,10 +467,10 @@ class _Watch:
             "not_back_after_clone",
             f"{self.name} did not come back within {self.restart_within:g} s after it was cloned"
             if self.handed_over
-            else f"{self.name} has not been heard for {self.restart_within:g} s while it is cloned; that may go on",
+            else f"{self.name} has been unreachable for {self.restart_within:g} s; the clone may still be running",
             evidence={"member": self.name, "last": error.message, "clone": self.seen.as_result()},
-            next_step="Look at its service and error log; where nothing supervises mysqld, start it. Run again when it"
-            " is up.",
+            next_step="Check its mysqld service and error log. If no supervisor restarts mysqld, start it. Run again"
+            " when it is up.",
         )
 
     def line(self, now: float) -> str:
@@ -472,40 +480,42 @@ class _Watch:
         return clone_progress.line(self.name, self.begun.donor, self.seen, self.meter.rate, self.meter.still_for(now))
 
     def _failed(self, session: Session, seen: Progress, refused: Optional[StatementFailed]) -> HaError:
-        """Close what was opened for it; what is there now is said, not guessed."""
+        """Restore the settings changed for the clone, and return an error with the observed state of the data."""
         if self.begun.opened:
             session.execute("SET GLOBAL super_read_only = ON", within=self.within)
         put(session, self.begun.settings, within=self.within)
-        lost = seen.has_dropped
+        dropped = seen.has_dropped
         number = refused.errno if refused is not None else seen.error_number
-        why = seen.error or (refused.message if refused is not None else "it ended without a word: mysqld was killed")
-        left = (
-            "What it held was dropped for it: it is empty, and a clone may be tried again without naming it expendable."
-            if lost
-            else "What it holds was not touched."
+        why = seen.error or (refused.message if refused is not None else "no error was recorded: mysqld was killed")
+        data_state = (
+            "Its data was dropped. It is now empty, so the clone can be retried without listing it in expendable."
+            if dropped
+            else "Its data was not modified."
         )
         if seen.could_not_drop:
-            left = "It could not drop what it held, and some of that may be gone. A prepared XA transaction holds locks"
-            left += " through every restart: see XA RECOVER there."
+            data_state = (
+                "Dropping its data failed, and some of the data may be gone. A prepared XA transaction keeps its"
+            )
+            data_state += " locks across restarts: run XA RECOVER on that server."
         return HaError(
             "clone_failed",
-            f"{self.name}: the clone from {self.begun.donor} failed: {why}. {left}",
+            f"{self.name}: the clone from {self.begun.donor} failed: {why}. {data_state}",
             evidence={
                 "member": self.name,
                 "donor": self.begun.donor,
                 "errno": number,
-                "dropped": lost,
+                "dropped": dropped,
                 "clone": seen.as_result(),
             },
-            next_step=_AFTER.get(number, "See the error logs of both servers; then run again."),
+            next_step=_NEXT_STEP_BY_ERRNO.get(number, "Check the error logs of both servers, then run again."),
         )
 
 
-_AFTER = {
-    3862: "Check the donor and the link; then run again: the donor is chosen anew.",
-    3868: "Check plugins, releases and settings of both; then run again.",
-    3870: "Install the plugin that is named on the recipient; then run again.",
-    3634: "Another clone is at work: wait for its end.",
+_NEXT_STEP_BY_ERRNO = {
+    3862: "Check the donor and the network, then run again; the donor is selected again.",
+    3868: "Compare the plugins, versions and settings of both servers, then run again.",
+    3870: "Install the plugin named in the error on the recipient, then run again.",
+    3634: "Another clone is running. Wait for it to finish.",
     1045: "Check the clone account on the donor and its password.",
 }
 
@@ -513,54 +523,54 @@ _AFTER = {
 def no_supervisor(name: str, donor: str) -> HaError:
     return HaError(
         "no_supervisor",
-        f"{name} was cloned and could not restart itself: nothing supervises its mysqld",
+        f"{name} was cloned but could not restart: its mysqld is not managed by a supervisor",
         evidence={"member": name, "errno": NO_SUPERVISOR, "donor": donor},
-        next_step="Start mysqld there (it is shut down, its data are complete), then run again: the clone is verified"
-        " then. Run it under systemd or set MYSQLD_PARENT_PID, as the packages do.",
+        next_step="Start mysqld on that host (it is shut down, and its data is complete), then run again to verify the"
+        " clone. Run mysqld under systemd or set MYSQLD_PARENT_PID, as the packages do.",
     )
 
 
 def finish(session: Session, begun: Begun, *, within: float) -> Cloned:
-    """Verify what the recipient holds, and leave it without a source.
+    """Verify the recipient's GTID set, and remove its replication source.
 
     :raises HaError: ``clone_incomplete``.
     """
     seen = read_progress(session, within=within)
     executed = GtidSet.parse(str(session.one("SELECT @@GLOBAL.gtid_executed AS gtids", within=within)["gtids"]))
     copied = GtidSet.parse(seen.executed)
-    lacks = (GtidSet.parse(begun.held) | copied) - executed
-    if seen.state != COMPLETED or lacks:
+    missing = (GtidSet.parse(begun.held) | copied) - executed
+    if seen.state != COMPLETED or missing:
         raise HaError(
             "clone_incomplete",
-            f"{session.name}: the clone from {begun.donor} did not bring everything",
-            evidence={"member": session.name, "clone": seen.as_result(), "lacks": str(lacks)},
-            next_step="See the recipient's error log, then run again.",
+            f"{session.name}: the clone from {begun.donor} is incomplete",
+            evidence={"member": session.name, "clone": seen.as_result(), "lacks": str(missing)},
+            next_step="Check the recipient's error log, then run again.",
         )
-    # The donor's replication settings came along, with its account. No relay log did: nothing can be lost here.
+    # The clone copied the donor's replication settings and account but no relay log, so the reset loses nothing.
     session.execute("RESET REPLICA ALL FOR CHANNEL ''", within=within)
     if session.query(_JOINS_BY_DEFAULT, within=within):
-        # The plugin came along, its settings did not: each start would log that it finds no group.
+        # The plugin was copied without its settings, so every start would log that it finds no group.
         session.execute("SET PERSIST group_replication_start_on_boot = OFF", within=within)
     return Cloned(session, begun.donor, copied, seen.binlog_file, seen.binlog_position, seen.data, seen.network)
 
 
-def _guard(recipient: Session, server_uuid: str, within: float) -> None:
+def _check_recipient(recipient: Session, server_uuid: str, within: float) -> None:
     row = recipient.one(
         f"SELECT @@GLOBAL.server_uuid AS server_uuid, {SUPER_READ_ONLY} AS super_read_only", within=within
     )
     if str(row["server_uuid"]).lower() != server_uuid:
         raise HaError(
             "another_server",
-            f"{recipient.name}: another server answers than the one that was observed",
+            f"{recipient.name}: the server_uuid changed after the server was checked; a different server is responding",
             evidence={"member": recipient.name, "expected": server_uuid, "seen": row["server_uuid"]},
             next_step="Run again.",
         )
     if not int(row["super_read_only"]):
         raise HaError(
             "server_is_writable",
-            f"{recipient.name} is writable and will not be wiped",
+            f"cannot clone into {recipient.name}: it is writable",
             evidence={"member": recipient.name, "super_read_only": "OFF"},
-            next_step="Fence it (super_read_only=ON) once you know that it is not the primary, then run again.",
+            next_step="Confirm that it is not the primary, run SET GLOBAL super_read_only = ON on it, then run again.",
         )
     acknowledging = recipient.query(
         "SELECT VARIABLE_VALUE AS value FROM performance_schema.global_status WHERE VARIABLE_NAME IN"
@@ -570,13 +580,14 @@ def _guard(recipient: Session, server_uuid: str, within: float) -> None:
     if acknowledging:
         raise HaError(
             "still_acknowledges",
-            f"{recipient.name} acknowledges and will not be wiped: what it holds may be the only copy",
+            f"cannot clone into {recipient.name}: it is an active semi-sync replica and may have the only copy of some"
+            " transactions",
             evidence={"member": recipient.name},
-            next_step="Take it out of the term row first (mysql_replication does).",
+            next_step="Remove it from the membership record first, with mysql_replication.",
         )
 
 
 def _stop_replication(recipient: Session, within: float) -> None:
-    """CLONE refuses while a channel is active; its data are about to go anyway."""
+    """Stop replication, because CLONE refuses to run while a channel is active. The data is about to be replaced."""
     if recipient.query("SHOW REPLICA STATUS", within=within):
         recipient.execute("STOP REPLICA", within=within)

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Cloning a server into a directory on its own host, with a record beside it that is on disk before it counts.
+"""Clone a server into a directory on its own host, with a durable metadata record next to the directory.
 
-The record (``<directory>.clone.json``) is written before the copy (``begun``) and after it (``complete``), each time
-whole or not at all. Nothing is ever deleted here.
+The record (``<directory>.clone.json``) is written atomically before the copy (``begun``) and after it (``complete``).
+This module never deletes anything.
 """
 
 from __future__ import annotations
@@ -27,9 +27,10 @@ from .progress import Progress, size
 
 @dataclasses.dataclass(frozen=True)
 class Request:
-    """``path``: the directory to be. In seconds: ``within`` one statement, ``clone_within`` the copy.
+    """A local clone request. ``path``: the directory to create.
 
-    ``pause_after`` and ``under_way`` as in ``replication/seed.py``.
+    Timeouts in seconds: ``within`` for one statement, ``clone_within`` for the copy. For ``pause_after`` and
+    ``under_way``, see ``replication/seed.py``.
     """
 
     path: str
@@ -43,7 +44,7 @@ class Request:
 
 @dataclasses.dataclass(frozen=True)
 class DirectoryReport:
-    """What was, or in check mode would be, done."""
+    """The module's result: what was done, or in check mode would be done."""
 
     changed: bool
     donor: str
@@ -71,15 +72,15 @@ def record_path(path: str) -> str:
 
 
 def clone_into(connect: Callable[[], Session], request: Request, *, check_only: bool = False) -> DirectoryReport:
-    """Make that directory a clone of the server, unless it is one already.
+    """Clone the server into the directory, unless the directory already holds that clone.
 
-    :param connect: opens a connection to the donor, whose host this is.
-    :raises HaError: refused, with all reasons in its evidence; or ``clone_failed``, ``record_unwritable``.
+    :param connect: opens a connection to the donor, which must run on this host.
+    :raises HaError: a refusal, with all reasons in its evidence; ``clone_failed``; ``record_unwritable``.
     """
     session = connect()
     try:
         if request.under_way is not None:
-            return _go_on(session, connect, request, request.under_way, None)
+            return _monitor(session, connect, request, request.under_way, None)
         state = read_state(session, within=request.within)
         facts = read_clone_facts(session, request.clone_user, within=request.within)
         path = os.path.normpath(request.path)
@@ -91,14 +92,14 @@ def clone_into(connect: Callable[[], Session], request: Request, *, check_only: 
         if isinstance(verdict, plan.Join):
             begun = Begun(state.name, opened=False)
             if check_only:
-                return DirectoryReport(True, state.name, ("wait for the clone that is at work",), progress=facts.clone)
-            return _go_on(session, connect, request, begun, None)
+                return DirectoryReport(True, state.name, ("wait for the running clone",), progress=facts.clone)
+            return _monitor(session, connect, request, begun, None)
         sentence = f"clone {state.name} into {path}, {size(verdict.data)}"
         planned = DirectoryReport(
             True,
             state.name,
             (sentence,),
-            before=f"{path}: not there\n",
+            before=f"{path}: absent\n",
             after=f"{path}: a clone of {state.name}\n",
         )
         if check_only:
@@ -111,7 +112,7 @@ def clone_into(connect: Callable[[], Session], request: Request, *, check_only: 
             "donor_version": state.version,
             "directory": path,
             "gtid_at_least": str(state.executed),
-            "began": _stamp(),
+            "began": _timestamp(),
         }
         begun = Begun(
             state.name,
@@ -124,23 +125,23 @@ def clone_into(connect: Callable[[], Session], request: Request, *, check_only: 
         statement = Statement(
             connect(), "CLONE LOCAL DATA DIRECTORY = %s", (path,), within=request.clone_within
         ).start()
-        report = _go_on(session, connect, request, begun, statement)
+        report = _monitor(session, connect, request, begun, statement)
         return dataclasses.replace(report, plan=planned.plan, before=planned.before, after=planned.after)
     finally:
         session.close()
 
 
-def _go_on(
+def _monitor(
     session: Session,
     connect: Callable[[], Session],
     request: Request,
     begun: Begun,
     statement: Optional[Statement],
 ) -> DirectoryReport:
-    said: list[Any] = ["", Progress()]
+    latest: list[Any] = ["", Progress()]
 
-    def say(line: str, seen: Progress) -> None:
-        said[:] = [line, seen]
+    def on_progress(line: str, seen: Progress) -> None:
+        latest[:] = [line, seen]
 
     def leave(_seen: Progress, seconds: float) -> bool:
         return bool(request.pause_after) and seconds >= request.pause_after
@@ -155,16 +156,16 @@ def _go_on(
         clone_within=request.clone_within,
         restart_within=request.clone_within,
         leave=leave,
-        say=say,
+        say=on_progress,
     )
     if isinstance(done, Begun):
-        return DirectoryReport(True, begun.donor, (), under_way=done, line=said[0], progress=said[1])
+        return DirectoryReport(True, begun.donor, (), under_way=done, line=latest[0], progress=latest[1])
     put(done, begun.settings, within=request.within)
     seen = read_progress(done, within=request.within)
     executed = str(done.one("SELECT @@GLOBAL.gtid_executed AS gtids", within=request.within)["gtids"])
     record = dict(read_record(path) or {})
     sync_tree(path)
-    files, number = measure(path)
+    files, total_bytes = measure(path)
     record.update(
         state=plan.COMPLETE,
         gtid_at_most=str(GtidSet.parse(executed)),
@@ -172,8 +173,8 @@ def _go_on(
         binlog_file=seen.binlog_file,
         binlog_position=seen.binlog_position,
         files=files,
-        bytes=number,
-        ended=_stamp(),
+        bytes=total_bytes,
+        ended=_timestamp(),
     )
     write_record(path, record)
     if done is not session:
@@ -181,44 +182,44 @@ def _go_on(
     return DirectoryReport(True, begun.donor, (), record, progress=seen)
 
 
-def _stamp() -> str:
+def _timestamp() -> str:
     return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
 
 
 # --- files -----------------------------------------------------------------------------------------------------------
 def look(path: str, datadir: str) -> plan.Place:
-    """What lies there."""
+    """Inspect the target directory, its record and its file system."""
     parent = os.path.dirname(path) or "/"
     free = 0
     with contextlib.suppress(OSError):
-        about = os.statvfs(parent)
-        free = about.f_bavail * about.f_frsize
-    files, number = measure(path)
+        stats = os.statvfs(parent)
+        free = stats.f_bavail * stats.f_frsize
+    files, total_bytes = measure(path)
     return plan.Place(
         server_uuid=server_uuid_of(datadir),
         parent=os.path.isdir(parent),
         exists=os.path.lexists(path),
         record=read_record(path),
         files=files,
-        bytes=number,
+        bytes=total_bytes,
         free=free,
         inside=bool(datadir) and os.path.realpath(path).startswith(os.path.realpath(datadir) + "/"),
     )
 
 
 def measure(path: str) -> tuple[int, int]:
-    """How many files are in it, and their bytes."""
-    files = number = 0
+    """Return the number of files in a directory tree and their total size."""
+    files = total_bytes = 0
     for directory, _directories, names in os.walk(path):
         for name in names:
             with contextlib.suppress(OSError):
-                number += os.lstat(os.path.join(directory, name)).st_size
+                total_bytes += os.lstat(os.path.join(directory, name)).st_size
                 files += 1
-    return files, number
+    return files, total_bytes
 
 
 def sync_tree(path: str) -> None:
-    """The names of the copy, too, are on disk: mysqld has synced what is in the files.
+    """Flush the directory entries of the clone to disk. mysqld has already synced the file contents.
 
     :raises HaError: ``record_unwritable``.
     """
@@ -239,7 +240,7 @@ def _sync_directory(path: str) -> None:
 
 
 def read_record(path: str) -> Optional[dict[str, Any]]:
-    """What lies beside that directory; None when nothing that can be read does."""
+    """Return the clone record of a directory; None if it is missing or unreadable."""
     try:
         with open(record_path(path), encoding="utf-8") as file:
             found = json.load(file)
@@ -249,24 +250,24 @@ def read_record(path: str) -> Optional[dict[str, Any]]:
 
 
 def write_record(path: str, record: Mapping[str, Any]) -> None:
-    """Whole, and on disk, before this returns.
+    """Write the clone record atomically and flush it to disk.
 
     :raises HaError: ``record_unwritable``.
     """
     target = record_path(path)
-    fresh = f"{target}.{os.getpid()}.tmp"
+    temporary = f"{target}.{os.getpid()}.tmp"
     try:
-        handle = os.open(fresh, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC | os.O_NOFOLLOW, 0o600)
+        handle = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC | os.O_NOFOLLOW, 0o600)
         try:
             with os.fdopen(handle, "w", encoding="utf-8") as file:
                 json.dump(record, file, indent=2, sort_keys=True)
                 file.write("\n")
                 file.flush()
                 os.fsync(file.fileno())
-            os.replace(fresh, target)
+            os.replace(temporary, target)
         except OSError:
             with contextlib.suppress(OSError):
-                os.unlink(fresh)
+                os.unlink(temporary)
             raise
         _sync_directory(os.path.dirname(target) or "/")
     except OSError as error:
@@ -276,7 +277,7 @@ def write_record(path: str, record: Mapping[str, Any]) -> None:
 def _unwritable(path: str, error: OSError) -> HaError:
     return HaError(
         "record_unwritable",
-        f"the record of {path} could not be put on disk: {error.strerror}",
+        f"cannot write the clone record of {path}: {error.strerror}",
         evidence={"directory": path, "record": record_path(path), "errno": error.errno},
-        next_step="Mend the file system or the permissions. A directory without its record does not count as a clone.",
+        next_step="Fix the file system or the permissions. A directory without its record does not count as a clone.",
     )

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Deciding about a clone into a directory on the donor's own host. Pure.
+"""Plan a clone into a directory on the donor's own host. Pure.
 
-Beside the data lies a record that says whose they are and where they end. A directory counts as a clone only with its
-record, and only while it is as large as the record says: somebody may have started a server on it since.
+A record next to the directory names the donor and the position of the copy. The directory counts as a clone only if it
+has that record and still has the recorded size, because a server may have been started on it since.
 """
 
 from __future__ import annotations
@@ -21,11 +21,11 @@ BEGUN, COMPLETE = "begun", "complete"
 
 @dataclasses.dataclass(frozen=True)
 class Place:
-    """What lies on this host.
+    """The state of the target directory on this host.
 
-    ``server_uuid``: of the data directory that the donor names; empty when it is not here. ``parent``: the directory
-    that the new one is to be in is there. ``exists``: the new one is. ``record``: what lies beside it. ``files``,
-    ``bytes``: what is in it. ``free``: bytes left there. ``inside``: it would lie in the donor's own data directory.
+    ``server_uuid``: from the donor's data directory; empty if that is not on this host. ``parent``: the parent
+    directory exists. ``exists``: the target exists. ``record``: its clone record. ``files``, ``bytes``: its contents.
+    ``free``: free bytes in its file system. ``inside``: it is inside the donor's data directory.
     """
 
     server_uuid: str = ""
@@ -40,79 +40,79 @@ class Place:
 
 @dataclasses.dataclass(frozen=True)
 class Present:
-    """The clone is there, whole, and of that donor."""
+    """A complete clone of this donor already exists."""
 
     record: Mapping[str, Any]
 
 
 @dataclasses.dataclass(frozen=True)
 class Make:
-    """To be done."""
+    """A clone is needed. ``data``: its size in bytes."""
 
     data: int
 
 
 @dataclasses.dataclass(frozen=True)
 class Join:
-    """It is being done: it is waited for."""
+    """The clone is already running; wait for it."""
 
 
-def decide(donor: ServerState, facts: CloneFacts, path: str, place: Place) -> Union[Present, Join, Make, Refusal]:
-    """What to do about a clone of that server at that path; ``Refusal`` with every reason against it."""
-    if place.server_uuid == donor.server_uuid and facts.local_running:
-        begun = place.record is not None and place.record.get("state") == BEGUN
-        if begun and place.record and place.record.get("donor_uuid") == donor.server_uuid:
+def decide(donor: ServerState, facts: CloneFacts, path: str, target: Place) -> Union[Present, Join, Make, Refusal]:
+    """Return the action for a clone of this server into this path, or a ``Refusal`` with all reasons."""
+    if target.server_uuid == donor.server_uuid and facts.local_running:
+        begun = target.record is not None and target.record.get("state") == BEGUN
+        if begun and target.record and target.record.get("donor_uuid") == donor.server_uuid:
             return Join()
-    reasons = tuple(_against(donor, facts, path, place))
-    if not reasons and place.exists and place.record is not None:
-        return Present(place.record)
+    reasons = tuple(_refusal_reasons(donor, facts, path, target))
+    if not reasons and target.exists and target.record is not None:
+        return Present(target.record)
     return Refusal(reasons) if reasons else Make(facts.data)
 
 
-def _against(donor: ServerState, facts: CloneFacts, path: str, place: Place) -> Iterator[Reason]:
+def _refusal_reasons(donor: ServerState, facts: CloneFacts, path: str, target: Place) -> Iterator[Reason]:
     name = donor.name
-    if place.server_uuid != donor.server_uuid:
+    if target.server_uuid != donor.server_uuid:
         yield Reason(
             "not_on_donors_host",
             f"the data directory of {name} ({facts.variables.get('datadir', '?')}) is not on this host, or cannot be"
             " read",
-            {"member": name, "expected": donor.server_uuid, "seen": place.server_uuid},
-            "Run this on the donor's host, as root (delegate_to, become): the copy and its record are files there.",
+            {"member": name, "expected": donor.server_uuid, "seen": target.server_uuid},
+            "Run this on the donor's host as root (delegate_to, become): the clone and its record are local files.",
         )
     if not path.startswith("/"):
         yield Reason(
-            "directory_not_absolute", f"{path} is no absolute path", {"directory": path}, "Give the whole path."
+            "directory_not_absolute", f"{path} is not an absolute path", {"directory": path}, "Give an absolute path."
         )
-    if place.exists:
-        yield from _unlike(donor, path, place)
+    if target.exists:
+        yield from _mismatch_reasons(donor, path, target)
         return
-    if place.inside:
+    if target.inside:
         yield Reason(
             "directory_in_datadir",
-            f"{path} lies in the data directory of {name}: the server would take it for a schema of its own",
+            f"{path} is inside the data directory of {name}, where the server would treat it as a schema",
             {"directory": path},
-            "Choose a place outside of it.",
+            "Choose a directory outside the data directory.",
         )
-    if not place.parent:
+    if not target.parent:
         yield Reason(
             "directory_parent_missing",
-            f"the directory that {path} is to be in is not there",
+            f"the parent directory of {path} does not exist",
             {"directory": path},
-            "Make it; mysqld's user has to be able to write there (and AppArmor or SELinux to let it).",
+            "Create it, writable for the mysqld user and permitted by AppArmor or SELinux.",
         )
     if not facts.plugin_active:
         yield Reason(
             "clone_plugin_missing",
             f"the clone plugin of {name} is not active",
             {"member": name},
-            "Run the server role on that host: the plugin is loaded by the configuration file.",
+            "Run the server role on that host; its configuration file loads the plugin.",
         )
     if facts.running or facts.lends or facts.local_running:
         yield Reason(
             "clone_in_progress",
-            f"{name} is at work for another clone, and there is one at a time",
+            f"{name} is busy with another clone, and only one can run at a time",
             {"member": name},
-            "Wait for its end.",
+            "Wait for it to finish.",
         )
     packet = int(facts.variables.get("max_allowed_packet") or PACKET)
     if packet < PACKET:
@@ -120,50 +120,50 @@ def _against(donor: ServerState, facts: CloneFacts, path: str, place: Place) -> 
             "max_allowed_packet_small",
             f"{name}: max_allowed_packet is {packet}, and CLONE needs {PACKET}",
             {"member": name, "max_allowed_packet": packet},
-            "Set it to at least 2M there, in the configuration file, too.",
+            "Set max_allowed_packet to at least 2M on that server and in its configuration file.",
         )
     if facts.not_innodb:
         shown = ", ".join(facts.not_innodb[:LISTED])
         yield Reason(
             "tables_not_innodb",
-            f"{name}: {len(facts.not_innodb)} tables are not InnoDB and would come empty: {shown}",
+            f"{name}: {len(facts.not_innodb)} tables are not InnoDB and would be cloned empty: {shown}",
             {"member": name, "tables": list(facts.not_innodb), "count": len(facts.not_innodb)},
             "Convert them (ALTER TABLE ... ENGINE=InnoDB).",
         )
     if facts.wrecked:
         yield Reason(
             "clone_incomplete",
-            f"{name} is what a failed clone left: it has no data",
+            f"{name} has no data, because an earlier clone into it failed",
             {"member": name},
             "Choose another donor.",
         )
     needed = int(facts.data * (1 + MARGIN)) + SPARE
-    if place.parent and place.free < needed:
+    if target.parent and target.free < needed:
         yield Reason(
             "disk_space_short",
-            f"{size(place.free)} are free where {path} is to be, and {size(needed)} are needed",
-            {"free": place.free, "needed": needed},
-            "Make room, or choose another file system.",
+            f"not enough disk space for {path}: {size(target.free)} free, {size(needed)} needed",
+            {"free": target.free, "needed": needed},
+            "Free disk space, or choose another file system.",
         )
 
 
-def _unlike(donor: ServerState, path: str, place: Place) -> Iterator[Reason]:
-    """A directory that is there and is not that clone, whole."""
-    record = place.record
-    evidence = {"directory": path, "record": dict(record) if record else None, "bytes": place.bytes}
+def _mismatch_reasons(donor: ServerState, path: str, target: Place) -> Iterator[Reason]:
+    """Yield the reason why an existing directory is not a complete clone of this donor."""
+    record = target.record
+    evidence = {"directory": path, "record": dict(record) if record else None, "bytes": target.bytes}
     if record is None:
         yield Reason(
             "directory_not_a_clone",
-            f"{path} is there, and no record beside it says that it is a clone",
+            f"{path} exists but has no clone record",
             evidence,
-            "Choose another directory; nothing is deleted here.",
+            "Choose another directory; this module never deletes one.",
         )
     elif record.get("state") != COMPLETE:
         yield Reason(
             "clone_unfinished",
-            f"{path} is what a clone left that did not end",
+            f"{path} holds an unfinished clone",
             evidence,
-            "Look at the donor's error log; delete the directory and its record by hand, then run again.",
+            "Check the donor's error log. Delete the directory and its record manually, then run again.",
         )
     elif record.get("donor_uuid") != donor.server_uuid:
         yield Reason(
@@ -172,11 +172,11 @@ def _unlike(donor: ServerState, path: str, place: Place) -> Iterator[Reason]:
             evidence,
             "Choose another directory.",
         )
-    elif (record.get("files"), record.get("bytes")) != (place.files, place.bytes):
+    elif (record.get("files"), record.get("bytes")) != (target.files, target.bytes):
         yield Reason(
             "clone_changed",
-            f"{path} is not as the clone was left: {place.files} files of {place.bytes} bytes, not"
+            f"{path} changed after it was cloned: it has {target.files} files of {target.bytes} bytes, not"
             f" {record.get('files')} of {record.get('bytes')}",
             evidence,
-            "A server was started on it, or files were touched: choose another directory.",
+            "A server was started on it, or its files were modified. Choose another directory.",
         )

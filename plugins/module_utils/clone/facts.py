@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Reading what a clone is decided from. Changes nothing."""
+"""Read the server facts that the clone planner needs. Changes nothing."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ _TABLES = f"""SELECT
 _NOT_INNODB = f"""SELECT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME, ' (', COALESCE(ENGINE, '?'), ')') AS name
     FROM information_schema.TABLES WHERE TABLE_TYPE = 'BASE TABLE' AND TABLE_SCHEMA NOT IN {_SYSTEM}
     AND (ENGINE IS NULL OR ENGINE <> 'InnoDB') ORDER BY name"""
-# A DDL statement, LOCK INSTANCE FOR BACKUP, another clone: who holds the backup lock, or waits for it.
+# Sessions that hold or wait for the backup lock: a DDL statement, LOCK INSTANCE FOR BACKUP, or another clone.
 _BACKUP_LOCKS = """SELECT t.PROCESSLIST_ID AS id, t.PROCESSLIST_USER AS user, t.PROCESSLIST_TIME AS seconds,
         l.LOCK_STATUS AS status, LEFT(COALESCE(t.PROCESSLIST_INFO, ''), 60) AS statement
     FROM performance_schema.metadata_locks l JOIN performance_schema.threads t ON t.THREAD_ID = l.OWNER_THREAD_ID
@@ -58,7 +58,7 @@ _STATUS = """SELECT STATE AS state, BEGIN_TIME AS began, SOURCE AS source, PID A
         BINLOG_POSITION AS binlog_position FROM performance_schema.clone_status"""
 _STAGES = """SELECT STAGE AS stage, STATE AS state, ESTIMATE AS estimate, DATA AS data, NETWORK AS network
     FROM performance_schema.clone_progress ORDER BY BEGIN_TIME IS NULL, BEGIN_TIME"""
-# Its statement is not shown while it copies, and after a restart another connection may have that number.
+# The CLONE statement is not shown while it copies, and after a restart another connection may reuse its ID.
 _ALIVE = """SELECT (SELECT COUNT(*) FROM performance_schema.threads
         WHERE PROCESSLIST_ID = %s AND PROCESSLIST_COMMAND = 'Query' AND PROCESSLIST_ID <> CONNECTION_ID()) AS there,
     (SELECT TIMESTAMPADD(SECOND, -VARIABLE_VALUE, NOW(6)) FROM performance_schema.global_status
@@ -66,7 +66,7 @@ _ALIVE = """SELECT (SELECT COUNT(*) FROM performance_schema.threads
 
 
 def read_progress(session: Session, *, within: float) -> Progress:
-    """The server's last clone, running or not."""
+    """Return the status of the server's last clone, whether or not it is still running."""
     try:
         status = session.one(_STATUS, within=within)
         return from_rows(status, session.query(_STAGES, within=within) if status else ())
@@ -77,7 +77,7 @@ def read_progress(session: Session, *, within: float) -> Progress:
 
 
 def is_alive(session: Session, progress: Progress, *, within: float) -> bool:
-    """Whether that clone is at work: after a crash its row may still say so."""
+    """Return whether the clone is really running. After a crash, ``clone_status`` may still show it in progress."""
     if progress.state != RUNNING:
         return False
     row = session.one(_ALIVE, (progress.thread, progress.began), within=within)
@@ -92,10 +92,10 @@ def read_clone_facts(
     password_works: Optional[Callable[[], bool]] = None,
     free: Optional[int] = None,
 ) -> CloneFacts:
-    """What one server says.
+    """Read the clone facts of one server.
 
-    :param password_works: tries the clone account's password on this server; see ``trying``.
-    :param free: bytes left where its data lie, when somebody looked; else it is looked here, on the server's own host.
+    :param password_works: tests the clone account's password on this server; see ``password_check``.
+    :param free: free bytes in its data directory, if known. Otherwise they are measured, if this is the server's host.
     :raises StatementFailed: see ``Session.query``.
     """
     deadline = Deadline(within)
@@ -129,13 +129,13 @@ def read_clone_facts(
         local_running=alive and progress.source == LOCAL,
         may_clone=bool(tables["may_clone"]),
         tls=bool(tables["tls"]),
-        account=_account(session, clone_user, deadline.left, password_works),
+        account=_account_problem(session, clone_user, deadline.left, password_works),
         free=free if free is not None else free_here(variables),
     )
 
 
 def _installed(session: Session, within: float) -> frozenset[str]:
-    """Empty for an account that may not see them: then the recipient has to have every plugin."""
+    """Return the plugins in ``mysql.plugin``; empty if access is denied, so the recipient must have them all."""
     try:
         return frozenset(str(row["name"]) for row in session.query(_INSTALLED, within=within))
     except StatementFailed as error:
@@ -144,8 +144,8 @@ def _installed(session: Session, within: float) -> frozenset[str]:
         raise
 
 
-def _account(session: Session, user: str, within: float, password_works: Optional[Callable[[], bool]]) -> str:
-    """What is wrong with the clone account."""
+def _account_problem(session: Session, user: str, within: float, password_works: Optional[Callable[[], bool]]) -> str:
+    """Return the problem with the clone account; empty if there is none."""
     rows = session.query(_ACCOUNT, (user,), within=within)
     if not rows:
         return f"{user} does not exist"
@@ -154,38 +154,37 @@ def _account(session: Session, user: str, within: float, password_works: Optiona
     if not any(int(row["may"]) for row in rows):
         return f"{user} has no BACKUP_ADMIN"
     if password_works is not None and not password_works():
-        return f"{user} is not let in with the password that was given"
+        return f"{user} cannot log in with the given password"
     return ""
 
 
 def trying(member: Member, login: Login, *, within: float) -> Callable[[], bool]:
-    """Tries that login where the recipient will use it. A server that cannot be asked is not the account's fault."""
+    """Return a login test against the address that the recipient will use. An unreachable server passes it."""
 
-    def try_it() -> bool:
+    def check() -> bool:
         account = accounts.Account(login.user, "%", accounts.CLONE)
         try:
             return accounts.password_works(member.host, member.replication_port, account, login, within=within)
         except HaError:
             return True
 
-    return try_it
+    return check
 
 
 def free_here(variables: dict[str, str]) -> Optional[int]:
-    """Free bytes of the file system of that server's data directory, if this is its host: ``auto.cnf`` names it."""
+    """Return the free bytes in the server's data directory, if ``auto.cnf`` shows that it is on this host."""
     datadir = variables.get("datadir", "")
     if not datadir or server_uuid_of(datadir) != variables.get("server_uuid", "").lower():
         return None
     try:
-        about = os.statvfs(datadir)
+        stats = os.statvfs(datadir)
     except OSError:
         return None
-    return about.f_bavail * about.f_frsize
+    return stats.f_bavail * stats.f_frsize
 
 
 def server_uuid_of(datadir: str) -> str:
-    """The server_uuid that a data directory on this host belongs to; empty where there is none, or it is not ours to
-    read."""
+    """Return the server_uuid of a local data directory; empty if it does not exist or cannot be read."""
     parser = configparser.ConfigParser()
     try:
         with open(os.path.join(datadir, "auto.cnf"), encoding="utf-8") as file:

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""A restored backup that is not there yet, as the donor that it will be: what speaks against it is said beforehand, and
-not after hours of restoring. Pure."""
+"""Predict the donor that a restored backup will be, so that a refusal comes before hours of restoring. Pure."""
 
 from __future__ import annotations
 
@@ -14,7 +13,7 @@ from .plan import EQUAL, CloneFacts
 
 @dataclasses.dataclass(frozen=True)
 class Foretold:
-    """``settings``: those in which a server has to be like it. ``data``: bytes."""
+    """The predicted donor. ``settings``: variables that the recipient must match. ``data``: size in bytes."""
 
     version: str
     executed: GtidSet
@@ -23,7 +22,7 @@ class Foretold:
 
     @classmethod
     def of(cls, values: Mapping[str, Any]) -> Foretold:
-        """From ``as_dict``."""
+        """Build an instance from the output of ``as_dict``."""
         executed = GtidSet.parse(values["gtid_executed"])
         return cls(values["version"], executed, values["bytes"], {k: str(v) for k, v in values["settings"].items()})
 
@@ -39,6 +38,6 @@ class Foretold:
         return ServerState(name, "", 0, self.version, self.executed, read_only=True, super_read_only=True)
 
     def as_facts(self, recipient: CloneFacts) -> CloneFacts:
-        """:param recipient: what nobody wrote down is taken to be as there."""
+        """Return the predicted facts. Variables that the backup did not record are assumed to match the recipient."""
         variables = {name: self.settings.get(name, recipient.variables.get(name, "")) for name in EQUAL}
         return CloneFacts(variables=variables, plugins=frozenset({"clone"}), data=self.data)

@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Deciding about a clone: from whom, whether it is needed, and everything that speaks against it, at once. Pure.
+"""Plan a clone: whether it is needed, which donor to use, and all reasons to refuse. Pure.
 
-Who is cloned loses what it holds. So it must be neither the primary nor a registered acknowledger, take no writes, be
-nobody's source, and be empty or given up by name. Who is a donor is slow meanwhile. So a replica is taken before the
-primary, one that does not acknowledge before one that does, and an acknowledger only while k others acknowledge.
-A restored backup is a donor that slows nobody; it is no member, and is only one where it is named.
+The recipient loses its data. It must therefore not be the primary, a registered semi-sync replica, writable or a
+replication source, and it must be empty or explicitly listed as ``expendable``.
+
+A donor is slow during the clone. A replica is therefore preferred to the primary, and an asynchronous replica to a
+semi-sync replica. A semi-sync replica is used only while k others acknowledge. A restored backup slows no member; it is
+not a member, and is used as the donor only on request.
 """
 
 from __future__ import annotations
@@ -22,9 +24,9 @@ from . import progress as clone_progress
 from .progress import Progress, size
 
 PACKET = 2 << 20
-"""The least max_allowed_packet with which CLONE works."""
+"""The minimum max_allowed_packet that CLONE requires."""
 MARGIN, SPARE = 0.05, 128 << 20
-"""What the recipient's disk has to have beyond the donor's data: a share, and bytes for the redo log and the rest."""
+"""Disk space that the recipient needs beyond the donor's data: a fraction, plus bytes for the redo log and so on."""
 
 EQUAL = (
     "character_set_server",
@@ -36,24 +38,26 @@ EQUAL = (
     "version_compile_machine",
     "version_compile_os",
 )
-"""Variables in which donor and recipient must agree: CLONE checks most of them, the rest fail at the restart."""
+"""Variables that must match on donor and recipient. CLONE checks most of them; the rest fail at the restart."""
 LISTED = 20
 
 
 @dataclasses.dataclass(frozen=True)
 class CloneFacts:
-    """What is asked of one server besides its state.
+    """The clone-related facts of one server, in addition to its ``ServerState``.
 
-    ``variables``: those of ``EQUAL``, and max_allowed_packet, mysqlx_port, datadir. ``plugins``: the active ones.
-    ``installed``: those that its data name (INSTALL PLUGIN), in lower case; a copy of the data loads them, too.
-    ``data``: bytes of its tablespaces. ``user_tables``: how many tables are not the system's and not ours.
-    ``not_innodb``: tables that come empty. ``encrypted``: how many tablespaces. ``keyring``: one is at work.
-    ``lends``: a clone for somebody else reads from it now. ``backup_locks``: who holds or waits for the backup lock.
-    ``sources_of``: accounts of the replicas attached here. ``clone``: its last clone. ``running``: that clone is alive,
-    and replaces its data; ``local_running``: it is alive, and fills a directory.
-    ``may_clone``: our account holds CLONE_ADMIN. ``tls``: it speaks TLS where replicas connect.
-    ``account``: what is wrong with the clone account here; empty when nothing is.
-    ``free``: bytes left where its data lie, None when nobody could look.
+    * ``variables``: those in ``EQUAL``, plus max_allowed_packet, mysqlx_port and datadir.
+    * ``plugins``: the active plugins. ``installed``: those from INSTALL PLUGIN, in lower case; a clone loads them too.
+    * ``data``: size of its tablespaces in bytes. ``user_tables``: number of tables outside the system and HA schemas.
+    * ``not_innodb``: tables that would be cloned empty.
+    * ``encrypted``: number of encrypted tablespaces. ``keyring``: a keyring is active.
+    * ``lends``: it is serving as a clone donor. ``backup_locks``: sessions that hold or wait for the backup lock.
+    * ``sources_of``: the accounts of the replicas connected to it.
+    * ``clone``: its last clone. ``running``: that clone is running and replaces its data. ``local_running``: it is
+      running and writes to a directory.
+    * ``may_clone``: our account has CLONE_ADMIN. ``tls``: TLS is enabled on the port that replicas use.
+    * ``account``: the problem with its clone account; empty if there is none.
+    * ``free``: free bytes in its data directory; None if unknown.
     """
 
     variables: Mapping[str, str] = dataclasses.field(default_factory=dict)
@@ -85,18 +89,18 @@ class CloneFacts:
 
 
 def was_wrecked(clone: Progress, user_tables: int) -> bool:
-    """A clone that did not end well has thrown away what was here; that gtid_executed goes too is promised nowhere.
+    """Return whether a failed clone dropped the server's data. MySQL does not guarantee to reset gtid_executed too.
 
-    With tables it is none: whoever filled it since did so by other means.
+    A server that has user tables does not count: it was loaded by other means since.
     """
     return bool(clone.state) and clone.state != clone_progress.COMPLETED and clone.has_dropped and not user_tables
 
 
 @dataclasses.dataclass(frozen=True)
 class Wanted:
-    """What is asked for. ``donor``: empty to have it chosen. ``expendable``: the recipient's data may go.
+    """A clone request. ``donor``: empty to select one. ``expendable``: the recipient's data may be overwritten.
 
-    ``restored``: the donor is no member, but a restored backup; it has to be there only if something is copied.
+    ``restored``: the donor is a restored backup, not a member. It only has to exist if a clone is needed.
     """
 
     recipient: str
@@ -107,21 +111,21 @@ class Wanted:
 
 @dataclasses.dataclass(frozen=True)
 class Unchanged:
-    """The recipient needs no clone, and why."""
+    """The recipient needs no clone. ``why``: the reason."""
 
     why: str
 
 
 @dataclasses.dataclass(frozen=True)
 class Running:
-    """A clone is at work on the recipient already: it is waited for. ``donor``: its name; empty for a stranger."""
+    """A clone into the recipient is already running; wait for it. ``donor``: empty for an unregistered server."""
 
     donor: str
 
 
 @dataclasses.dataclass(frozen=True)
 class Ready:
-    """To be done. ``wipes``: what is thrown away; empty for an empty server. ``passed_over``: other donors, and why."""
+    """A clone can start. ``wipes``: the data that it overwrites, if any. ``passed_over``: rejected donors, and why."""
 
     donor: str
     wipes: str
@@ -130,7 +134,7 @@ class Ready:
     passed_over: Mapping[str, str] = dataclasses.field(default_factory=dict)
 
     def sentence(self, recipient: str) -> str:
-        lost = f", throwing away {self.wipes} (it is named expendable)" if self.wipes else ""
+        lost = f", overwriting {self.wipes} (it is listed as expendable)" if self.wipes else ""
         return f"clone {recipient} from {self.donor}, {size(self.data)}{lost}"
 
 
@@ -141,13 +145,13 @@ Verdict = Union[Unchanged, Running, Ready, Refusal]
 def donors_in_order(
     replicas: Sequence[ServerState], acknowledging: Collection[str], primary: ServerState, *, spare: bool
 ) -> list[ServerState]:
-    """Replicas that can be a donor, best first.
+    """Return the replicas that can be a donor, best first.
 
-    :param replicas: those attached to the primary.
-    :param acknowledging: the names of those whose acknowledgements count now.
-    :param spare: more of them acknowledge than have to.
+    :param replicas: the replicas connected to the primary.
+    :param acknowledging: names of the active, registered semi-sync replicas.
+    :param spare: there are more of them than required.
     """
-    fit = [
+    eligible = [
         s
         for s in replicas
         if (spare or s.name not in acknowledging)
@@ -157,18 +161,18 @@ def donors_in_order(
         and primary.purged <= s.executed
         and not incomplete(s, primary)
     ]
-    return sorted(fit, key=lambda s: (s.name in acknowledging, len(primary.executed - s.executed), s.name))
+    return sorted(eligible, key=lambda s: (s.name in acknowledging, len(primary.executed - s.executed), s.name))
 
 
 def incomplete(donor: ServerState, primary: ServerState) -> str:
-    """What a copy of this replica would lack for ever; empty when nothing.
+    """Describe what a clone of this replica would permanently lack; empty if nothing.
 
-    A replica takes no transaction that bears its own server_id. So whoever was primary before has to get from its donor
-    what it once wrote itself; nobody sends it that again.
+    A replica skips transactions that carry its own server_id. A former primary must therefore get the transactions that
+    it once wrote from its donor, because replication never delivers them again.
     """
     earlier = primary.executed - primary.executed.of(primary.origins) - donor.executed
     if earlier:
-        return f"it has not applied {earlier} yet, which was written by earlier primaries"
+        return f"it has not yet applied {earlier}, which was written by earlier primaries"
     return ", ".join(f"{d.name} is {d.actual}" for d in left_out(donor.settings))
 
 
@@ -179,17 +183,18 @@ def choose_donor(
     *,
     clone_active: Collection[str],
 ) -> Union[ServerState, Reason]:
-    """The donor: the first replica that can, the primary only when there is none.
+    """Return the first suitable replica, or the primary if there is none.
 
-    :param replicas: those that may be used, best first. The last acknowledger is not among them: a donor is slow.
-    :param clone_active: the names of the servers whose clone plugin works.
+    :param replicas: the candidates, best first. They exclude the last required semi-sync replica, because a donor is
+        slow.
+    :param clone_active: names of the servers whose clone plugin is active.
     """
     if recipient.name not in clone_active:
         return Reason(
             "clone_plugin_missing",
-            f"{recipient.name} has to be cloned and its clone plugin is not active",
+            f"{recipient.name} must be cloned, but its clone plugin is not active",
             {"member": recipient.name},
-            "Run the server role on that host: the plugin is loaded by the configuration file.",
+            "Run the server role on that host; its configuration file loads the plugin.",
         )
     dialect = Dialect(version_tuple(recipient.version))
     versions = {}
@@ -199,24 +204,26 @@ def choose_donor(
             return donor
     return Reason(
         "clone_not_possible",
-        f"{recipient.name} has to be cloned and nobody can be its donor",
+        f"{recipient.name} must be cloned, but no server can be its donor",
         {"member": recipient.name, "version": recipient.version, "donors": versions},
-        "CLONE needs the clone plugin and the same release series on both: restore a backup there instead.",
+        "CLONE needs the clone plugin and the same release series on both servers. Restore a backup there instead.",
     )
 
 
-# --- the whole decision ----------------------------------------------------------------------------------------------
-def decide(wanted: Wanted, observation: Observation, facts: Mapping[str, CloneFacts]) -> Verdict:
-    """Whether and from whom the recipient is cloned; ``Refusal`` with every reason against it."""
+# --- the plan --------------------------------------------------------------------------------------------------------
+def decide(request: Wanted, observation: Observation, facts: Mapping[str, CloneFacts]) -> Verdict:
+    """Decide whether to clone the recipient and from which donor, or return a ``Refusal`` with all reasons."""
     unknown = [
-        _reason("unknown_member", f"there is no member {name!r}", "Name a member.", members=_names(observation))
-        for name in (wanted.recipient, wanted.donor)
+        _reason(
+            "unknown_member", f"there is no member {name!r}", "Give the name of a member.", members=_names(observation)
+        )
+        for name in (request.recipient, request.donor)
         if name and name not in _names(observation)
     ]
-    silent = list(_silent(wanted, observation))
+    silent = list(_unreachable_reasons(request, observation))
     if unknown or silent:
         return Refusal((*unknown, *silent))
-    return _Look(wanted, observation, facts).verdict()
+    return _Planner(request, observation, facts).verdict()
 
 
 def _names(observation: Observation) -> list[str]:
@@ -227,22 +234,24 @@ def _reason(code: str, message: str, next_step: str, **evidence: Any) -> Reason:
     return Reason(code, message, evidence, next_step)
 
 
-def _silent(wanted: Wanted, observation: Observation) -> Iterator[Reason]:
-    for name in dict.fromkeys((wanted.recipient, "" if wanted.restored else wanted.donor)):
-        quiet = observation.silent.get(name)
-        if quiet is not None:
-            yield _reason("member_does_not_answer", quiet.message, quiet.next_step, member=name, kind=quiet.kind)
+def _unreachable_reasons(request: Wanted, observation: Observation) -> Iterator[Reason]:
+    for name in dict.fromkeys((request.recipient, "" if request.restored else request.donor)):
+        unreachable = observation.silent.get(name)
+        if unreachable is not None:
+            yield _reason(
+                "member_does_not_answer", unreachable.message, unreachable.next_step, member=name, kind=unreachable.kind
+            )
 
 
-class _Look:
-    """One situation, taken apart. ``primary``: its state; None when nothing names one, or it gives no answer."""
+class _Planner:
+    """Evaluates one clone request. ``primary``: the primary's state; None if it is unknown or unreachable."""
 
-    def __init__(self, wanted: Wanted, observation: Observation, facts: Mapping[str, CloneFacts]) -> None:
-        self.wanted = wanted
+    def __init__(self, request: Wanted, observation: Observation, facts: Mapping[str, CloneFacts]) -> None:
+        self.request = request
         self.observation = observation
         self.facts = facts
-        self.recipient = observation.states[wanted.recipient]
-        self.own = facts[wanted.recipient]
+        self.recipient = observation.states[request.recipient]
+        self.own = facts[request.recipient]
         self.term: Optional[TermRow] = observation.term
         name, self.primary_uuid = primary_of_record(observation)
         self.primary = observation.states.get(name) if name else None
@@ -250,65 +259,67 @@ class _Look:
 
     def verdict(self) -> Verdict:
         if self.own.running:
-            return self._joined()
-        fine = self._needs_none()
-        if fine:
-            return Unchanged(fine)
-        against = tuple(self._against_recipient())
-        found = {s.name: (*self._against_donor(s), *self._against_pair(s)) for s in self._candidates()}
-        fit = next((name for name, reasons in found.items() if not reasons), "")
-        worse = {name: "; ".join(r.message for r in reasons) for name, reasons in found.items() if reasons}
-        if against or not fit:
-            return Refusal((*against, *(() if fit else self._no_donor(found, worse))))
-        donor = self.observation.states[fit]
-        return Ready(fit, self._wipes(), self.facts[fit].data, tuple(self._warnings(donor)), worse)
+            return self._already_running()
+        why_unneeded = self._why_unneeded()
+        if why_unneeded:
+            return Unchanged(why_unneeded)
+        reasons_against = tuple(self._recipient_reasons())
+        found = {s.name: (*self._donor_reasons(s), *self._compatibility_reasons(s)) for s in self._candidates()}
+        eligible = next((name for name, reasons in found.items() if not reasons), "")
+        rejected = {name: "; ".join(r.message for r in reasons) for name, reasons in found.items() if reasons}
+        if reasons_against or not eligible:
+            return Refusal((*reasons_against, *(() if eligible else self._no_donor(found, rejected))))
+        donor = self.observation.states[eligible]
+        return Ready(
+            eligible, self._overwritten_data(), self.facts[eligible].data, tuple(self._warnings(donor)), rejected
+        )
 
-    def _no_donor(self, found: Mapping[str, Sequence[Reason]], worse: Mapping[str, str]) -> Iterator[Reason]:
-        """What has to be mended for the best one; and in a word for each of the others."""
+    def _no_donor(self, found: Mapping[str, Sequence[Reason]], rejected: Mapping[str, str]) -> Iterator[Reason]:
+        """Yield the reasons against the best candidate, then a summary for all candidates."""
         if not found:
-            yield self._nobody()
+            yield self._no_candidate()
             return
         best, *_others = found.values()
         yield from best
-        if len(worse) > 1:
+        if len(rejected) > 1:
             yield _reason(
                 "clone_not_possible",
-                "nobody can be the donor: " + "; ".join(f"{name}: {why}" for name, why in worse.items()),
-                "Mend what is named for one of them.",
-                donors=dict(worse),
+                "no server can be the donor: " + "; ".join(f"{name}: {why}" for name, why in rejected.items()),
+                "Fix the listed problems on one of them.",
+                donors=dict(rejected),
             )
 
-    def _nobody(self) -> Reason:
-        if self.wanted.restored:
-            quiet = self.observation.silent[self.wanted.donor]
+    def _no_candidate(self) -> Reason:
+        if self.request.restored:
+            unreachable = self.observation.silent[self.request.donor]
             return _reason(
                 "member_does_not_answer",
-                f"the restored backup cannot be copied: {quiet.message}",
-                f"Let database hosts and control host reach that port of the backup host. {self._instead}",
-                donor=self.wanted.donor,
-                kind=quiet.kind,
+                f"cannot clone from the restored backup: {unreachable.message}",
+                f"Open that port of the backup host to the database hosts and the control host. {self._alternative}",
+                donor=self.request.donor,
+                kind=unreachable.kind,
             )
         return _reason(
             "clone_not_possible",
-            f"nobody can be the donor of {self.recipient.name}: no other member answers that may be one",
-            "Bring another member back. With k of k acknowledgers left, none of them is a donor; the primary is, once"
-            " it answers.",
+            f"no server can be the donor of {self.recipient.name}: no eligible member is reachable",
+            "Bring another member back. With only k semi-sync replicas left, none of them is used as a donor; the"
+            " primary is used once it is reachable.",
             answering=sorted(self.observation.states),
         )
 
     # --- nothing to do -----------------------------------------------------------------------------------------------
-    def _joined(self) -> Verdict:
-        """A clone is at work there."""
+    def _already_running(self) -> Verdict:
+        """Return the verdict for a recipient that is already being cloned."""
         source = self.own.clone.source
         name = next((m.name for m in self.observation.members if source == f"{m.host}:{m.replication_port}"), "")
-        if name and self.wanted.donor in ("", name):
+        if name and self.request.donor in ("", name):
             return Running(name)
         return Refusal(
             (
                 _reason(
                     "clone_in_progress",
-                    f"{self.recipient.name} is being cloned from {name or source or 'somewhere'}",
-                    "Wait for it; or end it (KILL QUERY of the connection in the evidence, on that server).",
+                    f"{self.recipient.name} is being cloned from {name or source or 'an unknown donor'}",
+                    "Wait for it, or abort it on that server with KILL QUERY and the thread ID from the evidence.",
                     member=self.recipient.name,
                     source=source,
                     thread=self.own.clone.thread,
@@ -316,49 +327,49 @@ class _Look:
             )
         )
 
-    def _needs_none(self) -> str:
-        """Why the recipient needs no clone; empty when it does."""
+    def _why_unneeded(self) -> str:
+        """Return why the recipient needs no clone; empty if it needs one."""
         state, primary = self.recipient, self.primary
         if state.server_uuid == self.primary_uuid or self.own.wrecked:
             return ""
         if state.applier and state.applier.error_number and state.applier.state == OFF:
             return ""
         if primary is not None:
-            if self._surplus(state) or primary.purged - state.received:
+            if self._errant(state) or primary.purged - state.received:
                 return ""
-            if state.receiver and state.receiver.state != OFF and self._follows(state):
-                return f"{state.name} follows {primary.name} and lacks nothing that {primary.name} cannot send"
+            if state.receiver and state.receiver.state != OFF and self._replicates_from_primary(state):
+                return f"{state.name} replicates from {primary.name}, and {primary.name} has every binlog that it needs"
         if not state.executed:
             return ""
-        donors = self._named() if self.wanted.donor else self._others()
+        donors = self._requested_donor() if self.request.donor else self._others()
         if self.own.clone.state == clone_progress.COMPLETED and self._was_cloned(donors):
-            return f"{state.name} was cloned from {self.own.clone.source} and lacks nothing that cannot be sent"
+            return f"{state.name} was cloned from {self.own.clone.source} and can catch up by replication"
         full = [s for s in donors if s.executed]
         covered = [s.name for s in full if s.executed <= state.executed]
-        if covered and (self.wanted.donor or primary is not None or len(covered) == len(full)):
-            return f"{state.name} holds everything that {covered[0]} holds"
+        if covered and (self.request.donor or primary is not None or len(covered) == len(full)):
+            return f"{state.name} has every transaction that {covered[0]} has"
         return ""
 
-    def _follows(self, state: ServerState) -> bool:
-        """By address, for a receiver that has not connected yet does not know whom it reached."""
+    def _replicates_from_primary(self, state: ServerState) -> bool:
+        """Return whether its source is the primary, by address: the source UUID is unknown until it connects."""
         own = self._member(self.primary_name)
         seen = state.receiver
         return bool(seen and own and (seen.source_host, seen.source_port) == (own.host, own.replication_port))
 
     def _was_cloned(self, donors: Sequence[ServerState]) -> bool:
-        """Its last clone came from one of these, and it can go on from there: nothing in between is purged."""
-        if self.wanted.restored:
-            # It may be gone since. That nothing is purged was asked of the primary.
-            return self.primary is not None and self._cloned_from(self.wanted.donor)
+        """Return whether its last clone came from one of these donors, and no binlog that it needs is purged."""
+        if self.request.restored:
+            # The restored donor may no longer exist. The caller already checked the primary's purged binlogs.
+            return self.primary is not None and self._cloned_from(self.request.donor)
         return any(self._cloned_from(donor.name) and not (donor.purged - self.recipient.executed) for donor in donors)
 
     def _cloned_from(self, name: str) -> bool:
         member = self._member(name)
         return bool(member and self.own.clone.source == f"{member.host}:{member.replication_port}")
 
-    def _named(self) -> list[ServerState]:
-        """The donor that was named; nobody while a restored backup is not there."""
-        found = self.observation.states.get(self.wanted.donor)
+    def _requested_donor(self) -> list[ServerState]:
+        """Return the requested donor; an empty list while a restored backup does not exist yet."""
+        found = self.observation.states.get(self.request.donor)
         return [found] if found else []
 
     def _others(self) -> list[ServerState]:
@@ -367,8 +378,8 @@ class _Look:
     def _member(self, name: str) -> Optional[Member]:
         return next((m for m in self.observation.members if m.name == name), None)
 
-    def _surplus(self, state: ServerState) -> GtidSet:
-        """What this server has and the primary has not, received and not yet executed included."""
+    def _errant(self, state: ServerState) -> GtidSet:
+        """Return the errant transactions of this server, including those received but not yet applied."""
         primary = self.primary
         if primary is None:
             return EMPTY
@@ -378,92 +389,96 @@ class _Look:
         )
 
     # --- the recipient -----------------------------------------------------------------------------------------------
-    def _wipes(self) -> str:
-        """What a clone throws away; empty for an empty server, and where an earlier clone has done so already."""
+    def _overwritten_data(self) -> str:
+        """Describe the data that a clone overwrites; empty if there is none, or a failed clone dropped it."""
         state = self.recipient
         if self.own.wrecked:
             return ""
         if state.executed:
-            surplus = self._surplus(state)
+            errant_gtids = self._errant(state)
             return f"{self.own.user_tables} tables and transactions {state.executed}" + (
-                f", of which only it has {surplus}" if surplus else ""
+                f", including the errant transactions {errant_gtids}" if errant_gtids else ""
             )
         return f"{self.own.user_tables} tables" if self.own.user_tables else ""
 
-    def _against_recipient(self) -> Iterator[Reason]:
+    def _recipient_reasons(self) -> Iterator[Reason]:
         state, own, name = self.recipient, self.own, self.recipient.name
         yield from self._plugin(name)
         if state.server_uuid == self.primary_uuid:
             yield _reason(
                 "member_is_primary",
-                f"{name} is the primary: its data are not thrown away",
-                "Switch over first (mysql_failover, mode planned), then take it out of service.",
+                f"cannot clone into {name}: it is the primary",
+                "Switch over first (mysql_failover with mode planned), then take it out of service.",
                 member=name,
             )
         elif self.term and state.server_uuid in {m.server_uuid for m in self.term.acknowledgers}:
             yield _reason(
                 "member_registered",
-                f"{name} is registered as an acknowledger: what it holds may be the only copy",
-                "Take it out of service first (mysql_member, state out_of_service); a convergence brings it back.",
+                f"{name} is a registered semi-sync replica and may have the only copy of some transactions",
+                "Take it out of service first (mysql_member with state out_of_service); converging brings it back.",
                 member=name,
                 revision=self.term.revision,
             )
-        # A wreck may still be open as it was for the clone that failed: for administrators only, and without data.
+        # A failed clone may have left super_read_only off. That server has no data, and only administrators can write.
         if not state.super_read_only and not (own.wrecked and state.read_only):
             yield _reason(
                 "server_is_writable",
-                f"{name} is writable and will not be wiped",
-                "Fence it (super_read_only=ON) once you know that it is not the primary, then run again.",
+                f"cannot clone into {name}: it is writable",
+                "Confirm that it is not the primary, run SET GLOBAL super_read_only = ON on it, then run again.",
                 member=name,
             )
         if state.semi_sync.replica_active:
             yield _reason(
                 "still_acknowledges",
-                f"{name} acknowledges: what it holds may be the only copy",
-                "Run mysql_replication, or take it out of service (mysql_member): that ends it in the safe order.",
+                f"{name} is an active semi-sync replica and may have the only copy of some transactions",
+                "Run mysql_replication, or take it out of service with mysql_member. Both disable semi-sync in the"
+                " safe order.",
                 member=name,
             )
         if own.sources_of:
             yield _reason(
                 "is_a_source",
                 f"{name} is the source of {len(own.sources_of)} replicas ({', '.join(sorted(set(own.sources_of)))})",
-                "Let them follow the primary first (mysql_member, state repointed).",
+                "Repoint them to the primary first (mysql_member with state repointed).",
                 member=name,
                 accounts=sorted(set(own.sources_of)),
             )
-        wipes = self._wipes()
-        if wipes and not self.wanted.expendable:
+        wipes = self._overwritten_data()
+        if wipes and not self.request.expendable:
             yield _reason(
                 "recipient_has_data",
-                f"{name} holds {wipes}",
-                self._way_out(),
+                f"{name} is not empty: it has {wipes}",
+                self._data_next_step(),
                 member=name,
                 executed=str(state.executed),
                 tables=own.user_tables,
-                only_here=str(self._surplus(state)),
+                only_here=str(self._errant(state)),
             )
         if not own.may_clone:
             yield _reason(
                 "clone_privilege_missing",
-                f"our account on {name} has no CLONE_ADMIN",
-                "Run the server role there: the duty admin holds it.",
+                f"the login account on {name} lacks CLONE_ADMIN",
+                "Run the server role on that host; it grants CLONE_ADMIN to the admin account.",
                 member=name,
             )
         yield from self._packet(name)
         yield from self._locks(name, "CLONE would wait clone_ddl_timeout for it and then fail")
 
-    def _way_out(self) -> str:
+    def _data_next_step(self) -> str:
         primary, state = self.primary, self.recipient
-        if primary is not None and state.executed and not (self._surplus(state) or primary.purged - state.received):
-            return "It can follow as it is: mysql_replication attaches it. Or name it expendable if its data may go."
-        return "Archive what only it has (mysql_binlog_archive), then name it expendable."
+        if primary is not None and state.executed and not (self._errant(state) or primary.purged - state.received):
+            return (
+                "It can replicate without a clone: run mysql_replication. Or list it as expendable if its data may be"
+                " overwritten."
+            )
+        return "Archive its errant transactions with mysql_binlog_archive, then list it as expendable."
 
     def _plugin(self, name: str) -> Iterator[Reason]:
         if not self.facts[name].plugin_active:
             yield _reason(
                 "clone_plugin_missing",
                 f"the clone plugin of {name} is not active",
-                "Run the server role on that host: the plugin is loaded by the configuration file.",
+                "Run the server role on that host; its configuration file loads the plugin.",
                 member=name,
             )
 
@@ -473,7 +488,7 @@ class _Look:
             yield _reason(
                 "max_allowed_packet_small",
                 f"{name}: max_allowed_packet is {packet}, and CLONE needs {PACKET}",
-                "Set it to at least 2M there, in the configuration file, too.",
+                "Set max_allowed_packet to at least 2M on that server and in its configuration file.",
                 member=name,
                 max_allowed_packet=packet,
             )
@@ -484,20 +499,20 @@ class _Look:
             yield _reason(
                 "backup_lock_held",
                 f"{name}: a DDL statement or a backup holds the backup lock ({'; '.join(held[:3])}), and {why}",
-                "Wait for its end, or end it.",
+                "Wait for it to finish, or KILL that connection.",
                 member=name,
                 holders=list(held[:LISTED]),
             )
 
     # --- the donor ---------------------------------------------------------------------------------------------------
     def _candidates(self) -> list[ServerState]:
-        """The one that was named; or all that may be used, best first, the primary last."""
-        if self.wanted.donor:
-            return self._named()
+        """Return the requested donor, or all eligible donors, best first and the primary last."""
+        if self.request.donor:
+            return self._requested_donor()
         primary = self.primary
         others = self._others()
         if primary is None:
-            # Nothing names a primary: whoever holds everything that the others hold may be copied.
+            # No primary is known: any server that has all transactions of the others can be the donor.
             return [s for s in others if s.executed and all(o.executed <= s.executed for o in others)]
         attached = [s for s in others if s.name != primary.name and self._attached(s)]
         acknowledging = self._acknowledging()
@@ -509,7 +524,7 @@ class _Look:
         return bool(seen and seen.state == ON and seen.source_uuid == self.primary_uuid)
 
     def _acknowledging(self) -> list[str]:
-        """Names of the others whose acknowledgement counts and comes."""
+        """Return the names of the other registered semi-sync replicas that are connected and active."""
         registered = {m.server_uuid for m in self.term.acknowledgers} if self.term else set()
         return [
             s.name
@@ -526,41 +541,41 @@ class _Look:
         return max(self.term.k if self.term else 0, waits)
 
     @property
-    def _instead(self) -> str:
-        return "Clone it from a member (mysql_ha_seed=clone)." if self.wanted.restored else "Choose another donor."
+    def _alternative(self) -> str:
+        return "Clone it from a member (mysql_ha_seed=clone)." if self.request.restored else "Choose another donor."
 
-    def _against_donor(self, donor: ServerState) -> Iterator[Reason]:
-        name, its = donor.name, self.facts[donor.name]
+    def _donor_reasons(self, donor: ServerState) -> Iterator[Reason]:
+        name, donor_facts = donor.name, self.facts[donor.name]
         if name == self.recipient.name:
-            yield _reason("donor_is_recipient", f"{name} cannot be its own donor", "Name another.", member=name)
+            yield _reason("donor_is_recipient", f"{name} cannot be its own donor", "Choose another donor.", member=name)
             return
         yield from self._plugin(name)
         acknowledging = self._acknowledging()
         if name in acknowledging and len(acknowledging) <= self._k:
             yield _reason(
                 "donor_is_last_acknowledger",
-                f"only {len(acknowledging)} acknowledge and {self._k} have to: {name}, slow as a donor is, would slow"
-                " every commit",
-                "Leave the choice to the module: the primary is the donor then. Or bring another acknowledger back.",
+                f"only {len(acknowledging)} semi-sync replicas are active and {self._k} are required: using {name} as"
+                " the donor would slow every commit",
+                "Omit the option donor, so that the primary is used, or bring another semi-sync replica back.",
                 member=name,
                 acknowledging=acknowledging,
                 k=self._k,
             )
-        surplus = self._surplus(donor) if name != self.primary_name else EMPTY
-        if surplus:
+        errant_gtids = self._errant(donor) if name != self.primary_name else EMPTY
+        if errant_gtids:
             yield _reason(
                 "errant_transactions",
-                f"only {name} has {surplus}: a copy of it would have them, too",
-                self._instead,
+                f"{name} has the errant transactions {errant_gtids}, which a clone would inherit",
+                self._alternative,
                 member=name,
-                gtids=str(surplus),
+                gtids=str(errant_gtids),
             )
         gap = self.primary.purged - donor.executed if self.primary and name != self.primary_name else EMPTY
         if gap:
             yield _reason(
                 "purged_transactions_needed",
-                f"{name} lacks {gap}, which {self.primary_name} no longer has: a copy of it could not follow",
-                f"{'Take a full backup, and run again. ' if self.wanted.restored else ''}{self._instead}",
+                f"{name} lacks {gap}, which {self.primary_name} has purged, so a clone of it could not replicate",
+                f"{'Take a full backup, and run again. ' if self.request.restored else ''}{self._alternative}",
                 member=name,
                 gtids=str(gap),
             )
@@ -568,87 +583,93 @@ class _Look:
         if lacks and not gap:
             yield _reason(
                 "donor_incomplete",
-                f"a copy of {name} would lack data for ever: {lacks}",
-                "Run again, so that it is restored anew."
-                if self.wanted.restored
-                else "Choose another donor: the primary has everything.",
+                f"a clone of {name} would permanently lack data: {lacks}",
+                "Run again to restore the backup again."
+                if self.request.restored
+                else "Choose another donor; the primary has all data.",
                 member=name,
             )
         if donor.applier and donor.applier.error_number and donor.applier.state == OFF:
             yield _reason(
                 "applier_broken",
                 f"{name}: the applier stopped ({donor.applier.error_number}): its data may differ",
-                self._instead,
+                self._alternative,
                 member=name,
                 errno=donor.applier.error_number,
             )
         if donor.fenced:
-            yield _reason("donor_offline", f"{name} is offline (fenced): the recipient is not let in", self._instead)
-        if its.lends or its.running or its.local_running:
+            yield _reason(
+                "donor_offline",
+                f"{name} is in offline_mode (fenced), so the recipient cannot connect",
+                self._alternative,
+            )
+        if donor_facts.lends or donor_facts.running or donor_facts.local_running:
             yield _reason(
                 "clone_in_progress",
-                f"{name} is at work for another clone, and there is one at a time",
-                "Wait for its end, or choose another donor.",
+                f"{name} is busy with another clone, and only one can run at a time",
+                "Wait for it to finish, or choose another donor.",
                 member=name,
             )
-        if its.wrecked:
+        if donor_facts.wrecked:
             yield _reason(
                 "clone_incomplete",
-                f"{name} is what a failed clone left: it has no data",
-                self._instead,
+                f"{name} has no data, because an earlier clone into it failed",
+                self._alternative,
                 member=name,
             )
-        if its.not_innodb:
-            shown = ", ".join(its.not_innodb[:LISTED])
+        if donor_facts.not_innodb:
+            shown = ", ".join(donor_facts.not_innodb[:LISTED])
             yield _reason(
                 "tables_not_innodb",
-                f"{name}: {len(its.not_innodb)} tables are not InnoDB and would come empty: {shown}",
+                f"{name}: {len(donor_facts.not_innodb)} tables are not InnoDB and would be cloned empty: {shown}",
                 "Convert them (ALTER TABLE ... ENGINE=InnoDB).",
                 member=name,
-                tables=list(its.not_innodb),
-                count=len(its.not_innodb),
+                tables=list(donor_facts.not_innodb),
+                count=len(donor_facts.not_innodb),
             )
-        if its.account:
+        if donor_facts.account:
             yield _reason(
                 "clone_account_unfit",
-                f"{name}: the clone account {its.account}",
-                "Run the server role; it makes the account (duty clone) on every server.",
+                f"{name}: the clone account {donor_facts.account}",
+                "Run the server role; it creates the clone account on every server.",
                 member=name,
             )
-        if not its.tls:
+        if not donor_facts.tls:
             yield _reason(
                 "donor_without_tls",
-                f"{name} speaks no TLS on its main port, and data are copied encrypted only",
-                "Run the server role there: it makes certificates.",
+                f"{name} has TLS disabled on its main port, and cloning requires TLS",
+                "Run the server role on that host; it creates the certificates.",
                 member=name,
             )
         member = self._member(name)
-        if member and str(member.replication_port) == its.variables.get("mysqlx_port"):
+        if member and str(member.replication_port) == donor_facts.variables.get("mysqlx_port"):
             yield _reason(
                 "donor_port_is_mysqlx",
-                f"{name}: port {member.replication_port} is that of the X protocol",
+                f"{name}: port {member.replication_port} is the X Protocol port",
                 "Give the port of the classic protocol as replication_port.",
                 member=name,
             )
         yield from self._packet(name)
 
-    def _against_pair(self, donor: ServerState) -> Iterator[Reason]:
+    def _compatibility_reasons(self, donor: ServerState) -> Iterator[Reason]:
         name, own = self.recipient.name, self.own
         if donor.name == name:
             return
-        its = self.facts[donor.name]
+        donor_facts = self.facts[donor.name]
         if not Dialect(version_tuple(self.recipient.version)).clone_compatible(version_tuple(donor.version)):
             yield _reason(
                 "versions_differ",
-                f"{name} runs {self.recipient.version} and {donor.name} {donor.version}: not of one series (and before"
-                " 8.0.37 the very same release is needed)",
-                "Install the servers' release on the backup host."
-                if self.wanted.restored
+                f"{name} runs {self.recipient.version} and {donor.name} runs {donor.version}: CLONE needs the same"
+                " series, and before 8.0.37 the same release",
+                "Install the cluster's MySQL version on the backup host."
+                if self.request.restored
                 else "Install the donor's release on the recipient, and upgrade it afterwards.",
                 versions={name: self.recipient.version, donor.name: donor.version},
             )
-        # Where the library of an installed one is not there, CLONE refuses before it drops anything.
-        missing = sorted(each for each in its.plugins - own.plugins if each.lower() not in its.installed)
+        # If the library of an installed plugin is missing, CLONE itself refuses before it drops any data.
+        missing = sorted(
+            each for each in donor_facts.plugins - own.plugins if each.lower() not in donor_facts.installed
+        )
         if missing and own.plugins:
             yield _reason(
                 "plugins_missing",
@@ -658,47 +679,50 @@ class _Look:
                 plugins=missing,
             )
         differing = {
-            key: {name: own.variables.get(key, ""), donor.name: its.variables.get(key, "")}
+            key: {name: own.variables.get(key, ""), donor.name: donor_facts.variables.get(key, "")}
             for key in EQUAL
-            if own.variables.get(key, "") != its.variables.get(key, "")
+            if own.variables.get(key, "") != donor_facts.variables.get(key, "")
         }
         if differing:
-            told = "; ".join(f"{key} {', '.join(f'{n}: {v}' for n, v in of.items())}" for key, of in differing.items())
+            details = "; ".join(
+                f"{key} {', '.join(f'{n}: {v}' for n, v in of.items())}" for key, of in differing.items()
+            )
             yield _reason(
                 "clone_settings_differ",
-                f"{name} and {donor.name} differ where a copy has to agree: {told}",
-                "Give the recipient the donor's values; page size, data file and case of names only when it is made.",
+                f"{name} and {donor.name} differ in settings that must match for a clone: {details}",
+                "Set the donor's values on the recipient. innodb_page_size, innodb_data_file_path and"
+                " lower_case_table_names can only be set when its data directory is initialized.",
                 settings=differing,
             )
-        if its.encrypted and not own.keyring:
+        if donor_facts.encrypted and not own.keyring:
             yield _reason(
                 "keyring_missing",
-                f"{its.encrypted} tablespaces of {donor.name} are encrypted and {name} has no keyring at work",
+                f"{donor_facts.encrypted} tablespaces of {donor.name} are encrypted, and {name} has no active keyring",
                 "Set up a keyring on the recipient, then run again.",
                 member=name,
-                encrypted=its.encrypted,
+                encrypted=donor_facts.encrypted,
             )
         if own.free is not None and own.free < self.needed(donor):
             yield _reason(
                 "disk_space_short",
                 f"{name} has {size(own.free)} free and needs {size(self.needed(donor))} for the data of {donor.name}",
-                "Make room in the file system of its data directory, then run again.",
+                "Free disk space in the file system of its data directory, then run again.",
                 member=name,
                 free=own.free,
                 needed=self.needed(donor),
             )
 
     def needed(self, donor: ServerState) -> int:
-        """Bytes that have to be free: the donor's data and a margin, less what is dropped on the recipient."""
+        """Return the free bytes required: the donor's data plus a margin, minus the data dropped on the recipient."""
         return max(int(self.facts[donor.name].data * (1 + MARGIN)) + SPARE - self.own.data, 0)
 
     def _warnings(self, donor: ServerState) -> Iterator[str]:
         if self.own.free is None:
             yield (
-                f"the free space of {self.recipient.name} was not checked, for it is seen on its host only:"
+                f"the free disk space of {self.recipient.name} was not checked, because that works only on its host:"
                 f" {size(self.needed(donor))} are needed"
             )
         if donor.name == self.primary_name:
-            yield f"the donor is the primary, {donor.name}: no replica may be one"
+            yield f"the donor is the primary, {donor.name}, because no replica is eligible"
         if self.primary is None:
-            yield "nothing names a primary, or it does not answer: whether the donor has surplus is not known"
+            yield "the primary is unknown or unreachable, so the donor was not checked for errant transactions"

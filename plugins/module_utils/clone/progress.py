@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""How far a clone has come, in values and in one line for a person. Pure.
+"""The progress of a clone, as values and as a line of text. Pure.
 
-The server says it in ``performance_schema.clone_status`` and ``clone_progress``: one row for each stage. The last clone
-is remembered there across restarts, so these rows also say how an earlier one ended.
+The server reports it in ``performance_schema.clone_status`` and ``clone_progress`` (one row for each stage). The last
+clone stays there across restarts, so these rows also show how an earlier clone ended.
 """
 
 from __future__ import annotations
@@ -14,12 +14,12 @@ from typing import Any, Mapping, Optional, Sequence
 RUNNING, COMPLETED, FAILED = "In Progress", "Completed", "Failed"
 DROP, RESTART, RECOVERY = "DROP DATA", "RESTART", "RECOVERY"
 LOCAL = "LOCAL INSTANCE"
-"""What the server calls the source of a clone into a directory."""
+"""The SOURCE that the server reports for a clone into a directory."""
 
-_WORDS = {
-    DROP: "dropping what the recipient holds",
+_STAGE_DESCRIPTIONS = {
+    DROP: "dropping the recipient's data",
     "FILE COPY": "copying files",
-    "PAGE COPY": "copying pages that changed meanwhile",
+    "PAGE COPY": "copying pages changed during the file copy",
     "REDO COPY": "copying the redo log",
     "FILE SYNC": "syncing to disk",
     RESTART: "restarting the recipient",
@@ -30,7 +30,7 @@ _WINDOW = 15.0
 
 @dataclasses.dataclass(frozen=True)
 class Stage:
-    """One row of ``clone_progress``. ``estimate``, ``data``, ``network`` in bytes; an estimate comes with its stage."""
+    """One row of ``clone_progress``. Sizes are in bytes; ``estimate`` is known only once the stage has started."""
 
     name: str
     state: str
@@ -41,11 +41,11 @@ class Stage:
 
 @dataclasses.dataclass(frozen=True)
 class Progress:
-    """The last clone of one server, running or ended. ``state``: RUNNING, COMPLETED, FAILED; empty: there was none.
+    """A server's last clone, running or finished. ``state``: RUNNING, COMPLETED or FAILED; empty if there was none.
 
-    ``began``: the server's time, as text; it tells one clone from another. ``source``: ``host:port`` of the donor.
-    ``thread``: the connection that runs it. ``executed``, ``binlog_file``, ``binlog_position``: where the copy ends in
-    the donor's binary log, known once it is complete.
+    ``began``: the server's start time as text, which identifies the clone. ``source``: the donor's ``host:port``.
+    ``thread``: the connection that runs it. ``executed``, ``binlog_file``, ``binlog_position``: the copy's position in
+    the donor's binlog, known once it is complete.
     """
 
     state: str = ""
@@ -61,7 +61,7 @@ class Progress:
 
     @property
     def stage(self) -> str:
-        """The stage at work, or the last one that was done."""
+        """Return the current stage, or the last completed one."""
         done = ""
         for each in self.stages:
             if each.state in (RUNNING, FAILED):
@@ -72,32 +72,32 @@ class Progress:
 
     @property
     def data(self) -> int:
-        """Bytes copied."""
+        """Return the bytes copied."""
         return sum(each.data for each in self.stages)
 
     @property
     def network(self) -> int:
-        """Bytes that came over the network."""
+        """Return the bytes received over the network."""
         return sum(each.network for each in self.stages)
 
     @property
     def estimate(self) -> int:
-        """Bytes to copy, as far as the stages that began have said."""
+        """Return the estimated total bytes of the stages that have started."""
         return sum(max(each.estimate, each.data) for each in self.stages)
 
     @property
     def has_dropped(self) -> bool:
-        """Whether it had begun to throw away what the recipient held."""
+        """Return whether the clone had started to drop the recipient's data."""
         return any(each.name == DROP and each.state not in ("", "Not Started") for each in self.stages)
 
     @property
     def could_not_drop(self) -> bool:
-        """Whether throwing that away is what failed: some of it is still there."""
+        """Return whether dropping the recipient's data failed, so that some of it remains."""
         return any(each.name == DROP and each.state == FAILED for each in self.stages)
 
     @property
     def handed_over(self) -> bool:
-        """Everything is copied and synced: what is left is the restart."""
+        """Return whether all data is copied and synced, so that only the restart remains."""
         return any(each.name == "FILE SYNC" and each.state == COMPLETED for each in self.stages)
 
     def as_result(self) -> dict[str, Any]:
@@ -115,7 +115,7 @@ class Progress:
 
 
 def from_rows(status: Mapping[str, Any], stages: Sequence[Mapping[str, Any]]) -> Progress:
-    """What the two tables say; ``status`` is empty where no clone ever ran."""
+    """Build a ``Progress`` from the rows of both tables. ``status`` is empty if no clone has ever run."""
     if not status:
         return Progress()
     return Progress(
@@ -142,9 +142,9 @@ def from_rows(status: Mapping[str, Any], stages: Sequence[Mapping[str, Any]]) ->
 
 
 class Meter:
-    """Bytes a second, over the last ``_WINDOW`` seconds; and how long nothing has moved.
+    """Measures the transfer rate over the last ``_WINDOW`` seconds, and how long the clone has been stalled.
 
-    ``samples``: (moment, bytes) that an earlier one has taken, the first and the last; ``moved_at``: as it has seen it.
+    ``samples``: the first and last (time, bytes) of an earlier meter. ``moved_at``: when that meter last saw progress.
     """
 
     def __init__(self, samples: Sequence[tuple[float, int]] = (), moved_at: Optional[float] = None) -> None:
@@ -165,32 +165,33 @@ class Meter:
 
     @property
     def oldest(self) -> Optional[tuple[float, int]]:
-        """The moment from which the rate is counted, and how many bytes there were."""
+        """Return the (time, bytes) sample at the start of the rate window."""
         return self._samples[0] if self._samples else None
 
     @property
     def rate(self) -> float:
-        """Bytes a second; 0.0 while it is not known."""
+        """Return bytes per second; 0.0 while unknown."""
         if len(self._samples) < 2:
             return 0.0
         (began, before), (ended, after) = self._samples[0], self._samples[-1]
         return (after - before) / (ended - began) if ended > began else 0.0
 
     def still_for(self, now: float) -> float:
-        """Seconds since anything moved."""
+        """Return the seconds since the last progress."""
         return now - self._moved_at if self._moved_at is not None else 0.0
 
 
 STANDS_STILL = 5.0
-"""Seconds without movement that are worth a word."""
+"""Seconds without progress after which the progress line reports a stall."""
 
 
 def line(recipient: str, donor: str, progress: Progress, rate: float, still: float) -> str:
-    """One line for the screen.
+    """Format one progress line.
 
-    :param rate: bytes a second. :param still: seconds since anything moved.
+    :param rate: bytes per second.
+    :param still: seconds since the last progress.
     """
-    head = f"{recipient} from {donor}: {_WORDS.get(progress.stage, progress.stage or 'beginning')}"
+    head = f"{recipient} from {donor}: {_STAGE_DESCRIPTIONS.get(progress.stage, progress.stage or 'starting')}"
     parts = [head]
     if progress.data:
         total = progress.estimate
@@ -198,7 +199,7 @@ def line(recipient: str, donor: str, progress: Progress, rate: float, still: flo
         parts.append(f"{size(progress.data)} of {size(total)}{share}")
     copying = progress.state == RUNNING and progress.stage.endswith("COPY")
     if copying and still >= STANDS_STILL:
-        parts.append(f"nothing has moved for {still:.0f} s (the link, the donor or a disk; MySQL itself tries again)")
+        parts.append(f"no progress for {still:.0f} s (check the network, the donor and the disks; MySQL retries)")
     elif copying and rate > 0:
         parts.append(f"{size(rate)}/s")
         left = (progress.estimate - progress.data) / rate
@@ -207,24 +208,24 @@ def line(recipient: str, donor: str, progress: Progress, rate: float, still: flo
 
 
 def away_line(recipient: str, donor: str, handed_over: bool, away: float, unsupervised: bool) -> str:
-    """While the recipient gives no answer."""
+    """Format the progress line for a recipient that is unreachable."""
     if unsupervised:
         return (
-            f"{recipient} from {donor}: everything is copied, and nothing supervises its mysqld (3707):"
-            f" start mysqld there now; waiting for {away:.0f} s"
+            f"{recipient} from {donor}: copy complete, but no supervisor restarts mysqld (error 3707):"
+            f" start mysqld on that host now; waiting for {away:.0f} s"
         )
     if handed_over:
-        hint = "; where nothing supervises mysqld, start it now" if away >= STANDS_STILL else ""
-        return f"{recipient} from {donor}: everything is copied, restarting for {away:.0f} s{hint}"
-    hint = " (where mysqld is down and nothing supervises it, start it now)" if away >= STANDS_STILL else ""
+        hint = "; if no supervisor restarts mysqld, start it now" if away >= STANDS_STILL else ""
+        return f"{recipient} from {donor}: copy complete, restarting for {away:.0f} s{hint}"
+    hint = " (if mysqld is down and no supervisor restarts it, start it now)" if away >= STANDS_STILL else ""
     return (
-        f"{recipient} from {donor}: no answer for {away:.0f} s: it restarts once everything is copied{hint}, and until"
-        " then the copy goes on without us"
+        f"{recipient} from {donor}: unreachable for {away:.0f} s: it restarts when the copy is complete{hint}, and"
+        " until then the copy continues on the servers"
     )
 
 
 def size(number: float) -> str:
-    """Bytes for a person: ``1.4 GiB``."""
+    """Format a number of bytes, such as ``1.4 GiB``."""
     for unit in ("B", "KiB", "MiB", "GiB"):
         if number < 1000:
             return f"{number:.0f} {unit}" if unit == "B" or number >= 100 else f"{number:.1f} {unit}"
@@ -233,7 +234,7 @@ def size(number: float) -> str:
 
 
 def duration(seconds: float) -> str:
-    """``42 s``, ``7 min 05 s``, ``2 h 10 min``."""
+    """Format a duration, such as ``42 s``, ``7 min 05 s`` or ``2 h 10 min``."""
     whole = max(round(seconds), 0)
     if whole < 60:
         return f"{whole} s"

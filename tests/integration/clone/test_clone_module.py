@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""mysql_clone on real servers, as Ansible runs it: idempotence, refusals, and everything that can go wrong half way.
+"""mysql_clone on real servers, as Ansible runs it: idempotence, refusals and failures during the copy.
 
-The servers hold little; where something is to happen in the middle, the copy is slowed down.
+The servers have little data, so the copy is throttled when a test must act in the middle of it.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from playing import run_module
 from waiting import eventually
 
 SLOW = {"data_bandwidth": 6, "progress_every": 1}
-"""MiB a second, of some 80 MiB and what is added."""
+"""Bandwidth limit in MiB/s, for about 80 MiB plus the added data."""
 LARGE = 160
 """Megabytes."""
 
@@ -40,8 +40,8 @@ class Seeded:
         given = {"recipient": "s4", **options}
         return run_module("mysql_clone", self.cluster.arguments("mysql_clone", **given), check=check, fails=fails)
 
-    def holds_everything(self) -> bool:
-        """s4 has, row by row, what the primary has."""
+    def matches_primary(self) -> bool:
+        """Return whether s4 has exactly the primary's rows."""
         wanted = self.s1.sql("SELECT id, v FROM app.t ORDER BY id")
         ends = time.monotonic() + 15
         while self.s4.sql("SELECT id, v FROM app.t ORDER BY id") != wanted:
@@ -50,20 +50,20 @@ class Seeded:
             time.sleep(0.2)
         return True
 
-    def is_empty_again(self) -> None:
-        """As the role leaves a new server."""
+    def reset_recipient(self) -> None:
+        """Reset s4 to the state in which the role leaves a new server."""
         self.s4.create()
         self.s4.wait()
 
 
 @pytest.fixture(scope="module")
-def made(farm: scratch.Farm, new_cluster: Any) -> Seeded:
+def seeded_cluster(farm: scratch.Farm, new_cluster: Any) -> Seeded:
     cluster = new_cluster(farm, farm.fresh(4))
     cluster.converge(cluster.servers[:3])
     s1 = cluster.servers[0]
     s1.sql("CREATE DATABASE app", "CREATE TABLE app.t (id INT AUTO_INCREMENT PRIMARY KEY, v CHAR(64))")
     s1.sql("INSERT INTO app.t (v) VALUES ('a'), ('b'), ('c')")
-    # The first second of a copy is not throttled, whatever the limit: so little would be over by then.
+    # The first second of a copy is never throttled, and a smaller copy would finish within it.
     s1.sql("CREATE TABLE app.large (id INT AUTO_INCREMENT PRIMARY KEY, body LONGBLOB)")
     for _time in range(LARGE // 8):
         s1.sql("INSERT INTO app.large (body) VALUES " + ", ".join(["(REPEAT('x', 1000000))"] * 8))
@@ -71,17 +71,17 @@ def made(farm: scratch.Farm, new_cluster: Any) -> Seeded:
 
 
 @pytest.fixture
-def seeded(made: Seeded) -> Seeded:
-    """With s4 empty, whatever the test before left."""
-    if not made.s4.container or made.s4.replica() or _executed(made.s4):
-        made.is_empty_again()
-    return made
+def seeded(seeded_cluster: Seeded) -> Seeded:
+    """Return the cluster with s4 empty, whatever the previous test left."""
+    if not seeded_cluster.s4.container or seeded_cluster.s4.replica() or _executed(seeded_cluster.s4):
+        seeded_cluster.reset_recipient()
+    return seeded_cluster
 
 
 def _executed(server: scratch.Server) -> str:
     try:
         return str(server.value("@@GLOBAL.gtid_executed"))
-    except pymysql.err.Error:  # it is made anew then, whatever it was
+    except pymysql.err.Error:  # it is reinitialized in any case
         return "unknown"
 
 
@@ -91,7 +91,7 @@ def _clone_state(server: scratch.Server) -> str:
 
 @contextmanager
 def once_copying(server: scratch.Server, then: Any) -> Iterator[None]:
-    """Do something once files are being copied to that server."""
+    """Run an action as soon as files are being copied to that server."""
 
     def watch() -> None:
         ends = time.monotonic() + 40
@@ -112,15 +112,15 @@ def once_copying(server: scratch.Server, then: Any) -> Iterator[None]:
     thread.start()
     yield
     thread.join(60)
-    assert not thread.is_alive(), "the copy was never seen at work"
+    assert not thread.is_alive(), "the copy was never seen running"
 
 
 def lines(printed: str) -> list[str]:
     return re.findall(r"^clone: \[[^]]+\]: (.*)$", printed, re.MULTILINE)
 
 
-# --- the way it should go --------------------------------------------------------------------------------------------
-def test_it_is_planned_done_shown_and_done_once(seeded: Seeded) -> None:
+# --- successful clones -----------------------------------------------------------------------------------------------
+def test_clone_is_planned_run_with_progress_and_idempotent(seeded: Seeded) -> None:
     planned, _printed = seeded.clone(check=True, replicate=True)
     assert planned["changed"] and planned["donor"] in ("s2", "s3")
     assert not _executed(seeded.s4)
@@ -133,17 +133,17 @@ def test_it_is_planned_done_shown_and_done_once(seeded: Seeded) -> None:
     )
     position = done["position"]
     assert position["gtid_executed"] and position["binlog_file"] and position["bytes"] > 20_000_000
-    assert seeded.holds_everything()
+    assert seeded.matches_primary()
     assert seeded.s4.variable("rpl_semi_sync_replica_enabled") == "OFF"
     assert seeded.s4.variable("clone_max_data_bandwidth") == "0", "the limit was for this clone only"
     assert "s4" not in json.dumps(seeded.s1.sql("SELECT members FROM lossless_ha.term ORDER BY revision DESC LIMIT 1"))
     again, _printed = seeded.clone(replicate=True)
-    assert not again["changed"] and "follows" in again["why"]
+    assert not again["changed"] and "replicates from" in again["why"]
     named, _printed = seeded.clone(expendable=["s4"])
-    assert not named["changed"], "who needs no clone is left as it is"
+    assert not named["changed"], "a server that needs no clone is left unchanged"
 
 
-def test_without_following_it_is_a_clone_all_the_same_and_convergence_registers_it(seeded: Seeded) -> None:
+def test_clone_without_replication_is_registered_by_convergence(seeded: Seeded) -> None:
     done, _printed = seeded.clone(donor="s1")
     assert done["changed"] and not done["following"] and not seeded.s4.replica()
     again, _printed = seeded.clone(donor="s1")
@@ -157,19 +157,19 @@ def test_without_following_it_is_a_clone_all_the_same_and_convergence_registers_
     seeded.cluster.converge(seeded.cluster.servers[:3])
 
 
-def test_a_plugin_that_a_dissolved_group_has_left_comes_along_and_keeps_still(seeded: Seeded) -> None:
+def test_leftover_group_replication_plugin_is_cloned_and_stays_inactive(seeded: Seeded) -> None:
     install = "INSTALL PLUGIN group_replication SONAME 'group_replication.so'"
     seeded.s1.sql(install, "SET PERSIST group_replication_start_on_boot = OFF")
     try:
         done, _printed = seeded.clone(donor="s1", replicate=True)
     finally:
         seeded.s1.sql("RESET PERSIST group_replication_start_on_boot", "UNINSTALL PLUGIN group_replication")
-    assert done["following"] and seeded.holds_everything()
+    assert done["following"] and seeded.matches_primary()
     assert seeded.s4.variable("offline_mode") == "OFF"
     assert seeded.s4.variable("group_replication_start_on_boot") == "OFF"
 
 
-def test_an_account_of_ones_own_need_not_see_which_plugins_are_installed(seeded: Seeded) -> None:
+def test_custom_account_needs_no_access_to_mysql_plugin(seeded: Seeded) -> None:
     s4 = seeded.s4
     grants = (
         "PROCESS ON *.*",
@@ -185,7 +185,7 @@ def test_an_account_of_ones_own_need_not_see_which_plugins_are_installed(seeded:
 
 
 # --- refusals --------------------------------------------------------------------------------------------------------
-def test_data_are_refused_unless_named_and_all_reasons_come_at_once(seeded: Seeded) -> None:
+def test_recipient_with_data_is_refused_with_all_reasons_unless_expendable(seeded: Seeded) -> None:
     seeded.s4.sql(
         "SET GLOBAL super_read_only = OFF", "CREATE DATABASE mine", "CREATE TABLE mine.t (id INT PRIMARY KEY)"
     )
@@ -207,11 +207,11 @@ def test_data_are_refused_unless_named_and_all_reasons_come_at_once(seeded: Seed
         "SET GLOBAL super_read_only = ON",
     )
     done, _printed = seeded.clone(expendable=["s4"], replicate=True)
-    assert done["changed"] and seeded.holds_everything()
+    assert done["changed"] and seeded.matches_primary()
     assert "mine" not in [next(iter(row.values())) for row in seeded.s4.sql("SHOW DATABASES")]
 
 
-def test_a_registered_acknowledger_and_the_primary_are_never_wiped(seeded: Seeded) -> None:
+def test_registered_semi_sync_replica_and_primary_are_never_overwritten(seeded: Seeded) -> None:
     seeded.s3.sql("STOP REPLICA")
     seeded.s1.sql("INSERT INTO app.t (v) VALUES ('s3 lacks this')")
     try:
@@ -231,11 +231,11 @@ def test_running_ddl_is_refused_instead_of_waited_for(seeded: Seeded) -> None:
     assert not _executed(seeded.s4)
 
 
-# --- what goes wrong half way ----------------------------------------------------------------------------------------
+# --- failures during the copy ----------------------------------------------------------------------------------------
 @pytest.mark.long
-def test_a_connection_that_is_lost_and_a_run_that_is_killed_are_taken_up(seeded: Seeded) -> None:
+def test_clone_is_resumed_after_a_lost_connection_and_a_killed_run(seeded: Seeded) -> None:
     def cut() -> None:
-        """Every connection of ours to the recipient, the one of the statement too if it were there; and once more."""
+        """Kill all our connections to the recipient, including that of the CLONE statement, and then do it again."""
         for row in seeded.s4.sql(
             f"SELECT ID AS id FROM performance_schema.processlist WHERE USER = '{scratch.ADMIN}' AND COMMAND = 'Sleep'"
         ):
@@ -247,7 +247,7 @@ def test_a_connection_that_is_lost_and_a_run_that_is_killed_are_taken_up(seeded:
 
 
 @pytest.mark.long
-def test_a_donor_that_dies_is_no_clone_and_the_next_run_takes_another(seeded: Seeded) -> None:
+def test_donor_crash_fails_the_clone_and_the_next_run_uses_another_donor(seeded: Seeded) -> None:
     with once_copying(seeded.s4, seeded.s2.kill):
         failed, _printed = seeded.clone(donor="s2", fails=True, clone_timeout=60, **SLOW)
     try:
@@ -257,14 +257,14 @@ def test_a_donor_that_dies_is_no_clone_and_the_next_run_takes_another(seeded: Se
             seeded.s4.sql(f"KILL QUERY {thread}")
             eventually(lambda: _clone_state(seeded.s4) != "In Progress")
         done, _printed = seeded.clone(replicate=True)
-        assert done["changed"] and done["donor"] != "s2" and seeded.holds_everything()
+        assert done["changed"] and done["donor"] != "s2" and seeded.matches_primary()
     finally:
         seeded.s2.start()
         seeded.cluster.converge(seeded.cluster.servers[:3])
 
 
 @pytest.mark.long
-def test_a_recipient_that_is_killed_is_a_wreck_and_is_cloned_again_without_being_named(seeded: Seeded) -> None:
+def test_killed_recipient_is_cloned_again_without_being_expendable(seeded: Seeded) -> None:
     seeded.clone(replicate=True)
     seeded.s4.sql("STOP REPLICA", "RESET REPLICA ALL")
     seeded.s4.sql(
@@ -278,15 +278,15 @@ def test_a_recipient_that_is_killed_is_a_wreck_and_is_cloned_again_without_being
     with once_copying(seeded.s4, kill_and_start):
         failed, _printed = seeded.clone(expendable=["s4"], fails=True, **SLOW)
     assert failed["code"] == "clone_failed" and failed["evidence"]["dropped"], failed["msg"]
-    # A convergence must not take its gtid_executed for data.
+    # A convergence must not trust its gtid_executed.
     report = seeded.cluster.converge(check=True)
     assert "Clone" in [s["step"] for s in report.steps]
     done, _printed = seeded.clone(replicate=True)
-    assert done["changed"] and seeded.holds_everything()
+    assert done["changed"] and seeded.matches_primary()
 
 
 @pytest.mark.long
-def test_a_server_that_nothing_supervises_is_waited_for(seeded: Seeded) -> None:
+def test_unsupervised_mysqld_is_waited_for(seeded: Seeded) -> None:
     seeded.s4.create(supervised=False)
     seeded.s4.wait()
 
@@ -297,21 +297,23 @@ def test_a_server_that_nothing_supervises_is_waited_for(seeded: Seeded) -> None:
             and scratch.docker("inspect", "-f", "{{.State.Running}}", seeded.s4.container) == "true"
         ):
             time.sleep(0.3)
-        # Nobody starts it before being told to.
+        # An operator would not start it before being prompted to.
         time.sleep(STANDS_STILL + 2 * float(SLOW["progress_every"]))
         seeded.s4.start()
 
     with once_copying(seeded.s4, start_again):
         done, printed = seeded.clone(replicate=True, **SLOW)
-    assert done["changed"] and done["following"] and seeded.holds_everything()
-    assert any("start it now" in text or "start mysqld there now" in text for text in lines(printed)), lines(printed)
+    assert done["changed"] and done["following"] and seeded.matches_primary()
+    assert any("start it now" in text or "start mysqld on that host now" in text for text in lines(printed)), lines(
+        printed
+    )
     again, _printed = seeded.clone(replicate=True)
     assert not again["changed"]
 
 
 # --- into a directory ------------------------------------------------------------------------------------------------
 @pytest.mark.long
-def test_a_directory_is_made_once_and_starts_as_what_its_record_says(seeded: Seeded) -> None:
+def test_directory_clone_is_idempotent_and_matches_its_record(seeded: Seeded) -> None:
     s3 = seeded.s3
     scratch.docker("exec", s3.container, "install", "-d", "-o", "mysql", "/srv/copies")
     given = seeded.cluster.arguments("mysql_clone", donor="s3", directory="/srv/copies/one", ca_cert="/scratch/ca.pem")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The action plugin: one line for each return of the module, and its last result as the task's."""
+"""The action plugin prints one line for each module call, and returns the last result as the task's."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ LAST = {"changed": True, "finished": True, "plan": ["db4 follows db1"], "progres
 
 
 class Task:
-    """One run of the plugin; the module answers by turns."""
+    """One run of the plugin, with a scripted sequence of module results."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch, *answers: Any, **arguments: Any) -> None:
         self.answers = list(answers)
@@ -36,7 +36,7 @@ class Task:
         return self.plugin._followed({"inventory_hostname": "control1"})
 
 
-def test_it_is_called_until_it_has_finished_and_says_how_far_it_is(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_module_is_called_until_finished_and_progress_is_printed(monkeypatch: pytest.MonkeyPatch) -> None:
     task = Task(monkeypatch, FIRST, GOES_ON, LAST, recipient="db4", progress_every=2)
     result = task.run()
     assert task.shown == [f"clone: [control1]: {LINE}"] * 2
@@ -46,13 +46,13 @@ def test_it_is_called_until_it_has_finished_and_says_how_far_it_is(monkeypatch: 
     assert result["diff"] == FIRST["diff"] and result["warnings"] == ["w"]
 
 
-def test_what_ends_at_once_is_passed_on_as_it_is(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_immediate_result_is_passed_through(monkeypatch: pytest.MonkeyPatch) -> None:
     for answer in (LAST, {"failed": True, "code": "recipient_has_data", "msg": "no"}):
         task = Task(monkeypatch, answer)
         assert task.run() == answer and not task.shown and len(task.given) == 1
 
 
-def test_a_failure_on_the_way_is_the_result(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_failure_during_the_clone_is_the_task_result(monkeypatch: pytest.MonkeyPatch) -> None:
     failed = {"failed": True, "code": "clone_failed", "msg": "donor is gone"}
     result = Task(monkeypatch, FIRST, failed).run()
     assert result["failed"] and result["code"] == "clone_failed" and "under_way" not in result
@@ -61,7 +61,9 @@ def test_a_failure_on_the_way_is_the_result(monkeypatch: pytest.MonkeyPatch) -> 
 @pytest.mark.parametrize(
     ("given", "seconds"), [({}, 5.0), ({"progress_every": "x"}, 5.0), ({"progress_every": 0}, 0.0)]
 )
-def test_without_a_number_the_module_decides(monkeypatch: pytest.MonkeyPatch, given: Any, seconds: float) -> None:
+def test_invalid_progress_interval_is_left_to_the_module(
+    monkeypatch: pytest.MonkeyPatch, given: Any, seconds: float
+) -> None:
     task = Task(monkeypatch, LAST, **given)
     task.run()
     assert task.given[0]["pause_after"] == seconds

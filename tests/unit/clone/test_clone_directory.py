@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A clone in a directory: what counts as one, what speaks against it, and the record that is on disk first."""
+"""Cloning into a directory: what counts as a clone, the reasons to refuse, and the durable clone record."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ THERE = Place(server_uuid=UUID, exists=True, record=RECORD, files=4, bytes=100)
 PATH = "/srv/copy"
 
 
-def test_it_is_made_once() -> None:
+def test_directory_clone_is_idempotent() -> None:
     assert decide(DONOR, FACTS, PATH, FREE) == Make(1)
     assert decide(DONOR, FACTS, PATH, THERE) == Present(RECORD)
 
@@ -66,20 +66,20 @@ REFUSED: dict[str, tuple[dict[str, Any], Place, str]] = {
 
 
 @pytest.mark.parametrize("code", REFUSED)
-def test_each_reason_alone(code: str) -> None:
+def test_each_refusal_reason_is_reported(code: str) -> None:
     facts, place, path = REFUSED[code]
     verdict = decide(DONOR, dataclasses.replace(FACTS, **facts), path, place)
     assert isinstance(verdict, Refusal) and verdict.codes == (code,)
     assert all(reason.next_step for reason in verdict.reasons)
 
 
-def test_all_reasons_at_once() -> None:
+def test_all_refusal_reasons_are_reported_together() -> None:
     facts = dataclasses.replace(FACTS, plugins=frozenset(), running=True, not_innodb=("a.b (CSV)",))
     verdict = decide(DONOR, facts, "copy", Place(parent=False, inside=True))
     assert isinstance(verdict, Refusal) and len(verdict.codes) == 7
 
 
-def test_one_that_is_at_work_is_waited_for_if_it_is_this_one() -> None:
+def test_running_clone_is_waited_for_only_if_it_is_this_one() -> None:
     at_work = dataclasses.replace(FACTS, local_running=True)
     begun = dataclasses.replace(THERE, record=dict(RECORD, state="begun"))
     assert decide(DONOR, at_work, PATH, begun) == Join()
@@ -88,7 +88,7 @@ def test_one_that_is_at_work_is_waited_for_if_it_is_this_one() -> None:
 
 
 # --- files -----------------------------------------------------------------------------------------------------------
-def test_the_record_is_whole_private_and_read_back(tmp_path: Path) -> None:
+def test_record_is_atomic_private_and_readable(tmp_path: Path) -> None:
     path = str(tmp_path / "copy")
     write_record(path, RECORD)
     write_record(path, dict(RECORD, files=5))
@@ -98,7 +98,7 @@ def test_the_record_is_whole_private_and_read_back(tmp_path: Path) -> None:
     assert record_path(path + "/") == record_path(path)
 
 
-def test_what_is_no_record_is_none(tmp_path: Path) -> None:
+def test_invalid_record_is_ignored(tmp_path: Path) -> None:
     path = str(tmp_path / "copy")
     assert read_record(path) is None
     for text in ("{", "[]", json.dumps({"format": 99})):
@@ -106,9 +106,7 @@ def test_what_is_no_record_is_none(tmp_path: Path) -> None:
         assert read_record(path) is None
 
 
-def test_a_record_that_does_not_reach_the_disk_is_an_error_and_leaves_the_old_one(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_failed_record_write_raises_and_keeps_the_old_record(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     path = str(tmp_path / "copy")
     write_record(path, RECORD)
 
@@ -122,7 +120,7 @@ def test_a_record_that_does_not_reach_the_disk_is_an_error_and_leaves_the_old_on
     assert [p.name for p in tmp_path.iterdir()] == ["copy.clone.json"]
 
 
-def test_a_look_at_the_place(tmp_path: Path) -> None:
+def test_target_directory_is_inspected(tmp_path: Path) -> None:
     data = tmp_path / "data"
     data.mkdir()
     (data / "auto.cnf").write_text(f"[auto]\nserver-uuid={UUID.upper()}\n")
@@ -140,5 +138,5 @@ def test_a_look_at_the_place(tmp_path: Path) -> None:
     assert look(str(copy), str(tmp_path / "elsewhere")).server_uuid == ""
 
 
-def test_formats_agree() -> None:
+def test_record_formats_agree() -> None:
     assert RECORD["format"] == clone_directory_plan.FORMAT and RECORD["state"] == clone_directory_plan.COMPLETE

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Who is cloned from whom, and everything that speaks against it, by tables. Each rule is shown failing once."""
+"""Table-driven tests of donor selection and of the reasons to refuse a clone. Each rule is shown failing once."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ def member(number: int) -> Member:
 
 
 class World:
-    """db1 is primary with k of the acknowledgers, db4 is new and empty. What a test changes is there to be changed."""
+    """A mutable cluster: db1 is the primary and waits for k semi-sync replicas; db4 is new and empty."""
 
     def __init__(self, acknowledgers: tuple[int, ...] = (2, 3), k: int = 1) -> None:
         row = TermRow(1, 1, uuid(1), tuple(member(n) for n in (1, *acknowledgers)), k, no_tx_base=0, written_at=1.0)
@@ -101,7 +101,7 @@ class World:
 
     def gone(self, name: str) -> World:
         del self.states[name]
-        self.silent[name] = NoAnswer(name, "timed_out", f"{name} says nothing")
+        self.silent[name] = NoAnswer(name, "timed_out", f"{name} timed out")
         return self
 
     def decide(self, wanted: Wanted = DB4) -> clone_plan.Verdict:
@@ -123,7 +123,7 @@ def donor(world: World, wanted: Wanted = DB4) -> str:
     return verdict.donor
 
 
-def test_an_acknowledger_is_the_donor_only_while_k_others_acknowledge() -> None:
+def test_semi_sync_replica_is_the_donor_only_while_k_others_acknowledge() -> None:
     assert donor(World((2, 3), k=1)) == "db2"
     assert donor(World((2, 3), k=2)) == "db1", "k of k: a slow donor would slow every commit"
     assert donor(World((2,), k=1)) == "db1"
@@ -139,8 +139,8 @@ def test_an_acknowledger_is_the_donor_only_while_k_others_acknowledge() -> None:
     ],
     ids=["it filters", "it has not applied what an earlier primary wrote"],
 )
-def test_a_copy_must_not_lack_what_nobody_sends_it_again(changes: dict[str, Any], said: str) -> None:
-    """db4 was primary once: its receiver throws away whatever bears its own server_id."""
+def test_donor_must_have_transactions_that_replication_would_skip(changes: dict[str, Any], said: str) -> None:
+    """db4 was once the primary, so its receiver discards events with its own server_id."""
     world = World((2, 3), k=1).state("db1", executed=gtids(100) | gtids(50, 4))
     for name in ("db2", "db3"):
         world.state(name, executed=gtids(100) | gtids(50, 4))
@@ -151,13 +151,13 @@ def test_a_copy_must_not_lack_what_nobody_sends_it_again(changes: dict[str, Any]
     assert isinstance(refused, Refusal) and said in refused.reasons[0].message
 
 
-def test_the_primary_that_waits_for_more_than_the_row_says_counts() -> None:
+def test_primary_wait_count_above_the_recorded_k_is_respected() -> None:
     world = World((2, 3), k=1)
     world.state("db1", semi_sync=dataclasses.replace(world.states["db1"].semi_sync, wait_count=2))
     assert donor(world) == "db1"
 
 
-def test_a_replica_that_does_not_acknowledge_comes_first_and_then_who_lags_least() -> None:
+def test_asynchronous_replica_is_preferred_then_the_lowest_lag() -> None:
     world = World((2, 3), k=1)
     quiet = dataclasses.replace(world.states["db3"].semi_sync, replica_enabled=False, replica_active=False)
     row = dataclasses.replace(
@@ -166,19 +166,19 @@ def test_a_replica_that_does_not_acknowledge_comes_first_and_then_who_lags_least
     for name in ("db1", "db2", "db3"):
         world.state(name, term=row)
     world.state("db3", semi_sync=quiet, executed=gtids(50))
-    assert donor(world) == "db3", "it lags, and holds up nobody"
+    assert donor(world) == "db3", "it lags, but delays no commit"
     world = World((2, 3), k=1).state("db2", executed=gtids(90))
     assert donor(world) == "db3"
 
 
-def test_with_a_replica_to_spare_the_primary_is_not_the_donor() -> None:
+def test_spare_replica_is_preferred_to_the_primary() -> None:
     world = World((2, 3), k=1)
     verdict = world.fact("db2", plugins=frozenset()).decide()
     assert isinstance(verdict, Ready) and verdict.donor == "db3"
     assert "plugin" in verdict.passed_over["db2"]
 
 
-def test_a_given_donor_is_taken_or_refused_and_never_exchanged() -> None:
+def test_requested_donor_is_used_or_refused_but_never_replaced() -> None:
     assert donor(World(), Wanted("db4", "db3")) == "db3"
     assert donor(World(), Wanted("db4", "db1")) == "db1"
     world = World().fact("db3", tls=False)
@@ -188,7 +188,7 @@ def test_a_given_donor_is_taken_or_refused_and_never_exchanged() -> None:
     assert codes(World().gone("db3").decide(Wanted("db4", "db3"))) == {"member_does_not_answer"}
 
 
-def test_without_a_donor_everybody_is_named() -> None:
+def test_refusal_lists_every_candidate_donor() -> None:
     world = World()
     for name in ("db1", "db2", "db3"):
         world.fact(name, tls=False)
@@ -198,7 +198,7 @@ def test_without_a_donor_everybody_is_named() -> None:
     assert set(verdict.reasons[-1].evidence["donors"]) == {"db1", "db2", "db3"}
 
 
-def test_with_no_primary_the_fullest_server_is_copied() -> None:
+def test_most_advanced_server_is_the_donor_without_a_primary() -> None:
     world = World()
     for name in ("db1", "db2", "db3"):
         world.state(name, term=None, receiver=None, read_only=True, super_read_only=True)
@@ -207,7 +207,7 @@ def test_with_no_primary_the_fullest_server_is_copied() -> None:
     assert isinstance(verdict, Ready) and verdict.donor == "db2" and any("primary" in w for w in verdict.warnings)
 
 
-# --- what speaks against it ------------------------------------------------------------------------------------------
+# --- reasons to refuse -----------------------------------------------------------------------------------------------
 SURPLUS = gtids(3, number=4)
 
 AGAINST: dict[str, tuple[str, dict[str, Any], dict[str, Any]]] = {
@@ -240,13 +240,13 @@ AGAINST: dict[str, tuple[str, dict[str, Any], dict[str, Any]]] = {
 
 
 @pytest.mark.parametrize("code", AGAINST)
-def test_each_reason_alone(code: str) -> None:
+def test_each_refusal_reason_is_reported(code: str) -> None:
     name, state, facts = AGAINST[code]
     world = World().state(name, **state).fact(name, **facts)
     assert codes(world.decide(Wanted("db4", "db1"))) == {code}
 
 
-def test_a_plugin_that_comes_with_the_data_is_not_missing() -> None:
+def test_plugin_installed_in_the_cloned_data_is_not_missing() -> None:
     world = World().fact("db1", plugins=FACTS.plugins | {"group_replication", "CONNECTION_CONTROL"})
     world.fact("db1", installed=frozenset({"group_replication"}))
     assert codes(world.decide(Wanted("db4", "db1"))) == {"plugins_missing"}
@@ -254,7 +254,7 @@ def test_a_plugin_that_comes_with_the_data_is_not_missing() -> None:
     assert isinstance(world.decide(Wanted("db4", "db1")), Ready)
 
 
-def test_all_reasons_at_once() -> None:
+def test_all_refusal_reasons_are_reported_together() -> None:
     world = World()
     for name, state, facts in AGAINST.values():
         for key, value in facts.items():
@@ -262,19 +262,19 @@ def test_all_reasons_at_once() -> None:
                 value = {**world.facts[name].variables, **{k: v for k, v in value.items() if v != VARIABLES[k]}}
             world.fact(name, **{key: value})
         world.state(name, **state)
-    # These two exclude others: a plugin that is missing on both, and a wreck that has tables.
+    # These two exclude others: a plugin that is missing on both servers, and a failed clone that has tables.
     expected = set(AGAINST) - {"plugins_missing", "clone_incomplete"}
     assert codes(world.decide(Wanted("db4", "db1"))) >= expected - {"clone_in_progress"}
     assert len(codes(world.decide(Wanted("db4", "db1")))) >= 17
 
 
-def test_the_primary_and_a_registered_acknowledger_are_never_wiped() -> None:
+def test_primary_and_registered_semi_sync_replica_are_never_overwritten() -> None:
     world = World().state("db3", applier=Applier("OFF", error_number=1062))
     assert "member_registered" in codes(world.decide(Wanted("db3", expendable=True)))
     assert "member_is_primary" in codes(World().decide(Wanted("db1", expendable=True)))
 
 
-def test_a_donor_with_a_surplus_or_a_gap_is_none() -> None:
+def test_donor_with_errant_or_missing_purged_transactions_is_refused() -> None:
     world = World().state("db2", executed=gtids(100) | gtids(2, number=2))
     assert codes(world.decide(Wanted("db4", "db2"))) == {"errant_transactions"}
     verdict = world.decide()
@@ -285,18 +285,18 @@ def test_a_donor_with_a_surplus_or_a_gap_is_none() -> None:
     assert codes(world.decide(Wanted("db4", "db2"))) == {"applier_broken"}
 
 
-def test_the_disk_needs_the_donors_data_and_a_margin_less_what_is_dropped() -> None:
+def test_disk_space_is_the_donors_data_plus_margin_minus_dropped_data() -> None:
     needed = int((1 << 30) * (1 + clone_plan.MARGIN)) + clone_plan.SPARE
     assert codes(World().fact("db4", free=needed - 1).decide()) >= {"disk_space_short"}
     assert isinstance(World().fact("db4", free=needed).decide(), Ready)
     world = World().fact("db4", free=needed - (1 << 20), data=1 << 20)
     assert isinstance(world.decide(), Ready)
     unknown = World().fact("db4", free=None).decide()
-    assert isinstance(unknown, Ready) and any("free space" in warning for warning in unknown.warnings)
+    assert isinstance(unknown, Ready) and any("free disk space" in warning for warning in unknown.warnings)
 
 
 # --- expendable ------------------------------------------------------------------------------------------------------
-def test_data_go_only_when_they_are_named() -> None:
+def test_data_is_overwritten_only_if_expendable() -> None:
     world = World().state("db4", executed=SURPLUS).fact("db4", user_tables=3)
     verdict = world.decide()
     assert codes(verdict) == {"recipient_has_data"}
@@ -306,25 +306,25 @@ def test_data_go_only_when_they_are_named() -> None:
     assert "expendable" in ready.sentence("db4")
 
 
-def test_who_could_follow_as_it_is_is_told_so() -> None:
+def test_recipient_that_can_replicate_without_a_clone_gets_that_hint() -> None:
     verdict = World().state("db4", executed=gtids(50)).fact("db4", user_tables=3).decide()
     assert codes(verdict) == {"recipient_has_data"}
     assert isinstance(verdict, Refusal) and "mysql_replication" in verdict.reasons[0].next_step
 
 
-def test_what_a_failed_clone_left_is_cloned_again_without_being_named() -> None:
-    """Its gtid_executed may still claim what is gone."""
+def test_failed_clone_is_retried_without_being_expendable() -> None:
+    """Its gtid_executed may still list transactions whose data is gone."""
     wreck = Progress("Failed", stages=(Stage("DROP DATA", "Completed"), Stage("FILE COPY", "Failed")))
     world = World().state("db4", executed=gtids(100)).fact("db4", clone=wreck)
     verdict = world.decide()
     assert isinstance(verdict, Ready) and not verdict.wipes
     half_open = world.state("db4", super_read_only=False)
-    assert isinstance(half_open.decide(), Ready), "as it was opened for the clone that failed"
+    assert isinstance(half_open.decide(), Ready), "the failed clone left super_read_only off"
     assert codes(half_open.state("db4", read_only=False).decide()) == {"server_is_writable"}
     world.state("db4", read_only=True, super_read_only=True)
-    # The mutant that believes gtid_executed would call it unchanged.
+    # A mutant that trusts gtid_executed would report it as unchanged.
     assert isinstance(World().state("db4", executed=gtids(100)).decide(), Unchanged)
-    # Who has filled it since did so by other means.
+    # If it has tables, they were loaded by other means since.
     assert not isinstance(world.fact("db4", user_tables=1).decide(), Ready)
     untouched = Progress("Failed", stages=(Stage("DROP DATA", "Not Started"),))
     world = World().state("db4", executed=SURPLUS).fact("db4", clone=untouched, user_tables=0)
@@ -337,7 +337,7 @@ def done(source: str) -> Progress:
 
 
 @pytest.mark.parametrize("wanted", [Wanted("db4"), Wanted("db4", expendable=True), Wanted("db4", "db2")])
-def test_who_follows_or_was_cloned_or_holds_everything_is_left_as_it_is(wanted: Wanted) -> None:
+def test_replicating_cloned_or_complete_recipient_is_unchanged(wanted: Wanted) -> None:
     row = World().states["db1"].term
     assert row is not None
     follows = World()
@@ -349,16 +349,16 @@ def test_who_follows_or_was_cloned_or_holds_everything_is_left_as_it_is(wanted: 
 
 
 CHANGED = {
-    "cloned from somebody else": lambda: (
+    "cloned from another server": lambda: (
         World().state("db4", executed=gtids(90)).fact("db4", clone=done("10.9.9.9:3306"), user_tables=5)
     ),
-    "cloned long ago, and the binary logs since are gone": lambda: (
+    "cloned long ago, and the binlogs since are purged": lambda: (
         World()
         .state("db1", purged=gtids(95))
         .state("db4", executed=gtids(90))
         .fact("db4", clone=done("10.0.0.2:3306"), user_tables=5)
     ),
-    "it has transactions of its own": lambda: (
+    "it has errant transactions": lambda: (
         World().state("db4", executed=gtids(100) | SURPLUS).fact("db4", clone=done("10.0.0.2:3306"), user_tables=5)
     ),
     "its applier stopped": lambda: (
@@ -370,11 +370,11 @@ CHANGED = {
 
 
 @pytest.mark.parametrize("what", CHANGED)
-def test_it_is_not_left_as_it_is_when(what: str) -> None:
+def test_recipient_needs_a_clone_when(what: str) -> None:
     assert isinstance(CHANGED[what]().decide(Wanted("db4", "db2", expendable=True)), Ready)
 
 
-def test_a_clone_that_is_at_work_is_waited_for_or_refused() -> None:
+def test_running_clone_is_waited_for_or_refused() -> None:
     at_work = Progress("In Progress", "2026", "10.0.0.2:3306", thread=9)
     world = World().fact("db4", clone=at_work, running=True)
     assert world.decide() == Running("db2") == world.decide(Wanted("db4", "db2"))
@@ -383,5 +383,5 @@ def test_a_clone_that_is_at_work_is_waited_for_or_refused() -> None:
     assert codes(world.fact("db4", clone=stranger).decide()) == {"clone_in_progress"}
 
 
-def test_a_recipient_that_is_silent_is_refused() -> None:
+def test_unreachable_recipient_is_refused() -> None:
     assert codes(World().gone("db4").decide()) == {"member_does_not_answer"}

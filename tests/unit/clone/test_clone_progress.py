@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What the server's two tables say, and the line for the screen that is made of it."""
+"""Parsing clone_status and clone_progress, and formatting the progress line."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def at(stage: str, data: int = 0, estimate: int = 4 * GIB, state: str = "In Prog
     return Progress("In Progress" if state == "In Progress" else state, "2026", "10.0.0.2:3306", stages=tuple(stages))
 
 
-def test_the_rows_of_the_server_become_values() -> None:
+def test_server_rows_are_parsed() -> None:
     status: dict[str, Any] = {
         "state": "Completed",
         "began": "2026-11-27 22:00:00.123",
@@ -49,7 +49,7 @@ def test_the_rows_of_the_server_become_values() -> None:
     assert from_rows({}, ()) == Progress()
 
 
-def test_the_stage_is_the_one_at_work_or_the_last_one_done() -> None:
+def test_stage_is_the_running_or_last_completed_one() -> None:
     assert Progress().stage == ""
     assert at("PAGE COPY").stage == "PAGE COPY"
     assert at("FILE SYNC", state="Completed").stage == "FILE SYNC"
@@ -66,31 +66,31 @@ def test_the_stage_is_the_one_at_work_or_the_last_one_done() -> None:
         (at("RESTART"), True, True),
     ],
 )
-def test_what_is_gone_and_what_is_there(progress: Progress, dropped: bool, handed_over: bool) -> None:
+def test_dropped_and_copied_flags_follow_the_stages(progress: Progress, dropped: bool, handed_over: bool) -> None:
     assert (progress.has_dropped, progress.handed_over) == (dropped, handed_over)
 
 
-def test_the_line_says_stage_bytes_rate_and_what_is_left() -> None:
+def test_line_shows_stage_bytes_rate_and_remaining_time() -> None:
     text = line("db4", "db2", at("FILE COPY", GIB), 96 * (1 << 20), 0.0)
     assert text == "db4 from db2: copying files, 1.0 GiB of 4.0 GiB (25 %), 96.0 MiB/s, about 32 s left"
 
 
-def test_what_stands_still_is_said_and_promises_no_end() -> None:
+def test_stall_is_reported_without_a_remaining_time() -> None:
     text = line("db4", "db2", at("FILE COPY", GIB), 96 * (1 << 20), 7.0)
-    assert "nothing has moved for 7 s" in text and "left" not in text
-    assert "nothing has moved" not in line("db4", "db2", at("RECOVERY", GIB), 0.0, 70.0)
+    assert "no progress for 7 s" in text and "left" not in text
+    assert "no progress" not in line("db4", "db2", at("RECOVERY", GIB), 0.0, 70.0)
 
 
-def test_while_it_is_away_the_line_says_what_to_do() -> None:
-    assert "start mysqld there now" in away_line("db4", "db2", True, 3, True)
+def test_line_for_an_unreachable_recipient_gives_the_next_step() -> None:
+    assert "start mysqld on that host now" in away_line("db4", "db2", True, 3, True)
     assert "start it now" not in away_line("db4", "db2", True, 3, False)
     assert "start it now" in away_line("db4", "db2", True, 30, False)
     assert "start it now" not in away_line("db4", "db2", False, 3, False)
     assert "start it now" in away_line("db4", "db2", False, 30, False)
-    assert "goes on without us" in away_line("db4", "db2", False, 3, False)
+    assert "the copy continues on the servers" in away_line("db4", "db2", False, 3, False)
 
 
-def test_the_rate_is_of_the_last_seconds() -> None:
+def test_rate_covers_only_the_last_seconds() -> None:
     meter = Meter()
     assert meter.rate == 0.0
     for second in range(60):
@@ -102,7 +102,7 @@ def test_the_rate_is_of_the_last_seconds() -> None:
     assert meter.rate == 0.0, "another clone began"
 
 
-def test_any_movement_ends_a_standstill() -> None:
+def test_any_progress_ends_a_stall() -> None:
     meter = Meter()
     meter.take(0.0, at("FILE COPY", 5))
     meter.take(8.0, at("FILE COPY", 5))
@@ -114,14 +114,14 @@ def test_any_movement_ends_a_standstill() -> None:
 @pytest.mark.parametrize(
     ("number", "text"), [(0, "0 B"), (999, "999 B"), (1536, "1.5 KiB"), (5 * GIB, "5.0 GiB"), (2000 * GIB, "2.0 TiB")]
 )
-def test_sizes(number: int, text: str) -> None:
+def test_sizes_are_formatted(number: int, text: str) -> None:
     assert size(number) == text
 
 
 @pytest.mark.parametrize(("seconds", "text"), [(-1, "0 s"), (59.4, "59 s"), (425, "7 min 05 s"), (7800, "2 h 10 min")])
-def test_durations(seconds: float, text: str) -> None:
+def test_durations_are_formatted(seconds: float, text: str) -> None:
     assert duration(seconds) == text
 
 
-def test_every_stage_of_the_server_has_a_word() -> None:
-    assert set(clone_progress._WORDS) == set(NAMES)
+def test_every_clone_stage_has_a_description() -> None:
+    assert set(clone_progress._STAGE_DESCRIPTIONS) == set(NAMES)

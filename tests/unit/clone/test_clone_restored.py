@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A new member is cloned from a restored backup: decided before there is one, and when it is there."""
+"""Cloning a new member from a restored backup, planned both before and after the backup is restored."""
 
 from __future__ import annotations
 
@@ -78,36 +78,36 @@ def codes(verdict: Verdict) -> tuple[str, ...]:
     return verdict.codes
 
 
-def test_it_is_the_donor_although_it_follows_nobody() -> None:
+def test_restored_backup_is_a_donor_without_a_replication_source() -> None:
     found = decided()
     assert isinstance(found, Ready) and found.donor == BACKUP.name and found.data == 1 << 30
     assert Foretold.of(FORETOLD.as_dict()) == FORETOLD
 
 
 AGAINST: dict[str, tuple[str, dict[str, Any]]] = {
-    "the primary has removed what came after it": (
+    "the primary has purged later binlogs": (
         "purged_transactions_needed",
         {"first": primary(purged=gtids(90))},
     ),
-    "only it has something": ("errant_transactions", {"executed": gtids(80) | gtids(3, DEAD)}),
+    "it has errant transactions": ("errant_transactions", {"executed": gtids(80) | gtids(3, DEAD)}),
     "an earlier primary wrote something since": (
         "donor_incomplete",
         {"first": primary(executed=gtids(100) | gtids(3, DEAD))},
     ),
     "another series": ("versions_differ", {"version": "8.0.40"}),
     "another collation": ("clone_settings_differ", {"settings": {**SETTINGS, "collation_server": "utf8mb4_bin"}}),
-    "no room on the new server": ("disk_space_short", {"data": 1 << 41}),
+    "no disk space on the new server": ("disk_space_short", {"data": 1 << 41}),
 }
 
 
 @pytest.mark.parametrize("what", AGAINST)
-def test_what_speaks_against_it_is_known_before_anything_is_restored(what: str) -> None:
+def test_refusal_is_predicted_before_the_restore(what: str) -> None:
     code, given = AGAINST[what]
     changes = {name: value for name, value in given.items() if name != "first"}
     assert codes(decided(dataclasses.replace(FORETOLD, **changes), first=given.get("first"))) == (code,)
 
 
-def test_it_has_to_be_there_only_when_something_is_copied() -> None:
+def test_restored_donor_must_exist_only_if_a_clone_is_needed() -> None:
     refused = decided(None)
     assert codes(refused) == ("member_does_not_answer",)
     assert isinstance(refused, Refusal) and "mysql_ha_seed=clone" in refused.reasons[0].next_step
@@ -115,14 +115,14 @@ def test_it_has_to_be_there_only_when_something_is_copied() -> None:
     assert isinstance(decided(None, executed=gtids(85), receiver=follows), Unchanged)
 
 
-def test_who_was_cloned_from_it_follows_although_it_is_gone() -> None:
-    """A run that could not attach the new server, or was killed before, does not restore everything again."""
+def test_recipient_cloned_from_a_removed_donor_needs_no_new_clone() -> None:
+    """After a run that failed or was killed before it started replication, the backup is not restored again."""
     own = dataclasses.replace(OWN, user_tables=5, clone=Progress("Completed", "then", "10.0.0.30:3306"))
     assert isinstance(decided(None, own, executed=gtids(80)), Unchanged)
     too_old = decided(None, own, first=primary(purged=gtids(90)), executed=gtids(80))
     assert "recipient_has_data" in codes(too_old)
 
 
-def test_a_copy_that_is_at_work_is_waited_for() -> None:
+def test_running_clone_is_waited_for() -> None:
     own = dataclasses.replace(OWN, running=True, clone=Progress("In Progress", "now", "10.0.0.30:3306"))
     assert decided(None, own) == Running(BACKUP.name)
