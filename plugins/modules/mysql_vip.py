@@ -8,43 +8,43 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: mysql_vip
-short_description: Add, remove or look for a virtual address, never fighting whoever has it
+short_description: Add, remove or probe a virtual IP address (VIP) without causing an address conflict
 version_added: 0.1.0
 description:
   - >-
-    V(present): asks the network first whether anybody has the address (ARP probe, or neighbour solicitation as for
-    duplicate address detection), refuses with that host's MAC when somebody answers, adds it otherwise, and announces
-    it (gratuitous ARP in both forms, or unsolicited neighbour advertisement) for a second.
-  - "V(absent): takes the address off the interface."
+    V(present) first probes the network for the address (ARP probe, or neighbour solicitation as in duplicate address
+    detection). If another host answers, it fails and reports that host's MAC address. Otherwise it adds the address and
+    announces it for one second (both forms of gratuitous ARP, or unsolicited neighbour advertisement).
+  - V(absent) removes the address from the interface.
   - >-
-    V(probed): changes nothing; returns in RV(answered_by) the MACs of all hosts that answer for the address, as seen
-    from this host. Delegated to an application host and compared with RV(mac) of the holder it shows that those who
-    use the address reach the right host, and only that one.
+    V(probed) changes nothing, and returns in RV(answered_by) the MACs of all hosts that answer for the address,
+    as seen from this host. Delegate it to an application host and compare the result with the holder's RV(mac) to
+    verify that clients reach the right host, and only that host.
   - >-
-    In normal life the keeper (role P(lossless.mysql_ha.vip#role)) moves the address with the primary, and this module
-    is for looking. It does not change an address that the keeper of the host has in its configuration, unless O(force).
+    Normally the keeper (role P(lossless.mysql_ha.vip#role)) moves the VIP with the primary, and this module is used for
+    diagnosis. It does not change a VIP that the host's keeper manages, unless O(force) is set.
 options:
   address:
     description:
-      - The address, IPv4 or IPv6, alone or with a prefix length (V(10.0.0.100), V(10.0.0.100/24), V(fd00::64)).
-      - Without a prefix length the address alone is added (/32, /128), and one that is there with any length will do.
+      - The IPv4 or IPv6 address, with or without a prefix length (V(10.0.0.100), V(10.0.0.100/24), V(fd00::64)).
+      - Without a prefix length it is added as /32 or /128, and an existing assignment with any length is accepted.
     type: str
     required: true
   state:
     description:
-      - What to do, see above.
+      - The action to take; see the module description.
     type: str
     choices: [present, absent, probed]
     default: present
   interface:
     description:
-      - The interface. Without it, the one that has the address, or else the one whose network contains it.
+      - The interface. The default is the one that has the address, or else the one whose subnet contains it.
     type: str
     default: ''
   lifetime:
     description:
-      - Seconds after which the kernel removes the address by itself, for V(present). Without it the address stays.
-      - An address that has at least half of its lifetime left is not renewed, and nothing is reported as changed.
+      - For V(present), seconds after which the kernel removes the address. By default it is permanent.
+      - An address with at least half of its lifetime left is not renewed, and no change is reported.
     type: int
   probe_wait:
     description:
@@ -53,10 +53,10 @@ options:
     default: 0.5
   force:
     description:
-      - Also change an address that the keeper of this host manages, or remove the last address of its kind.
+      - Allow changing a VIP that the keeper on this host manages, or removing the last address of its family.
       - >-
-        It never overrides an answer to the probe. A keeper that runs undoes the change within a second; to take the
-        address away from a host, stop its service C(lossless-mysql-ha-keeper) instead.
+        It never overrides an answer to the probe. A running keeper undoes the change within a second; to remove the VIP
+        from a host, stop the service C(lossless-mysql-ha-keeper) instead.
     type: bool
     default: false
   keeper_config:
@@ -68,14 +68,14 @@ extends_documentation_fragment:
   - lossless.mysql_ha.attributes
 attributes:
   check_mode:
-    details: The probe is sent in check mode, too, so that a refusal is foreseen; it changes nothing anywhere.
+    details: The probe is also sent in check mode, so that a refusal is predicted. It changes nothing on any host.
   platform:
     platforms: linux
 requirements:
   - iproute2 4.13 or later (C(ip -j)), and root or C(CAP_NET_ADMIN) with C(CAP_NET_RAW)
 notes:
-  - "Grants: none, it speaks to no MySQL server."
-  - IPv6 addresses are added as deprecated, so that the host's own connections do not take them as their source.
+  - "Grants: none, it does not connect to MySQL."
+  - IPv6 addresses are added as deprecated, so that the host's outgoing connections do not use them as their source.
 seealso:
   - module: lossless.mysql_ha.mysql_failover
 author:
@@ -83,26 +83,26 @@ author:
 """
 
 EXAMPLES = r"""
-- name: See from the application host who has the address
+- name: Probe the VIP from an application host
   lossless.mysql_ha.mysql_vip:
     address: 10.0.0.100
     state: probed
   delegate_to: app1
   register: seen
 
-- name: See what the primary's host says
+- name: Probe the VIP from the primary's host
   lossless.mysql_ha.mysql_vip:
     address: 10.0.0.100
     state: probed
   register: holder
 
-- name: The application reaches the primary, and nobody else claims the address
+- name: Assert that the application reaches the primary and that no other host claims the VIP
   ansible.builtin.assert:
     that:
       - holder.held
       - seen.answered_by == [holder.mac]
 
-- name: Give an address to a host without a keeper, for ten minutes
+- name: Add an address for ten minutes on a host without a keeper
   lossless.mysql_ha.mysql_vip:
     address: 10.0.0.101/24
     interface: eth0
@@ -116,12 +116,12 @@ address:
   type: str
   sample: 10.0.0.100
 interface:
-  description: The interface, as given or as found.
+  description: The interface, as given or as detected.
   returned: success
   type: str
   sample: eth0
 mac:
-  description: The MAC of that interface.
+  description: The MAC address of that interface.
   returned: success
   type: str
   sample: 02:42:0a:00:00:0b
@@ -130,14 +130,14 @@ held:
   returned: success
   type: bool
 lifetime:
-  description: Seconds until the kernel removes it; none when it stays or is not there.
+  description: Seconds until the kernel removes the address; none if it is permanent or not assigned.
   returned: success
   type: int
 answered_by:
   description:
-    - The MACs of other hosts that answered the probe, each once. A host does not answer itself, so the holder's own
-      list is empty unless somebody else claims the address too.
-    - Empty for V(absent), and for V(present) when the address was there already, for then nobody is asked.
+    - The distinct MAC addresses of other hosts that answered the probe. A host does not answer itself, so the holder's
+      list is empty unless another host also claims the address.
+    - Empty for V(absent), and for V(present) if the address was already assigned, because no probe is sent then.
   returned: success
   type: list
   elements: str
@@ -147,11 +147,11 @@ code:
   returned: failure
   type: str
 evidence:
-  description: On failure, what it rests on; for V(address_in_use) C(answered_by) holds the strangers' MACs.
+  description: On failure, the supporting data. For V(address_in_use), C(answered_by) lists the other hosts' MACs.
   returned: failure
   type: dict
 next_step:
-  description: On failure, what to do now.
+  description: On failure, the recommended action.
   returned: failure
   type: str
 """

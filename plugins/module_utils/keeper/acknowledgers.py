@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The threads that ask the acknowledgers whether they still follow, so that nothing else ever waits for one of them.
+"""Threads that poll the semi-sync replicas for the lease, so that no other thread ever waits for a replica.
 
-One thread talks to the local server (``Reader``): who is registered, and what the heartbeat row would say. One more
-for each acknowledger (``Witness``) keeps a connection open, pings it every few seconds, and asks only while the loop
-wants to know: when a heartbeat is overdue. Each question also leaves the local server's testimony there
-(``server/spoken_heartbeat.py``). All leave what they learned in ``Circle``, where the loop finds it; what that is worth
-is decided in ``witness``.
+``LocalReader`` reads the registered replicas and the semi-sync state from the local server. One ``ReplicaPoller`` for
+each semi-sync replica keeps a connection open, pings it every few seconds, and queries it only while a heartbeat is
+overdue. Each query also leaves the local server's semi-sync state on the replica as an out-of-band heartbeat
+(``server/spoken_heartbeat.py``). The threads store their results in ``QuorumState`` for the loop; ``lease_quorum``
+evaluates them.
 """
 
 from __future__ import annotations
@@ -19,14 +19,15 @@ from ..server import schema, spoken_heartbeat
 from ..server.session import Session, names_of
 from ..server.state import OFF, Member, TermRow, Word
 from .heartbeat import Board, Clock, Open, Worker
-from .witness import Answer, Own, Row, Vouched, after, vouched
+from .witness import Answer, Own, Row, Vouched, after, confirmation
 
 ASK_EVERY = 0.25
 PING_EVERY = 3.0
 
 SETTINGS: Mapping[str, Any] = {"wait_timeout": 4 * 3600}
-"""Of the connections to the acknowledgers. What was said there lives as long as they do: whoever replaces a primary
-whose host is gone may take hours, and what is left of that host must not stay for ever."""
+"""Session settings on the semi-sync replicas. An out-of-band heartbeat lives as long as its connection. It must
+ survive the hours that replacing a lost primary may take, but a dead host's sessions must not stay forever.
+"""
 
 _RELAY_BYTES = """SELECT SUM_NUMBER_OF_BYTES_WRITE FROM performance_schema.file_summary_by_event_name
     WHERE EVENT_NAME = 'wait/io/file/sql/relaylog'"""
@@ -41,7 +42,7 @@ QUESTION = f"""SELECT LOWER(@@GLOBAL.server_uuid) AS server_uuid, UNIX_TIMESTAMP
     (SELECT revision, term, primary_uuid FROM {schema.SCHEMA}.term ORDER BY revision DESC LIMIT 1) t ON TRUE
     LEFT JOIN performance_schema.replication_connection_status c ON c.CHANNEL_NAME = ''"""
 
-# A replica names itself in a variable of the session that it is fed by.
+# A replica stores its UUID in a user variable of its binlog dump session.
 SENDING = """SELECT LOWER(v.VARIABLE_VALUE) AS replica FROM performance_schema.threads t
     STRAIGHT_JOIN performance_schema.user_variables_by_thread v
         ON v.THREAD_ID = t.THREAD_ID AND v.VARIABLE_NAME = 'replica_uuid'
@@ -49,7 +50,7 @@ SENDING = """SELECT LOWER(v.VARIABLE_VALUE) AS replica FROM performance_schema.t
 
 
 class Circle(Board):
-    """What the loop wants to know, and what the threads have learned."""
+    """State shared between the loop and the polling threads: the loop's requests and the replicas' answers."""
 
     def __init__(self, wake: Callable[[], None]) -> None:
         super().__init__(wake)
@@ -59,46 +60,50 @@ class Circle(Board):
         self._revision = self._sequence = 0
         self._own: Optional[Own] = None
         self._answers: dict[str, Answer] = {}
-        self._silent: dict[str, str] = {}
+        self._unreachable: dict[str, str] = {}
 
     # --- the loop ----------------------------------------------------------------------------------------------------
     def order(self, *, serving: Optional[bool], asking: bool, revision: int = 0, sequence: int = 0) -> None:
-        """``serving``: the local server is primary, so its acknowledgers are to be at hand; ``None``: as before, for it
-        does not answer, and what was said of it has to stay where it is. ``asking``: its heartbeat is overdue.
-        ``revision``: of the term row that is in force there."""
+        """Set what the polling threads should do.
+
+        :param serving: the local server is primary, so connections to its semi-sync replicas must stay open. ``None``
+            keeps the previous value: the server is unreachable, and its out-of-band heartbeats must stay in place.
+        :param asking: its heartbeat is overdue.
+        :param revision: the revision of its current membership record.
+        """
         with self._condition:
-            wanted = (self._serving if serving is None else serving, asking)
-            news = wanted != (self._serving, self._asking)
-            self._serving, self._asking = wanted
+            request = (self._serving if serving is None else serving, asking)
+            changed_request = request != (self._serving, self._asking)
+            self._serving, self._asking = request
             self._revision, self._sequence = revision, sequence
-            if news:
+            if changed_request:
                 self._condition.notify_all()
 
-    def vouched(self, term: Optional[int], revision: int) -> Optional[Vouched]:
-        """What they vouch for, as far as that term row is the one that they were asked by."""
+    def confirmation(self, term: Optional[int], revision: int) -> Optional[Vouched]:
+        """Return the replicas' confirmation, if they were polled under this membership record."""
         with self._condition:
             row, own, answers = self._row, self._own, tuple(self._answers.values())
             server_uuid = self._server_uuid
         if row is None or own is None or (row.term, row.revision) != (term, revision):
             return None
         uuids = frozenset(m.server_uuid for m in row.acknowledgers)
-        return vouched(Row(server_uuid, row.term, row.revision, row.k, uuids), own, answers)
+        return confirmation(Row(server_uuid, row.term, row.revision, row.k, uuids), own, answers)
 
-    def said(self) -> dict[str, str]:
-        """For people: what each acknowledger said last, or why it said nothing."""
+    def last_answers(self) -> dict[str, str]:
+        """Return each semi-sync replica's last answer, or the reason why it gave none, for the status file."""
         with self._condition:
-            return {**{a.name: f"receiver {a.receiver}" for a in self._answers.values()}, **self._silent}
+            return {**{a.name: f"receiver {a.receiver}" for a in self._answers.values()}, **self._unreachable}
 
     # --- the threads -------------------------------------------------------------------------------------------------
     def wait(self, known: tuple[bool, bool], since_last: float) -> tuple[bool, bool]:
-        """Wait until the next question or ping is due, or the loop wants something else than is ``known``.
+        """Wait until the next query or ping is due, or until the loop's request differs from ``known``.
 
-        :returns: whether the local server is primary, and whether its acknowledgers are to be asked.
+        :returns: whether the local server is primary, and whether to query its semi-sync replicas.
         """
-        every = ASK_EVERY if known[1] else PING_EVERY
+        interval = ASK_EVERY if known[1] else PING_EVERY
         with self._condition:
             self._condition.wait_for(
-                lambda: self._stopped or (self._serving, self._asking) != known, max(every - since_last, 0.0)
+                lambda: self._stopped or (self._serving, self._asking) != known, max(interval - since_last, 0.0)
             )
             return self._serving, self._asking
 
@@ -107,15 +112,15 @@ class Circle(Board):
             changed = row is None or self._row is None or row.revision != self._row.revision
             self._server_uuid, self._row = server_uuid, row
             if changed:
-                self._answers, self._silent = {}, {}
+                self._answers, self._unreachable = {}, {}
 
     def row(self) -> Optional[TermRow]:
-        """The term row, if it is still the one in force."""
+        """Return the membership record, if it is still the current one."""
         with self._condition:
             return self._row if self._row is not None and self._row.revision == self._revision else None
 
     def members(self) -> tuple[Member, ...]:
-        """Who is to be talked to: nobody, unless the local server is primary by its own row."""
+        """Return the replicas to connect to: none, unless the local membership record names this server as primary."""
         with self._condition:
             row = self._row
             if not self._serving or self._stopped or row is None or row.primary_uuid != self._server_uuid:
@@ -133,64 +138,64 @@ class Circle(Board):
     def put_answer(self, answer: Answer) -> None:
         with self._condition:
             self._answers[answer.server_uuid] = after(self._answers.get(answer.server_uuid), answer)
-            self._silent.pop(answer.name, None)
+            self._unreachable.pop(answer.name, None)
         self._wake()
 
-    def put_silent(self, name: str, why: str) -> None:
+    def put_unreachable(self, name: str, why: str) -> None:
         with self._condition:
-            self._silent[name] = why
+            self._unreachable[name] = why
 
 
 class Reader(Worker):
-    """Asks the local server who is registered, and what it would testify; keeps a thread for each acknowledger."""
+    """Reads the local membership record and semi-sync state, and keeps one thread for each semi-sync replica."""
 
-    def __init__(self, circle: Circle, open_session: Open, connect: Callable[[Member], Session], clock: Clock) -> None:
+    def __init__(self, quorum: Circle, open_session: Open, connect: Callable[[Member], Session], clock: Clock) -> None:
         super().__init__("witnesses", open_session, clock)
-        self.circle = circle
+        self.quorum = quorum
         self._connect = connect
         self._witnesses: dict[Member, Witness] = {}
 
     def run(self) -> None:
         known, started = (False, False), self._clock()
-        while not self.circle.stopped:
-            known = self.circle.wait(known, self._clock() - started)
+        while not self.quorum.stopped:
+            known = self.quorum.wait(known, self._clock() - started)
             started = self._clock()
             self.read(known[1])
-            self.keep()
+            self.sync_threads()
 
     def read(self, asked: bool) -> None:
-        """One look at the local server. That it does not answer is the observer's to say."""
+        """Poll the local server once. Connection errors are left for the observer to report."""
         try:
             session = self.session()
-            row = self.circle.row() if asked else None
+            row = self.quorum.row() if asked else None
             if row is None:
-                row = read_row(session, self.circle)
+                row = read_row(session, self.quorum)
             if asked and row is not None:
-                self.circle.put_own(read_own(session, row.term, self._clock))
+                self.quorum.put_own(read_own(session, row.term, self._clock))
         except HaError:
             if self._session is not None and not self._session.usable:
                 self._session = None
 
-    def keep(self) -> None:
-        """A thread for each that is registered now, and none for others."""
-        members = self.circle.members()
+    def sync_threads(self) -> None:
+        """Start a thread for each registered semi-sync replica, and stop all others."""
+        members = self.quorum.members()
         for member in set(self._witnesses) - set(members):
             self._witnesses.pop(member).leave()
         for member in members:
             if member not in self._witnesses:
-                self._witnesses[member] = Witness(self.circle, member, self._connect, self._clock)
+                self._witnesses[member] = Witness(self.quorum, member, self._connect, self._clock)
                 self._witnesses[member].start()
 
 
-def read_row(session: Session, circle: Circle, *, within: float = 1.0) -> Optional[TermRow]:
-    """Note the term row that is in force here, and return it."""
+def read_row(session: Session, quorum: Circle, *, within: float = 1.0) -> Optional[TermRow]:
+    """Read the local server's current membership record, store it in the shared state and return it."""
     own = session.one("SELECT LOWER(@@GLOBAL.server_uuid) AS server_uuid", within=within)
     row = session.one(schema.SELECT_TERM, within=within)
     try:
         term = _in_lower_case(schema.term_from_row(row)) if row else None
     except (KeyError, TypeError, ValueError):
-        term = None  # written by hand: ``fencing`` says so
-    circle.put_row(str(own["server_uuid"]), term)
+        term = None  # edited manually; ``fencing`` reports that
+    quorum.put_row(str(own["server_uuid"]), term)
     return term
 
 
@@ -200,7 +205,7 @@ def _in_lower_case(row: TermRow) -> TermRow:
 
 
 def read_own(session: Session, term: int, clock: Clock, *, within: float = 1.0) -> Own:
-    """What the local server would testify, and whom it is sending to."""
+    """Return the local server's semi-sync state, and the replicas that it is sending an event to."""
     asked_at = clock()
     said = spoken_heartbeat.own(session, term, within=within)
     sending = frozenset(str(row["replica"]) for row in session.query(SENDING, within=within))
@@ -208,71 +213,74 @@ def read_own(session: Session, term: int, clock: Clock, *, within: float = 1.0) 
 
 
 class Witness(threading.Thread):
-    """The connection to one acknowledger. A server that hangs holds up this thread and nobody else."""
+    """The connection to one semi-sync replica. A replica that hangs blocks only this thread."""
 
     def __init__(
-        self, circle: Circle, member: Member, connect: Callable[[Member], Session], clock: Clock, *, within: float = 1.0
+        self, quorum: Circle, member: Member, connect: Callable[[Member], Session], clock: Clock, *, within: float = 1.0
     ) -> None:
         super().__init__(name=f"witness-{member.name}", daemon=True)
-        self.circle = circle
+        self.quorum = quorum
         self.member = member
         self._connect = connect
         self._clock = clock
         self._within = within
         self._session: Optional[Session] = None
         self._left = threading.Event()
-        self._its_clock: Optional[tuple[float, float]] = None
-        self._word: Optional[Word] = None
+        self._replica_clock: Optional[tuple[float, float]] = None
+        self._last_sent: Optional[Word] = None
 
     def leave(self) -> None:
-        """It is no acknowledger of ours any more: the thread closes its connection and ends."""
+        """Make the thread close its connection and exit, because the server is no longer our semi-sync replica."""
         self._left.set()
 
     def run(self) -> None:
         known, started = (True, False), self._clock() - PING_EVERY
-        while not (self._left.is_set() or self.circle.stopped):
-            known = self.circle.wait(known, self._clock() - started)
+        while not (self._left.is_set() or self.quorum.stopped):
+            known = self.quorum.wait(known, self._clock() - started)
             started = self._clock()
-            self.talk(known[1])
+            self.poll(known[1])
         if self._session is not None:
             self._session.close()
 
-    def talk(self, asked: bool) -> None:
-        """One question, or a sign of life that keeps the connection open until there is one."""
+    def poll(self, asked: bool) -> None:
+        """Query the replica once, or send a keepalive if no query is needed."""
         try:
             if self._session is None or not self._session.usable:
-                self._session = self._its_clock = None
+                self._session = self._replica_clock = None
                 self._session = self._connect(self.member)
-                if self._word is not None:
-                    # It went with the old connection, and is as true as it was: its date goes with it.
-                    spoken_heartbeat.say(self._session, self._word, within=self._within)
+                if self._last_sent is not None:
+                    # The out-of-band heartbeat was lost with the old connection. It is still valid with its original
+                    # timestamp.
+                    spoken_heartbeat.say(self._session, self._last_sent, within=self._within)
             if asked:
                 self.ask(self._session)
             else:
                 self._session.execute("DO 0", within=self._within)
         except HaError as error:
-            self.circle.put_silent(self.member.name, error.message)
+            self.quorum.put_unreachable(self.member.name, error.message)
 
     def ask(self, session: Session) -> None:
-        """Say what the heartbeat row would say, then ask."""
-        own = self.circle.own()
-        # Only what the local server was asked for after this one's clock was read: see ``spoken_heartbeat``.
-        if own is not None and self._its_clock is not None and own.asked_at >= self._its_clock[1]:
-            self._word = Word(own.said, self._its_clock[0])
-            spoken_heartbeat.say(session, self._word, within=self._within)
+        """Send the out-of-band heartbeat, then query the replica's receiver."""
+        own = self.quorum.own()
+        # Send only state that was read after this replica's clock was; see ``server/spoken_heartbeat.py``.
+        if own is not None and self._replica_clock is not None and own.asked_at >= self._replica_clock[1]:
+            self._last_sent = Word(own.said, self._replica_clock[0])
+            spoken_heartbeat.say(session, self._last_sent, within=self._within)
         question = names_of(session, within=self._within).semi_sync_variable(QUESTION)
         asked_at = self._clock()
         row = session.one(question, within=self._within)
         if row["server_uuid"] != self.member.server_uuid:
-            self.circle.put_silent(self.member.name, f"another server answers there ({row['server_uuid']})")
+            self.quorum.put_unreachable(
+                self.member.name, f"a different server responds at its address ({row['server_uuid']})"
+            )
             return
         answer = read_answer(row, self.member, asked_at)
-        self._its_clock = (answer.clock, self._clock())
-        self.circle.put_answer(answer)
+        self._replica_clock = (answer.clock, self._clock())
+        self.quorum.put_answer(answer)
 
 
 def read_answer(row: Mapping[str, Any], member: Member, asked_at: float) -> Answer:
-    """A row of ``QUESTION``."""
+    """Convert a result row of ``QUESTION``."""
     return Answer(
         name=member.name,
         server_uuid=member.server_uuid,

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Addresses on this host's interfaces, through the ``ip`` command: read, add, renew, remove.
+"""Read, add, renew and remove IP addresses on this host's interfaces with the ``ip`` command.
 
-Reading parses ``ip -j``; what is run is built by pure functions. Used by the keeper and by the module ``mysql_vip``.
+Reading parses ``ip -j``; pure functions build the commands. Used by the keeper and the ``mysql_vip`` module.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ Address = Union[ipaddress.IPv4Address, ipaddress.IPv6Address]
 Network = Union[ipaddress.IPv4Network, ipaddress.IPv6Network]
 
 FOREVER = 4294967295
-"""What ``ip -j`` prints for a lifetime without end."""
+"""The value that ``ip -j`` prints for an unlimited lifetime."""
 
 _NOT_LAYER2 = (
     "A layer-2 VIP must lie in a subnet of every database host. Across subnets, remove mysql_ha_vip_addresses and use"
@@ -28,9 +28,9 @@ _NOT_LAYER2 = (
 
 @dataclasses.dataclass(frozen=True)
 class Vip:
-    """A virtual address: where it is to be. ``prefix`` is 32 or 128 for the address alone, without a network.
+    """A virtual IP address (VIP) and its interface. ``prefix`` is 32 or 128 for a host address without a network.
 
-    ``routed``: a routing daemon announces it from an interface of its own; there is no ARP or neighbour discovery.
+    ``routed``: a routing daemon announces it from a dedicated interface; there is no ARP or neighbour discovery.
     """
 
     address: Address
@@ -48,7 +48,7 @@ class Vip:
 
 @dataclasses.dataclass(frozen=True)
 class Assigned:
-    """An address that an interface has. ``lifetime``: whole seconds left, ``None`` without end."""
+    """An address assigned to an interface. ``lifetime``: whole seconds left; ``None`` if unlimited."""
 
     address: Address
     prefix: int
@@ -62,7 +62,7 @@ class Assigned:
 
 @dataclasses.dataclass(frozen=True)
 class Link:
-    """An interface. ``loopback`` ones and those that are down carry no virtual address."""
+    """A network interface. Loopback interfaces and those that are down carry no VIP."""
 
     name: str
     mac: str
@@ -75,7 +75,7 @@ class Link:
 
 
 def parse(text: str) -> tuple[Address, Optional[int]]:
-    """``10.0.0.1``, ``10.0.0.1/24``, ``fd00::1/64``: the address, and the prefix length if one is written.
+    """Parse ``10.0.0.1``, ``10.0.0.1/24`` or ``fd00::1/64`` into the address and the prefix length, if given.
 
     :raises HaError: ``bad_address``.
     """
@@ -86,9 +86,9 @@ def parse(text: str) -> tuple[Address, Optional[int]]:
     except ValueError as error:
         raise _bad_address(text, str(error)) from error
     if prefix is not None and not 0 < prefix <= address.max_prefixlen:
-        raise _bad_address(text, f"a prefix length is 1 to {address.max_prefixlen}")
+        raise _bad_address(text, f"the prefix length must be 1 to {address.max_prefixlen}")
     if address.is_multicast or address.is_unspecified or address.is_loopback:
-        raise _bad_address(text, "this is no address of one host")
+        raise _bad_address(text, "a VIP cannot be a multicast, unspecified or loopback address")
     return address, prefix
 
 
@@ -102,7 +102,7 @@ def _bad_address(text: str, why: str) -> HaError:
 
 
 def parse_links(text: str) -> tuple[Link, ...]:
-    """The output of ``ip -j addr show``.
+    """Parse the output of ``ip -j addr show``.
 
     :raises HaError: ``ip_not_understood``.
     """
@@ -112,7 +112,7 @@ def parse_links(text: str) -> tuple[Link, ...]:
     except (ValueError, KeyError, TypeError, AttributeError) as error:
         raise HaError(
             "ip_not_understood",
-            f"the output of `ip -j addr show` was not understood: {error!r}",
+            f"cannot parse the output of `ip -j addr show`: {error!r}",
             evidence={"output": text[:500]},
             next_step="Check `ip -V`: iproute2 4.13 or later writes JSON.",
         ) from error
@@ -140,7 +140,7 @@ def _assigned(info: dict[str, Any]) -> Assigned:
 
 
 def choose_interface(links: Sequence[Link], address: Address) -> str:
-    """The interface that has the address, or else the one whose network contains it. Pure.
+    """Return the interface that has the address, or else the one whose subnet contains it. Pure.
 
     :raises HaError: ``no_interface``, ``several_interfaces``.
     """
@@ -163,20 +163,20 @@ def choose_interface(links: Sequence[Link], address: Address) -> str:
     if not found:
         raise HaError(
             "no_interface",
-            f"{address} lies in no network of any interface of this host",
+            f"{address} is not in a subnet of any interface of this host",
             evidence={"networks": networks},
             next_step=f"Check the address. {_NOT_LAYER2}",
         )
     raise HaError(
         "several_interfaces",
-        f"{address} lies in a network of {', '.join(found)}",
+        f"{address} is in a subnet of several interfaces: {', '.join(found)}",
         evidence={"networks": networks},
-        next_step="Name the interface.",
+        next_step="Specify the interface (option interface).",
     )
 
 
 def require_network(links: Sequence[Link], vip: Vip) -> None:
-    """Check that the interface is there, and reaches the address' network. Pure.
+    """Check that the interface exists and is in the VIP's subnet. Pure.
 
     :raises HaError: ``no_such_interface``, ``address_not_in_network``.
     """
@@ -186,26 +186,25 @@ def require_network(links: Sequence[Link], vip: Vip) -> None:
             "no_such_interface",
             f"there is no interface {vip.interface} on this host",
             evidence={"interfaces": [known.name for known in links]},
-            next_step="Name one of the interfaces.",
+            next_step="Specify an interface that `ip link` shows.",
         )
     networks = [own.network for own in link.addresses if own.address != vip.address]
     if not any(network.version == vip.address.version and vip.address in network for network in networks):
         raise HaError(
             "address_not_in_network",
-            f"{vip} lies in no network of {vip.interface}: hosts there would not look for it",
+            f"{vip} is not in a subnet of {vip.interface}, so hosts on that link would not reach it",
             evidence={"networks": [str(network) for network in networks]},
             next_step=f"Check the address and the interface. {_NOT_LAYER2}",
         )
 
 
 def stays_reachable(link: Link, vip: Vip) -> bool:
-    """Whether the interface keeps an address of that family when this one goes. Pure.
+    """Return whether the interface keeps an address of the same family when this one is removed. Pure.
 
-    One that has the interface's network behind it is the host's own: an address alone, as a virtual one mostly is, does
-    not take its place.
+    An address with a subnet prefix is the host's own. A /32 or /128 address, as most VIPs are, does not replace it.
     """
-    going = link.find(vip.address)
-    own = going is not None and going.prefix < vip.address.max_prefixlen
+    removed = link.find(vip.address)
+    own = removed is not None and removed.prefix < vip.address.max_prefixlen
     return any(
         other.address != vip.address
         and other.address.version == vip.address.version
@@ -216,11 +215,11 @@ def stays_reachable(link: Link, vip: Vip) -> bool:
 
 
 def add_command(vip: Vip, lifetime: Optional[int]) -> tuple[str, ...]:
-    """Add the address or renew its lifetime.
+    """Return the ``ip`` arguments that add the VIP or renew its lifetime.
 
-    IPv6: the address is ``deprecated`` from the start, so that this host's own connections (replication!) never use it
-    as their source, which makes no difference to connections that come in; and without the kernel's duplicate address
-    detection, which takes a second and was done before.
+    An IPv6 VIP is ``deprecated`` from the start, so that this host's outgoing connections, such as replication, never
+    use it as their source; incoming connections are not affected. The kernel's duplicate address detection is skipped,
+    because it takes a second and the probe has already done it.
     """
     command = ["addr", "replace", vip.cidr, "dev", vip.interface]
     version6 = vip.address.version == 6
@@ -238,7 +237,7 @@ def remove_command(interface: str, assigned: Assigned) -> tuple[str, ...]:
 
 
 def run_ip(arguments: Sequence[str], *, within: float = 2.0) -> str:
-    """Run ``ip`` and return what it wrote.
+    """Run ``ip`` and return its output.
 
     :raises HaError: ``ip_missing``, ``ip_failed``, ``ip_hung``.
     """
@@ -248,14 +247,17 @@ def run_ip(arguments: Sequence[str], *, within: float = 2.0) -> str:
         done = subprocess.run(command, capture_output=True, text=True, timeout=within, check=False)
     except FileNotFoundError as error:
         raise HaError(
-            "ip_missing", "there is no `ip` command", evidence=evidence, next_step="Install iproute2 (iproute)."
+            "ip_missing",
+            "the `ip` command is not installed",
+            evidence=evidence,
+            next_step="Install iproute2 (iproute).",
         ) from error
     except subprocess.TimeoutExpired as error:
         raise HaError(
             "ip_hung",
-            f"`{' '.join(command)}` did not end within {within:g} s",
+            f"`{' '.join(command)}` timed out after {within:g} s",
             evidence=evidence,
-            next_step="Something in the kernel's network configuration hangs: see `dmesg`.",
+            next_step="The kernel's network configuration is hanging: check `dmesg`.",
         ) from error
     if done.returncode != 0:
         text = done.stderr.strip() or f"exit code {done.returncode}"
@@ -269,7 +271,7 @@ def run_ip(arguments: Sequence[str], *, within: float = 2.0) -> str:
 
 
 def links(interface: str = "") -> tuple[Link, ...]:
-    """All interfaces of this host, or one."""
+    """Return all interfaces of this host, or only the named one."""
     return parse_links(run_ip(["-j", "addr", "show", *(["dev", interface] if interface else [])]))
 
 
@@ -287,37 +289,37 @@ def ensure_dummy_interface(name: str) -> None:
 
 
 def find(vip: Vip) -> Optional[Assigned]:
-    """The address on its interface, with whatever prefix length; ``None`` when it is not there."""
+    """Return the VIP as assigned to its interface, with any prefix length; ``None`` if it is not assigned."""
     return next((found for link in links(vip.interface) if (found := link.find(vip.address))), None)
 
 
 def present(vip: Vip, lifetime: Optional[int]) -> None:
-    """Make the interface have the address for so many seconds from now, or without end."""
+    """Assign the VIP for ``lifetime`` seconds from now, or permanently."""
     run_ip(add_command(vip, lifetime))
 
 
 def absent(vip: Vip) -> bool:
-    """Take the address off the interface, with every prefix length it is there. Returns whether it was there.
+    """Remove the VIP from the interface, with every prefix length. Return whether it was assigned.
 
-    The connections that clients have through it are reset first, while resets can still leave from it.
+    Client connections to the VIP are reset first, while the resets can still be sent from it.
     """
-    was_there = False
+    was_assigned = False
     for link in links(vip.interface):
         for assigned in link.addresses:
             if assigned.address == vip.address:
-                was_there = True
+                was_assigned = True
                 end_connections(vip)
                 _remove(vip.interface, assigned)
-    return was_there
+    return was_assigned
 
 
 def end_connections(vip: Vip, *, within: float = 0.3) -> bool:
-    """Reset the TCP connections through the address, so that neither side goes on waiting for the other.
+    """Reset the TCP connections to the VIP, so that neither side keeps waiting for the other.
 
-    Without it a client waits for its retransmissions, and the server keeps the session with its transaction and its
-    locks. A reset client knows as little of a commit under way as one whose server died: its outcome is unknown.
+    Otherwise a client waits through its retransmissions, and the server keeps the session with its transaction and
+    locks. For a client that is reset, the outcome of a commit in flight is unknown, as after a server crash.
 
-    :returns: whether the kernel was asked. It is a service to clients; the address goes in any case.
+    :returns: whether ``ss --kill`` succeeded. This is best effort; the VIP is removed in any case.
     """
     command = ["ss", "--kill", "--no-header", "--tcp", "src", str(vip.address)]
     try:
@@ -331,6 +333,6 @@ def _remove(interface: str, assigned: Assigned) -> None:
     try:
         run_ip(remove_command(interface, assigned))
     except HaError as error:
-        # Its lifetime may have ended between the look and the removal.
+        # Its lifetime may have expired between the check and the removal.
         if error.code != "ip_failed" or "Cannot assign requested address" not in error.message:
             raise

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The keeper's configuration file: one JSON object, every key known, every value of its type."""
+"""The keeper's configuration file: one JSON object, validated for unknown keys and value types."""
 
 from __future__ import annotations
 
@@ -20,11 +20,11 @@ STATUS_PATH = status.PATH
 
 @dataclasses.dataclass(frozen=True)
 class Config:
-    """``statement_deadline`` is for the question of each tick; ``heartbeat_deadline`` for the heartbeat's commit.
+    """The keeper's settings. ``statement_deadline``: timeout of each poll; ``heartbeat_deadline``: of its commit.
 
-    ``self_fence``: whether application sessions are ended without a lease, and a deposed server goes offline.
-    ``spared``: whose sessions are none of an application. ``restart_unit``: mysqld's, restarted once the server is
-    deposed; empty: a person does that.
+    ``self_fence``: end application sessions when there is no lease, and take a demoted primary offline. ``spared``:
+    accounts whose sessions are not application sessions. ``restart_unit``: mysqld's unit, which is restarted once the
+    server is demoted; empty to leave that to an operator.
     """
 
     addresses: tuple[address.Vip, ...]
@@ -46,8 +46,9 @@ class Config:
 
     @property
     def login(self) -> Login:
-        """How the keeper logs in at its own server. The password is read from its file for each connection: it can be
-        changed while the address stays where it is.
+        """Return the login for the local server.
+
+        The password file is read for each connection, so the password can be changed without moving the VIP.
 
         :raises HaError: ``config_unreadable``, ``config_not_private``.
         """
@@ -57,12 +58,12 @@ class Config:
 
     @property
     def peer_login(self) -> Login:
-        """How the keeper logs in at other servers: with its own account, over the network."""
+        """Return the login for other servers: the same account, over TCP."""
         return dataclasses.replace(self.login, unix_socket="")
 
 
 _TIMING = {field.name: float(field.default) for field in dataclasses.fields(lease.Timing)}  # type: ignore[arg-type]
-_WRITTEN_BY = "Run the role vip: it writes this file."
+_WRITTEN_BY = "Run the vip role, which writes this file."
 _REQUIRED: Mapping[str, Kind] = {"addresses": list, "user": str}
 _OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
     "host": (str, ""),
@@ -94,9 +95,9 @@ _ADDRESS_KEYS: Mapping[str, Kind] = {"address": str, "interface": str}
 
 
 def load(path: str) -> Config:
-    """Read and check the file.
+    """Read and validate the configuration file.
 
-    :raises HaError: ``config_unreadable``, ``config_not_private``, ``config_invalid`` (with the line).
+    :raises HaError: ``config_unreadable``, ``config_not_private``, ``config_invalid`` (with the line number).
     """
     found = parse(read_private(path, _WRITTEN_BY), path)
     if not found.login.password:
@@ -105,12 +106,12 @@ def load(path: str) -> Config:
 
 
 def parse(text: str, path: str = PATH) -> Config:
-    """The configuration in a text. Pure. Errors as ``load``; they never quote a value."""
-    document = Document(text, path, "Correct the variables of the role vip and run it again.")
+    """Parse the configuration text. Pure. Raises the same errors as ``load``; they never quote a value."""
+    document = Document(text, path, "Correct the variables of the vip role and run it again.")
     secret = "password_file" if "password_file" in document.data else "password"
     values = document.fields(document.data, (), {**_REQUIRED, secret: str}, _OPTIONAL)
     if bool(values["host"]) == bool(values["unix_socket"]):
-        raise document.invalid((), "give one of host and unix_socket: that is where the local server is asked")
+        raise document.invalid((), "give exactly one of host and unix_socket, for the connection to the local server")
     timing = lease.Timing(**{name: float(values[name]) for name in _TIMING})
     for problem in lease.problems(timing):
         raise document.invalid((problem.split(" ", 1)[0],), problem)
@@ -155,7 +156,9 @@ def _hook(document: Document, values: Mapping[str, Any], addresses: tuple[addres
     command = values["hook"]
     if not command:
         return None
-    if not all(isinstance(word, str) and "\0" not in word for word in command) or not command[0].startswith("/"):
+    if not all(isinstance(argument, str) and "\0" not in argument for argument in command) or not command[0].startswith(
+        "/"
+    ):
         raise document.invalid(("hook",), "hook must be a list: the absolute path of a program, then its arguments")
     if values["hook_interval"] < 0:
         raise document.invalid(("hook_interval",), "hook_interval must not be negative")
@@ -174,14 +177,14 @@ def _addresses(document: Document, entries: list[Any]) -> tuple[address.Vip, ...
     for number, entry in enumerate(entries):
         place = ("addresses", number)
         if not isinstance(entry, dict):
-            raise document.invalid(place, 'an entry of addresses is {"address": ..., "interface": ...}')
+            raise document.invalid(place, 'each entry of addresses must be {"address": ..., "interface": ...}')
         routed = document.fields(entry, place, _ADDRESS_KEYS, {"routed": (bool, False)})["routed"]
         try:
             plain, prefix = address.parse(entry["address"])
         except HaError as error:
             raise document.invalid((*place, "address"), error.message) from error
         if plain in [vip.address for vip in found]:
-            raise document.invalid((*place, "address"), f"{plain} is there twice")
+            raise document.invalid((*place, "address"), f"{plain} is listed twice")
         if routed and prefix not in (None, plain.max_prefixlen):
             raise document.invalid(
                 (*place, "address"), f"a routed VIP is a host route: write {plain} without /{prefix}"

@@ -1,28 +1,29 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Must application sessions end here, must this server be fenced? Pure: facts and the time go in, an action comes out.
+"""Decide whether to end application sessions or to fence this server. Pure: facts and the time in, an action out.
 
-A primary without its lease can acknowledge nothing, so nothing that is done here keeps acknowledged transactions safe:
-that was done by whoever froze the acknowledgers. What is decided here keeps applications from waiting for ever, and
-from reading what is no longer true. So every step may be taken on little evidence, as long as it can be undone by
-itself; what cannot, needs proof. In order:
+A primary without its lease cannot get a commit acknowledged, so nothing here protects acknowledged transactions; the
+failover did that by stopping the receivers of the semi-sync replicas. These decisions keep applications from waiting
+forever and from reading stale data. A step that reverses itself may therefore be taken on weak evidence, while an
+irreversible one needs proof. In order:
 
-* ``END_SESSIONS`` undoes itself: clients connect again. It asks for no more than a lease that has run out.
-* ``FENCE`` (offline_mode, then super_read_only) also throws out the dump threads, so nobody can ever acknowledge this
-  server again, and the keeper never opens it: a failover, a convergence or a restart does. It needs a *deposition*: a
-  registered peer that holds a newer term row, which names another primary. Term rows are only appended and replicated,
-  so that fact never ceases to be true; and a newer term began with the freeze, so nobody acknowledges us any more.
-* Receivers that are stopped (``frozen``) are no deposition. The failover that stopped them may be refused, and then
-  starts them again: a primary that had gone offline meanwhile could not be acknowledged by them, and every write of the
-  cluster would wait for a person. So it ends sessions, which costs nothing then.
+* ``END_SESSIONS`` reverses itself, because clients reconnect. It requires only an expired lease.
+* ``FENCE`` (offline_mode, then super_read_only) also disconnects the binlog dump threads, so no replica can acknowledge
+  this server again. The keeper never lifts a fence; a failover, a convergence or a restart does. It requires proof of
+  *demotion*: a registered peer has a newer membership record that names another primary. Membership records are
+  append-only and replicated, so that fact stays true. And a newer term began by stopping the receivers, so this server
+  gets no more acknowledgements.
+* Stopped receivers (code ``frozen``) do not prove a demotion. The failover that stopped them may be refused, and then
+  starts them again. They could not acknowledge a primary that had gone offline meanwhile, and every write in the
+  cluster would wait for an operator. So the keeper only ends sessions, which costs nothing at that point.
 
-What ``decide`` guarantees, for any input (``tests/unit/keeper`` checks it, also against broken copies of itself):
+``decide`` guarantees the following for any input (``tests/unit/keeper`` checks this, also against mutated copies):
 
-1. with a young lease nothing is done, whatever anybody says;
-2. nothing is done to a server that does not answer, is read-only and not offline, or that its own newest term row does
-   not name: the server that is being promoted is one of those, and so is a replica;
-3. ``FENCE`` only when the newest row that a peer holds is newer than ours and names another server;
-4. ``END_SESSIONS`` only when the server has stood as primary for one whole lease, so that a heartbeat had its chance;
-5. there is no action that opens a server.
+1. with a valid lease nothing is done, whatever a peer reports;
+2. nothing is done to a server that is unreachable, is read-only and not offline, or is not named as primary by its own
+latest membership record. That covers replicas and the server being promoted;
+3. ``FENCE`` only if the latest record on any peer is newer than the local one and names another server;
+4. ``END_SESSIONS`` only after the server has been primary for a whole lease, so that a heartbeat had time to commit;
+5. no action makes a server writable or brings it online.
 """
 
 from __future__ import annotations
@@ -40,22 +41,22 @@ END_SESSIONS = "end_sessions"
 FENCE = "fence"
 
 PEER_COUNTS_FOR = 3.0
-"""Seconds for which what a peer said of its receiver counts; it is asked once a second."""
+"""Seconds for which a peer's report on its receiver is valid. Peers are polled once a second."""
 
 FROZEN_AFTER = 1.0
-"""Seconds for which a receiver must have been seen stopped: shorter is one that is restarted."""
+"""Seconds for which a receiver must be seen stopped. A shorter stop is a restart of the receiver."""
 
-_NOT_OURS = frozenset({"stopping", "server_gone", "starting", "no_term", "not_primary"})
-"""Reasons of ``lease.claim`` with which there is nothing to fence."""
+_NOTHING_TO_FENCE = frozenset({"stopping", "server_gone", "starting", "no_term", "not_primary"})
+"""Codes of ``lease.claim`` for which there is nothing to fence."""
 
 
 @dataclasses.dataclass(frozen=True)
 class Heard:
-    """What one registered peer said last. ``asked_at``: our clock before the question was sent.
+    """The last report of one registered peer. ``asked_at``: the local clock before the query was sent.
 
-    ``term``, ``revision``, ``primary_uuid`` and ``proof`` are its newest term row; revision 0: it has none.
-    ``receiver`` is ON, CONNECTING or OFF; ``source_uuid``: whom it follows; ``off_since``: since when every answer of
-    it said OFF.
+    ``term``, ``revision``, ``primary_uuid`` and ``proof`` are from its latest membership record; revision 0 means that
+    it has none. ``receiver``: ON, CONNECTING or OFF. ``source_uuid``: its replication source. ``off_since``: since when
+    every report has shown OFF.
     """
 
     name: str
@@ -72,7 +73,7 @@ class Heard:
 
 @dataclasses.dataclass(frozen=True)
 class Stand:
-    """Since when the local server, answering and open, is the primary by its own newest term."""
+    """Since when the local server has been the reachable, writable primary of its own latest term."""
 
     since: float
     server_uuid: str
@@ -81,19 +82,25 @@ class Stand:
 
 @dataclasses.dataclass(frozen=True)
 class Facts:
-    """``local``: what the lease rests on. ``heard``: the last answer of each peer since the lease was lost.
-    ``acknowledgers``: the server_uuids of those registered in the local server's newest term row."""
+    """Input of ``decide``.
+
+    ``local``: the lease facts. ``reported``: each peer's last report since the lease was lost. ``acknowledgers``: the
+    server_uuids of the semi-sync replicas in the local server's latest membership record.
+    """
 
     local: lease.Facts
-    stand: Optional[Stand] = None
+    tenure: Optional[Stand] = None
     acknowledgers: frozenset[str] = frozenset()
-    heard: tuple[Heard, ...] = ()
+    reported: tuple[Heard, ...] = ()
 
 
 @dataclasses.dataclass(frozen=True)
 class Decision:
-    """``code`` is stable, ``text`` for people. ``term`` and ``revision``: our own row that this was decided on.
-    ``deposed_by``: the peer whose row deposes us."""
+    """A fencing decision. ``code`` is a stable identifier, ``text`` is for display.
+
+    ``term``, ``revision``: the local membership record that it is based on. ``deposed_by``: the peer whose record
+    proves the demotion.
+    """
 
     action: str
     code: str
@@ -103,8 +110,8 @@ class Decision:
     deposed_by: Optional[Heard] = None
 
 
-def stand(local: lease.Facts, timing: lease.Timing, before: Optional[Stand]) -> Optional[Stand]:
-    """Since when it stands, given what was known a moment ago."""
+def tenure(local: lease.Facts, timing: lease.Timing, before: Optional[Stand]) -> Optional[Stand]:
+    """Return the local server's tenure as primary, given the previous value."""
     if lease.claim(local, timing).standing == lease.NOBODY or local.seen is None:
         return None
     seen = local.seen
@@ -114,48 +121,48 @@ def stand(local: lease.Facts, timing: lease.Timing, before: Optional[Stand]) -> 
 
 
 def decide(facts: Facts, timing: lease.Timing) -> Decision:
-    """What to do now. The table in ``roles/vip/README.md`` is this function."""
+    """Decide the fencing action. The table in ``roles/vip/README.md`` documents this function."""
     local = facts.local
-    mine = lease.claim(local, timing)
+    claim = lease.claim(local, timing)
     seen = local.seen
-    if seen is None or mine.code in _NOT_OURS:
-        return Decision(NOTHING, mine.code, mine.text)
-    newer = _deposed_by(facts, seen)
-    if mine.standing == lease.ENTITLED:
-        # A row that was heard of after that evidence contradicts nothing: the lease just has to run out.
+    if seen is None or claim.code in _NOTHING_TO_FENCE:
+        return Decision(NOTHING, claim.code, claim.text)
+    newer = _demoted_by(facts, seen)
+    if claim.standing == lease.ENTITLED:
+        # A newer record that was read after the lease evidence is no contradiction: the lease just has to expire.
         at = lease.evidence(local, timing)
         if newer is not None and at is not None and newer.asked_at < at:
             return Decision(
                 NOTHING,
                 "contradiction",
-                f"{_says(newer)}, and {mine.text}: somebody acknowledges a deposed primary",
+                f"{_describe_record(newer)}, and {claim.text}: a replica is acknowledging a demoted primary",
                 deposed_by=newer,
             )
-        return Decision(NOTHING, mine.code, mine.text)
+        return Decision(NOTHING, claim.code, claim.text)
     open_primary = seen.term is not None and seen.primary_uuid == seen.server_uuid and (seen.writable or seen.offline)
     if not open_primary:
-        return Decision(NOTHING, mine.code, mine.text)
-    if mine.code == "server_silent":
-        # Nothing can be done to it yet; whether it is deposed had better be known when it wakes up.
-        return _about(seen, ASK_PEERS, mine.code, mine.text)
+        return Decision(NOTHING, claim.code, claim.text)
+    if claim.code == "server_silent":
+        # Nothing can be done to the server yet, but we should know whether it is demoted by the time it responds.
+        return _decision(seen, ASK_PEERS, claim.code, claim.text)
     if newer is not None:
-        return _about(seen, FENCE, "deposed", f"deposed: {_says(newer)}", newer)
+        return _decision(seen, FENCE, "deposed", f"demoted: {_describe_record(newer)}", newer)
     if seen.offline:
-        return _about(seen, ASK_PEERS, "offline", "the local server is offline, and no peer knows of a newer term")
-    if mine.code == "not_acknowledged":
-        # Nobody waits there: commits return. Somebody switched semi-sync off, and new sessions would do the same.
-        return _about(seen, ASK_PEERS, mine.code, mine.text)
-    if facts.stand is None or local.now - facts.stand.since < timing.lease:
-        return _about(seen, ASK_PEERS, mine.code, f"{mine.text}; a heartbeat still has its chance")
-    return _end_sessions(facts, mine, seen)
+        return _decision(seen, ASK_PEERS, "offline", "the local server is offline, and no peer knows of a newer term")
+    if claim.code == "not_acknowledged":
+        # Commits return, so no client is blocked. Semi-sync was turned off, and new sessions would be no different.
+        return _decision(seen, ASK_PEERS, claim.code, claim.text)
+    if facts.tenure is None or local.now - facts.tenure.since < timing.lease:
+        return _decision(seen, ASK_PEERS, claim.code, f"{claim.text}; still waiting for a heartbeat")
+    return _end_sessions(facts, claim, seen)
 
 
-def _end_sessions(facts: Facts, mine: lease.Claim, seen: lease.Seen) -> Decision:
-    """Why they end: what the peers say changes what a person does, not what is done."""
+def _end_sessions(facts: Facts, claim: lease.Claim, seen: lease.Seen) -> Decision:
+    """Return END_SESSIONS with its cause. The peers' reports affect only the explanation for the operator."""
     now = facts.local.now
-    fresh = [h for h in facts.heard if 0 <= now - h.asked_at <= PEER_COUNTS_FOR]
+    fresh = [h for h in facts.reported if 0 <= now - h.asked_at <= PEER_COUNTS_FOR]
     if not fresh:
-        return _about(seen, END_SESSIONS, "peers_silent", f"{mine.text}; no peer has answered")
+        return _decision(seen, END_SESSIONS, "peers_silent", f"{claim.text}; no peer has answered")
     stopped = sorted(
         h.name
         for h in fresh
@@ -163,35 +170,37 @@ def _end_sessions(facts: Facts, mine: lease.Claim, seen: lease.Seen) -> Decision
     )
     count = len(facts.acknowledgers)
     if count and seen.k and len(stopped) >= durability.freeze_required(count, seen.k):
-        return _about(
+        return _decision(
             seen,
             END_SESSIONS,
             "frozen",
-            f"{mine.text}; {', '.join(stopped)} are stopped: a failover is under way, or stopped in the middle",
+            f"{claim.text}; receivers of {', '.join(stopped)} are stopped: a failover is running or was interrupted",
         )
-    heard = ", ".join(f"{h.name}: {h.receiver}" for h in sorted(fresh, key=lambda h: h.name))
-    return _about(seen, END_SESSIONS, mine.code, f"{mine.text}; receivers: {heard}")
+    reported = ", ".join(f"{h.name}: {h.receiver}" for h in sorted(fresh, key=lambda h: h.name))
+    return _decision(seen, END_SESSIONS, claim.code, f"{claim.text}; receivers: {reported}")
 
 
-def _about(seen: lease.Seen, action: str, code: str, text: str, deposed_by: Optional[Heard] = None) -> Decision:
-    """A decision that rests on our own newest row, and is void when that is another one."""
+def _decision(seen: lease.Seen, action: str, code: str, text: str, deposed_by: Optional[Heard] = None) -> Decision:
+    """Return a decision based on the latest local membership record. It is void once that record changes."""
     return Decision(action, code, text, seen.term or 0, seen.revision, deposed_by)
 
 
-def _deposed_by(facts: Facts, seen: lease.Seen) -> Optional[Heard]:
-    """The peer with the newest row, if that is newer than ours and names another primary."""
-    newest = max(facts.heard, key=lambda h: (h.term, h.revision), default=None)
+def _demoted_by(facts: Facts, seen: lease.Seen) -> Optional[Heard]:
+    """Return the peer with the latest record, if that is newer than the local one and names another primary."""
+    newest = max(facts.reported, key=lambda h: (h.term, h.revision), default=None)
     if newest is None or (newest.term, newest.revision) <= (seen.term or 0, seen.revision):
         return None
     return newest if newest.primary_uuid not in ("", seen.server_uuid) else None
 
 
-def _says(heard: Heard) -> str:
-    return f"{heard.name} holds term {heard.term}.{heard.revision}, which names {heard.primary_uuid}"
+def _describe_record(reported: Heard) -> str:
+    return (
+        f"{reported.name} has term {reported.term}.{reported.revision}, which names {reported.primary_uuid} as primary"
+    )
 
 
 def still_holds(decision: Decision, seen: lease.Seen) -> bool:
-    """Whether the local server, asked again on the connection that acts, is still what the decision was about."""
+    """Return whether the decision still applies to the local server, as re-read on the connection that acts."""
     same_row = (seen.term, seen.revision) == (decision.term, decision.revision)
     if not same_row or seen.primary_uuid != seen.server_uuid:
         return False

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The two threads of self-fencing, so that neither the loop nor the heartbeat ever waits for them.
+"""The two self-fencing threads, so that neither the loop nor the heartbeat ever waits for fencing.
 
-``Asker`` asks the peers while the loop wants to know what they say. ``Fencer`` ends sessions and takes the local server
-offline while the loop orders it. Both leave what they learned in ``Orders``, where the loop finds it. What to do is
-decided in ``fence``.
+``PeerPoller`` queries the peers while the loop requests it. ``Fencer`` ends sessions and takes the local server offline
+while the loop orders it. Both store their results in ``FencingState`` for the loop. The decisions are made in
+``fence_plan``.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ WARM_EVERY = 5.0
 CLOSE_WITHIN = 3.0
 
 SETTINGS: Mapping[str, Any] = {"lock_wait_timeout": 1}
-"""Of the connection that fences: super_read_only waits for commits, and must give up while one waits."""
+"""Session settings of the fencing connection. Setting super_read_only waits for commits, so it must time out."""
 
 _LOCK_TIMED_OUT = 1205
 
@@ -43,7 +43,7 @@ _PEER = f"""SELECT LOWER(@@GLOBAL.server_uuid) AS server_uuid,
 
 @dataclasses.dataclass(frozen=True)
 class Spared:
-    """The accounts whose sessions are never ended: the collection's own. ``prefix``: of the replicas' accounts."""
+    """The collection's own accounts, whose sessions are never ended. ``prefix``: of the replication accounts."""
 
     users: frozenset[str] = frozenset()
     prefix: str = ""
@@ -54,8 +54,11 @@ class Spared:
 
 @dataclasses.dataclass(frozen=True)
 class Done:
-    """What was done since the lease was lost. ``refused``: accounts whose sessions only an account with SYSTEM_USER
-    could end. ``waits``: why the server is not read-only yet."""
+    """What was done since the lease was lost.
+
+    ``ended``: sessions ended. ``refused``: accounts whose sessions can be ended only with SYSTEM_USER. ``waits``: why
+    the server is not read-only yet.
+    """
 
     ended: int = 0
     refused: tuple[str, ...] = ()
@@ -63,7 +66,7 @@ class Done:
 
 
 class Orders(Board):
-    """What the loop wants, and what the two threads know."""
+    """State shared between the loop and the fencing threads: the loop's decision and the threads' results."""
 
     def __init__(self, wake: Callable[[], None]) -> None:
         super().__init__(wake)
@@ -72,8 +75,8 @@ class Orders(Board):
         self._members: tuple[Member, ...] = ()
         self._own_uuid = ""
         self._revision: Optional[int] = None
-        self._heard: dict[str, Heard] = {}
-        self._silent: dict[str, str] = {}
+        self._reported: dict[str, Heard] = {}
+        self._unreachable: dict[str, str] = {}
         self._done = Done()
         self._trouble = ""
 
@@ -83,20 +86,20 @@ class Orders(Board):
             before, self._decision = self._decision, decision
             asked, asks = before.action != fence.NOTHING, decision.action != fence.NOTHING
             if asked and not asks:
-                # What was heard belongs to the time without a lease; answers that are still under way are dropped.
+                # The reports belong to the period without a lease. Discard them, and any that are still in flight.
                 self._generation += 1
-                self._heard, self._silent, self._done, self._trouble = {}, {}, Done(), ""
+                self._reported, self._unreachable, self._done, self._trouble = {}, {}, Done(), ""
             if _key(before) != _key(decision):
                 self._condition.notify_all()
 
-    def heard(self) -> tuple[Heard, ...]:
+    def reported(self) -> tuple[Heard, ...]:
         with self._condition:
-            return tuple(self._heard.values())
+            return tuple(self._reported.values())
 
-    def silent(self) -> dict[str, str]:
-        """Why peers said nothing."""
+    def unreachable(self) -> dict[str, str]:
+        """Return the error for each unreachable peer."""
         with self._condition:
-            return dict(self._silent)
+            return dict(self._unreachable)
 
     def done(self) -> Done:
         with self._condition:
@@ -107,18 +110,18 @@ class Orders(Board):
             return tuple(text for text in (self._trouble, self._done.waits) if text)
 
     def acknowledgers(self) -> frozenset[str]:
-        """Who is registered to acknowledge the local server, by its newest row."""
+        """Return the semi-sync replicas in the local server's latest membership record."""
         with self._condition:
             return frozenset(m.server_uuid for m in self._members if m.acknowledges and m.server_uuid != self._own_uuid)
 
     # --- the threads -------------------------------------------------------------------------------------------------
-    def stands(self, decision: fence.Decision) -> bool:
-        """Whether that is still what is to be done."""
+    def is_current(self, decision: fence.Decision) -> bool:
+        """Return whether this decision is still the current one."""
         with self._condition:
             return not self._stopped and _key(self._decision) == _key(decision)
 
     def wait_for_work(self, within: float) -> Optional[fence.Decision]:
-        """Wait until there is something to do on the local server: sessions, the fence, or a row that was not read."""
+        """Wait until there is local work: sessions to end, a fence to set or a membership record to read."""
 
         def due() -> bool:
             decision = self._decision
@@ -131,7 +134,7 @@ class Orders(Board):
             return self._decision if due() and not self._stopped else None
 
     def wait_for_question(self, within: float) -> Optional[tuple[int, tuple[Member, ...]]]:
-        """Wait until the peers are to be asked. Returns the time without a lease this is (a number), and the peers."""
+        """Wait until the peers must be polled. Return a number for this period without a lease, and the peers."""
 
         def asks() -> bool:
             return self._decision.action != fence.NOTHING
@@ -144,13 +147,13 @@ class Orders(Board):
         return tuple(m for m in self._members if m.server_uuid not in ("", self._own_uuid))
 
     def wait_for_change(self, of: fence.Decision, within: float) -> None:
-        """Wait until something else is to be done, or the time is over, or all is to stop."""
+        """Wait until the decision changes, the timeout expires or the keeper stops."""
         if within > 0:
             with self._condition:
                 self._condition.wait_for(lambda: self._stopped or _key(self._decision) != _key(of), within)
 
     def wait_for_other(self, question: tuple[int, tuple[Member, ...]], within: float) -> None:
-        """Wait until that time without a lease has ended, or the peers are others, or the time is over."""
+        """Wait until this period without a lease ends, the peers change or the timeout expires."""
         if within > 0:
             with self._condition:
                 self._condition.wait_for(lambda: self._stopped or (self._generation, self._peers()) != question, within)
@@ -160,24 +163,24 @@ class Orders(Board):
             self._own_uuid, self._revision, self._members = own_uuid, revision, members
             self._condition.notify_all()
 
-    def put_heard(self, generation: int, heard: Heard) -> None:
+    def put_report(self, generation: int, reported: Heard) -> None:
         with self._condition:
             if generation != self._generation:
                 return
-            before = self._heard.get(heard.name)
-            if heard.receiver == OFF:
+            before = self._reported.get(reported.name)
+            if reported.receiver == OFF:
                 since = before.off_since if before is not None and before.receiver == OFF else None
-                heard = dataclasses.replace(heard, off_since=heard.asked_at if since is None else since)
-            self._heard[heard.name] = heard
-            self._silent.pop(heard.name, None)
-            news = before is None or dataclasses.replace(before, asked_at=heard.asked_at) != heard
-        if news:
+                reported = dataclasses.replace(reported, off_since=reported.asked_at if since is None else since)
+            self._reported[reported.name] = reported
+            self._unreachable.pop(reported.name, None)
+            changed = before is None or dataclasses.replace(before, asked_at=reported.asked_at) != reported
+        if changed:
             self._wake()
 
-    def put_silent(self, generation: int, name: str, why: str) -> None:
+    def put_unreachable(self, generation: int, name: str, why: str) -> None:
         with self._condition:
             if generation == self._generation:
-                self._silent[name] = why
+                self._unreachable[name] = why
 
     def put_done(self, decision: fence.Decision, ended: int, refused: tuple[str, ...], waits: str) -> None:
         with self._condition:
@@ -185,22 +188,22 @@ class Orders(Board):
             if self._decision.action != fence.NOTHING and decision.action != fence.NOTHING:
                 self._done = Done(self._done.ended + ended, refused or self._done.refused, waits)
 
-    def put_trouble(self, text: str) -> None:
+    def put_error(self, text: str) -> None:
         with self._condition:
             self._trouble = text
 
 
 def _key(decision: fence.Decision) -> tuple[str, int, int]:
-    """What the threads act on; the text of a decision changes with every tick."""
+    """Return the part of a decision that the threads act on. Its text changes with every tick."""
     return decision.action, decision.term, decision.revision
 
 
 class Fencer(Worker):
-    """Ends sessions, and takes the server offline, on a connection that is open before there is any need for it."""
+    """Ends sessions and takes the server offline, using a connection that is opened in advance."""
 
     def __init__(
         self,
-        orders: Orders,
+        fencing_state: Orders,
         open_session: Open,
         clock: Clock,
         spared: Spared,
@@ -210,56 +213,56 @@ class Fencer(Worker):
     ) -> None:
         super().__init__("fencer", open_session, clock)
         self._restart = restart
-        self.orders = orders
+        self.fencing_state = fencing_state
         self._spared = spared
         self._deadline = deadline
         self._killed: frozenset[int] = frozenset()
 
     def run(self) -> None:
-        while not self.orders.stopped:
-            order = self.orders.wait_for_work(WARM_EVERY)
+        while not self.fencing_state.stopped:
+            order = self.fencing_state.wait_for_work(WARM_EVERY)
             if order is None:
-                self.warm()
+                self.keep_alive()
                 continue
             started = self._clock()
-            self.obey(order)
-            again = FENCE_AGAIN_AFTER if order.action == fence.FENCE else END_AGAIN_AFTER
-            self.orders.wait_for_change(order, started + again - self._clock())
+            self.execute_decision(order)
+            interval = FENCE_AGAIN_AFTER if order.action == fence.FENCE else END_AGAIN_AFTER
+            self.fencing_state.wait_for_change(order, started + interval - self._clock())
 
-    def warm(self) -> None:
-        """Keep the connection open, and know who the peers are before they have to be asked."""
+    def keep_alive(self) -> None:
+        """Keep the connection open, and read the list of peers before it is needed."""
         try:
             self._read_row(self.session())
         except HaError:
-            # No trouble of its own: the observer talks to the same server and reports what is wrong with it.
+            # Not reported here: the observer polls the same server and reports its errors.
             self._session = None
 
-    def obey(self, order: fence.Decision) -> None:
-        """Do once what is ordered; it is ordered again for as long as there is reason to."""
+    def execute_decision(self, order: fence.Decision) -> None:
+        """Execute the decision once. The loop repeats it for as long as it applies."""
         try:
             session = self.session()
             self._read_row(session)
             if order.action == fence.ASK_PEERS:
-                self.orders.put_done(order, 0, (), "")
+                self.fencing_state.put_done(order, 0, (), "")
                 return
             seen = read_seen(session, self._clock(), within=self._deadline)
-            if not fence.still_holds(order, seen) or not self.orders.stands(order):
+            if not fence.still_holds(order, seen) or not self.fencing_state.is_current(order):
                 return
             if order.action == fence.END_SESSIONS:
                 ended, refused = self._end_sessions(session, order)
-                self.orders.put_done(order, ended, refused, "")
+                self.fencing_state.put_done(order, ended, refused, "")
             elif order.action == fence.FENCE:
                 waits = self._fence(session, seen.offline, seen.super_read_only)
-                self.orders.put_done(order, 0, (), waits)
+                self.fencing_state.put_done(order, 0, (), waits)
                 if self._restart is not None:
                     self._restart.fenced((order.term, order.revision), self._clock())
         except HaError as error:
-            self.orders.put_trouble(f"self-fencing: {error.message}")
+            self.fencing_state.put_error(f"self-fencing: {error.message}")
 
     def _read_row(self, session: Session) -> None:
-        """Note who is registered.
+        """Read the registered members from the membership record.
 
-        :raises HaError: ``term_row_not_understood``; and those of ``Session.query``.
+        :raises HaError: ``term_row_not_understood``; see also ``Session.query``.
         """
         own = session.one("SELECT LOWER(@@GLOBAL.server_uuid) AS server_uuid", within=self._deadline)
         try:
@@ -273,40 +276,40 @@ class Fencer(Worker):
         except (KeyError, TypeError, ValueError) as error:
             raise HaError(
                 "term_row_not_understood",
-                f"the newest term row (revision {row['revision']}) is not one of ours: {type(error).__name__}",
+                f"cannot parse the latest membership record (revision {row['revision']}): {type(error).__name__}",
                 evidence={"revision": row["revision"]},
-                next_step="Somebody wrote it by hand: the playbook lossless.mysql_ha.site writes the next one.",
+                next_step="It was written manually. Run the playbook lossless.mysql_ha.site to write a new one.",
             ) from error
-        self.orders.put_row(
+        self.fencing_state.put_row(
             str(own["server_uuid"]),
             term.revision if term else 0,
             tuple(dataclasses.replace(m, server_uuid=m.server_uuid.lower()) for m in term.members) if term else (),
         )
 
     def _end_sessions(self, session: Session, order: fence.Decision) -> tuple[int, tuple[str, ...]]:
-        """End those of applications. Returns how many, and the accounts whose sessions this account may not end."""
-        there = {
+        """End application sessions. Return how many, and the accounts whose sessions the keeper may not end."""
+        sessions = {
             client.id: client.user
             for client in client_sessions.clients(session, within=self._deadline)
             if not self._spared.spares(client.user)
         }
         ended, refused = 0, set()
-        for number, user in there.items():
-            # The lease may be back: not one session more.
-            if not self.orders.stands(order):
+        for session_id, user in sessions.items():
+            # If the lease is back, do not end another session.
+            if not self.fencing_state.is_current(order):
                 break
-            came = client_sessions.end(session, number, within=self._deadline)
-            if came == client_sessions.REFUSED:
+            outcome = client_sessions.end(session, session_id, within=self._deadline)
+            if outcome == client_sessions.REFUSED:
                 refused.add(user)
-            if came == client_sessions.ENDED:
-                # A commit that waits stays in the list, though its client is gone.
-                ended += number not in self._killed
-                self._killed |= {number}
-        self._killed &= there.keys()
+            if outcome == client_sessions.ENDED:
+                # A blocked commit stays in the process list although its client is disconnected.
+                ended += session_id not in self._killed
+                self._killed |= {session_id}
+        self._killed &= sessions.keys()
         return ended, tuple(sorted(refused))
 
     def _fence(self, session: Session, offline: bool, super_read_only: bool) -> str:
-        """Offline first, for it waits for nothing. Returns why the server is not read-only too."""
+        """Set offline_mode, which never blocks, then super_read_only. Return why the latter failed, if it did."""
         if not offline:
             session.execute("SET GLOBAL offline_mode = ON", within=self._deadline)
         if super_read_only:
@@ -316,12 +319,12 @@ class Fencer(Worker):
         except StatementFailed as error:
             if error.errno != _LOCK_TIMED_OUT:
                 raise
-            return "commits still wait for an acknowledgement, so super_read_only cannot be set: restart mysqld"
+            return "cannot set super_read_only: commits are still waiting for an acknowledgement; restart mysqld"
         return ""
 
 
 class Peer:
-    """The connection to one peer; one question at a time."""
+    """The connection to one peer, running one query at a time."""
 
     def __init__(self, member: Member, login: Callable[[], Login], clock: Clock, deadline: float) -> None:
         self.member = member
@@ -331,9 +334,9 @@ class Peer:
         self._busy = threading.Lock()
         self._session: Optional[Session] = None
 
-    def ask(self, orders: Orders, generation: int) -> None:
+    def ask(self, fencing_state: Orders, generation: int) -> None:
         if not self._busy.acquire(blocking=False):
-            return  # the last question still waits for its time-out
+            return  # the previous query has not timed out yet
         try:
             asked_at = self._clock()
             if self._session is None or not self._session.usable:
@@ -341,9 +344,9 @@ class Peer:
                 self._session = Session.connect(
                     member.name, member.host, member.port, self._login(), within=self._deadline
                 )
-            orders.put_heard(generation, read_peer(self._session, self.member, asked_at, within=self._deadline))
+            fencing_state.put_report(generation, read_peer(self._session, self.member, asked_at, within=self._deadline))
         except HaError as error:
-            orders.put_silent(generation, self.member.name, error.message)
+            fencing_state.put_unreachable(generation, self.member.name, error.message)
         finally:
             self._busy.release()
 
@@ -355,17 +358,17 @@ class Peer:
 
 
 def read_peer(session: Session, member: Member, asked_at: float, *, within: float) -> Heard:
-    """What a peer says of the term and of its receiver.
+    """Read a peer's latest membership record and receiver state.
 
-    :raises HaError: ``another_server`` when that is not the registered server; and those of ``Session.query``.
+    :raises HaError: ``another_server`` if it is not the registered server; see also ``Session.query``.
     """
     row = session.one(_PEER, within=within)
     if row["server_uuid"] != member.server_uuid:
         raise HaError(
             "another_server",
-            f"{member.name}: another server answers ({row['server_uuid']}) than the registered one",
+            f"{member.name}: the server that responds ({row['server_uuid']}) is not the registered one",
             evidence={"member": member.name, "expected": member.server_uuid, "seen": row["server_uuid"]},
-            next_step="Check the addresses; run the playbook lossless.mysql_ha.site.",
+            next_step="Check the member addresses, then run the playbook lossless.mysql_ha.site.",
         )
     receiver = str(row["receiver"] or OFF)
     return Heard(
@@ -382,36 +385,38 @@ def read_peer(session: Session, member: Member, asked_at: float, *, within: floa
 
 
 class Asker(threading.Thread):
-    """Asks all peers at once, not more often than once a second, and only while there is no lease."""
+    """Polls all peers in parallel, at most once a second, and only while there is no lease."""
 
-    def __init__(self, orders: Orders, login: Callable[[], Login], clock: Clock, *, deadline: float) -> None:
-        """``login`` is asked for each time that one connects."""
+    def __init__(self, fencing_state: Orders, login: Callable[[], Login], clock: Clock, *, deadline: float) -> None:
+        """Create the poller. ``login`` is called for each new connection."""
         super().__init__(name="asker", daemon=True)
-        self.orders = orders
+        self.fencing_state = fencing_state
         self._login = login
         self._clock = clock
         self._deadline = deadline
         self._peers: dict[Member, Peer] = {}
 
     def run(self) -> None:
-        while not self.orders.stopped:
-            question = self.orders.wait_for_question(WARM_EVERY)
+        while not self.fencing_state.stopped:
+            question = self.fencing_state.wait_for_question(WARM_EVERY)
             if question is None:
-                self._forget(())
+                self._close_others(())
                 continue
             generation, members = question
             started = self._clock()
             self.ask(generation, members)
-            self.orders.wait_for_other(question, started + ASK_EVERY - self._clock())
+            self.fencing_state.wait_for_other(question, started + ASK_EVERY - self._clock())
 
     def ask(self, generation: int, members: tuple[Member, ...]) -> None:
-        """One question to each. Answers are noted as they come; who is late is not waited for."""
-        self._forget(members)
+        """Query each peer once. Reports are stored as they arrive; a slow peer is not waited for."""
+        self._close_others(members)
         for member in members:
             self._peers.setdefault(member, Peer(member, self._login, self._clock, self._deadline))
-        work = {peer.member.name: (lambda p=peer: p.ask(self.orders, generation)) for peer in self._peers.values()}
+        work = {
+            peer.member.name: (lambda p=peer: p.ask(self.fencing_state, generation)) for peer in self._peers.values()
+        }
         in_parallel(work, within=ASK_EVERY)
 
-    def _forget(self, members: tuple[Member, ...]) -> None:
+    def _close_others(self, members: tuple[Member, ...]) -> None:
         for member in set(self._peers) - set(members):
             self._peers.pop(member).close()

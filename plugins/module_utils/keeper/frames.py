@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Ethernet frames that ask who has an address, and that say "I have it". Pure: bytes in, bytes out.
+"""Build and parse the Ethernet frames that probe for an address and announce it. Pure: bytes in, bytes out.
 
 IPv4: RFC 826 (ARP), RFC 5227 (probe, announcement). IPv6: RFC 4861 (neighbour discovery), RFC 4862 (duplicate address
-detection). The filters are classic BPF, so that the process wakes up for no other frame than a claim to its address.
+detection). The filters are classic BPF, so that the process wakes up only for frames that claim its address.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ _LOAD_WORD, _LOAD_BYTE, _JUMP_IF_EQUAL, _RETURN = 0x20, 0x30, 0x15, 0x06
 
 @dataclasses.dataclass(frozen=True)
 class Claimed:
-    """A frame that says: ``address`` is at ``mac``."""
+    """A frame's claim that ``address`` is at ``mac``."""
 
     address: Address
     mac: str
@@ -51,7 +51,7 @@ def mac_bytes(text: str) -> bytes:
 
 
 def probe(address: Address, mac: bytes) -> bytes:
-    """The question "does anybody have this address?" that leaves no trace in anybody's table."""
+    """Return a probe for the address that does not update any host's neighbour cache."""
     if isinstance(address, ipaddress.IPv4Address):
         return _arp(_REQUEST, BROADCAST, mac, bytes(4), ZERO_MAC, address.packed)
     group = solicited_node(address)
@@ -60,9 +60,9 @@ def probe(address: Address, mac: bytes) -> bytes:
 
 
 def announcements(address: Address, mac: bytes) -> tuple[bytes, ...]:
-    """Frames that make everybody who knows the address learn its new place.
+    """Return the frames that update every neighbour cache entry for the address.
 
-    IPv4 in both forms, for some devices listen to requests only and some to replies only.
+    For IPv4 both forms of gratuitous ARP are sent, because some devices accept only requests and others only replies.
     """
     if isinstance(address, ipaddress.IPv4Address):
         return (
@@ -75,12 +75,12 @@ def announcements(address: Address, mac: bytes) -> tuple[bytes, ...]:
 
 
 def solicited_node(address: ipaddress.IPv6Address) -> ipaddress.IPv6Address:
-    """The multicast group of everybody whose address ends in the same three bytes."""
+    """Return the solicited-node multicast group, shared by all addresses that end in the same three bytes."""
     return ipaddress.IPv6Address(ipaddress.IPv6Address("ff02::1:ff00:0").packed[:13] + address.packed[13:])
 
 
 def claimed(frame: bytes) -> Optional[Claimed]:
-    """Who claims which address in this frame; ``None`` for any other frame, a damaged one too."""
+    """Return the address claim in this frame; ``None`` for any other frame, including a malformed one."""
     if len(frame) < 42:
         return None
     ethertype = int.from_bytes(frame[12:14], "big")
@@ -104,7 +104,7 @@ def claimed(frame: bytes) -> Optional[Claimed]:
 
 
 def claims_filter(address: Address) -> FilterProgram:
-    """A program that lets pass only frames in which somebody claims this address."""
+    """Return a BPF program that accepts only frames that claim this address."""
     if isinstance(address, ipaddress.IPv4Address):
         tests = [(_LOAD_WORD, 28, int(address))]
     else:
@@ -115,7 +115,7 @@ def claims_filter(address: Address) -> FilterProgram:
 
 
 def all_equal(tests: Sequence[tuple[int, int, int]]) -> FilterProgram:
-    """A program that lets pass the frames in which every loaded value is the expected one: (load, offset, value)."""
+    """Return a BPF program that accepts a frame if every test, given as (load, offset, value), matches."""
     program: list[tuple[int, int, int, int]] = []
     for done, (load, offset, expected) in enumerate(tests):
         to_reject = 2 * (len(tests) - done - 1) + 1
@@ -133,7 +133,7 @@ def _arp(operation: int, to: bytes, mac: bytes, sender: bytes, target_mac: bytes
 
 
 def _icmpv6(kind: int, mac: bytes, source: ipaddress.IPv6Address, to: ipaddress.IPv6Address, message: bytes) -> bytes:
-    """An Ethernet frame to a multicast group with one ICMPv6 message."""
+    """Return an Ethernet frame with one ICMPv6 message to a multicast group."""
     body = struct.pack("!BBH", kind, 0, 0) + message
     pseudo = source.packed + to.packed + struct.pack("!II", len(body), _ICMPV6)
     body = struct.pack("!BBH", kind, 0, checksum(pseudo + body)) + message
@@ -143,7 +143,7 @@ def _icmpv6(kind: int, mac: bytes, source: ipaddress.IPv6Address, to: ipaddress.
 
 
 def checksum(data: bytes) -> int:
-    """The internet checksum (RFC 1071)."""
+    """Return the internet checksum (RFC 1071)."""
     if len(data) % 2:
         data += b"\x00"
     total: int = sum(struct.unpack(f"!{len(data) // 2}H", data))

@@ -42,7 +42,7 @@ def listen(listeners: http_service.Listeners, address: str, port: int, status_fi
         return health_routes.answer(request, values, status.clock())
 
     site = http_service.Site(
-        answer, status.Journal().say, "the health check service", THREADS, read_s=READ_TIMEOUT, evict_slow=True
+        answer, status.Journal().log, "the health check service", THREADS, read_s=READ_TIMEOUT, evict_slow=True
     )
     return listeners.listen(address, port, site)
 
@@ -56,7 +56,7 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
     try:
         listen(http_service.Listeners(), options.address, options.port, options.status_file)
     except HaError as error:
-        status.Journal().say(status.ERROR, str(error))
+        status.Journal().log(status.ERROR, str(error))
         return 1
     systemd = status.Systemd(os.environ)
     systemd.notify("READY=1")

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The two threads that talk to the local server, so that nothing else ever waits for it.
+"""The two threads that use the local server, so that no other thread ever waits for it.
 
-``Observer`` asks once a tick who the server thinks it is. ``Beater`` commits the heartbeat row while it is ordered to;
-that commit may block for ever. Both leave what they learned in ``Notes``, where the loop finds it.
+``Observer`` polls the server's role once per tick. ``HeartbeatWriter`` commits the heartbeat row while the loop
+requests it; that commit may block forever. Both store their results in ``LocalState`` for the loop.
 """
 
 from __future__ import annotations
@@ -36,17 +36,19 @@ _OWN_BEAT = f"""SELECT LOWER(server_uuid) AS server_uuid, term, sequence, source
 NO_SUCH_THING = frozenset({1049, 1146})
 
 SETTINGS = {"innodb_lock_wait_timeout": 1, "lock_wait_timeout": 1}
-"""A second writer of the heartbeat row (after a deadline, the first one may still hang in the server) gives up soon.
-So does one that waits for a global read lock: it would outlive its connection, and one more every half minute would
-in time take all that the server has."""
+"""Session settings that make a blocked heartbeat give up quickly.
+
+After a timeout, the previous heartbeat may still hang in the server and hold the row lock. A heartbeat that waits for a
+global read lock would outlive its connection, and one more every half minute would eventually use up all connections.
+"""
 
 _WARM_EVERY = 5.0
 
 
 class Board:
-    """What the loop and its threads tell each other, under one lock, until all is to stop.
+    """Base class for state that the loop and its threads share under one lock, with a stop flag.
 
-    :param wake: called after news that the loop waits for, from the thread that brought them.
+    :param wake: called by the thread that stored an update that the loop is waiting for.
     """
 
     def __init__(self, wake: Callable[[], None]) -> None:
@@ -66,7 +68,7 @@ class Board:
 
 
 class Notes(Board):
-    """What the threads know, for the loop to read, and the loop's order to the beater."""
+    """The threads' latest results for the loop, and the term in which the loop requests heartbeats."""
 
     def __init__(self, wake: Callable[[], None]) -> None:
         super().__init__(wake)
@@ -78,17 +80,17 @@ class Notes(Board):
 
     def put_seen(self, seen: Seen) -> None:
         with self._condition:
-            news = self._gone or self._seen is None or _changed(self._seen, seen)
+            changed = self._gone or self._seen is None or _changed(self._seen, seen)
             self._seen, self._gone = seen, ""
             self._trouble.pop("observer", None)
-        if news:
+        if changed:
             self._wake()
 
     def put_gone(self, why: str) -> None:
         with self._condition:
-            news = not self._gone
+            changed = not self._gone
             self._gone = why
-        if news:
+        if changed:
             self._wake()
 
     def put_beat(self, beat: Beat) -> None:
@@ -97,30 +99,30 @@ class Notes(Board):
             self._trouble.pop("heartbeat", None)
         self._wake()
 
-    def put_trouble(self, who: str, text: str) -> None:
+    def put_error(self, thread_name: str, text: str) -> None:
         with self._condition:
-            self._trouble[who] = text
+            self._trouble[thread_name] = text
 
     def read(self) -> tuple[Optional[Seen], Optional[Beat], str, tuple[str, ...]]:
-        """What was seen, the last heartbeat, why the server is gone, and what else goes wrong."""
+        """Return the last observation, the last heartbeat, why the server is down, and any other errors."""
         with self._condition:
             return self._seen, self._beat, self._gone, tuple(self._trouble.values())
 
     def order(self, term: Optional[int]) -> None:
-        """Heartbeats in this term from now on, or none."""
+        """Request heartbeats in this term from now on; ``None`` stops them."""
         with self._condition:
             if term != self._order:
                 self._order = term
                 self._condition.notify_all()
 
     def wait_for_order(self, within: float) -> Optional[int]:
-        """Wait until heartbeats are ordered. ``None``: not within that time, or all is to stop."""
+        """Wait until heartbeats are requested, and return the term; ``None`` on timeout or shutdown."""
         with self._condition:
             self._condition.wait_for(lambda: self._stopped or self._order is not None, within)
             return None if self._stopped else self._order
 
     def wait_for_change(self, of: Optional[int], within: float) -> None:
-        """Wait until the order is another one, or the time is over, or all is to stop."""
+        """Wait until the requested term changes, the timeout expires or the keeper stops."""
         if within > 0:
             with self._condition:
                 self._condition.wait_for(lambda: self._stopped or self._order != of, within)
@@ -131,23 +133,23 @@ class Notes(Board):
 
 
 def _changed(old: Seen, new: Seen) -> bool:
-    """Whether anything but the time differs that the loop acts on."""
-    aside: dict[str, Any] = {"asked_at": 0.0, "sequence": 0}
-    return dataclasses.replace(old, **aside) != dataclasses.replace(new, **aside)
+    """Return whether anything that the loop acts on has changed, ignoring the time and the sequence number."""
+    ignored: dict[str, Any] = {"asked_at": 0.0, "sequence": 0}
+    return dataclasses.replace(old, **ignored) != dataclasses.replace(new, **ignored)
 
 
 def opener(
     name: str, host: str, port: int, login: Callable[[], Login], within: float, settings: Mapping[str, Any]
 ) -> Open:
-    """How the threads connect. ``login`` is asked for each time."""
+    """Return a connection factory for the threads. ``login`` is called for each connection."""
     return lambda: Session.connect(name, host, port, login(), within=within, settings=settings)
 
 
 class Worker(threading.Thread, abc.ABC):
-    """A thread with one connection, which is replaced when it broke."""
+    """A thread with one connection, which is reopened after a failure."""
 
     def __init__(self, name: str, open_session: Open, clock: Clock) -> None:
-        # Daemon: a commit that blocks for ever must not keep the process alive.
+        # A daemon thread, because a commit that blocks forever must not keep the process alive.
         super().__init__(name=name, daemon=True)
         self._open = open_session
         self._clock = clock
@@ -161,41 +163,43 @@ class Worker(threading.Thread, abc.ABC):
 
 
 class Observer(Worker):
-    """Asks the local server once a tick."""
+    """Polls the local server once per tick."""
 
-    def __init__(self, notes: Notes, open_session: Open, clock: Clock, *, tick: float, deadline: float) -> None:
+    def __init__(self, local_state: Notes, open_session: Open, clock: Clock, *, tick: float, deadline: float) -> None:
         super().__init__("observer", open_session, clock)
-        self.notes = notes
+        self.local_state = local_state
         self._tick = tick
         self._deadline = deadline
 
     def run(self) -> None:
-        while not self.notes.stopped:
+        while not self.local_state.stopped:
             started = self._clock()
             again = self.ask()
-            self.notes.wait_for_stop(0.0 if again else started + self._tick - self._clock())
+            self.local_state.wait_for_stop(0.0 if again else started + self._tick - self._clock())
 
     def ask(self) -> bool:
-        """Ask once and note the answer. Returns whether to ask again at once: a connection that broke says little,
-        the attempt to connect again says whether mysqld is there."""
+        """Poll once and store the result. Return whether to poll again immediately.
+
+        A lost connection is inconclusive; only the attempt to reconnect shows whether mysqld is running.
+        """
         asked_at = self._clock()
         try:
-            self.notes.put_seen(read_seen(self.session(), asked_at, within=self._deadline))
+            self.local_state.put_seen(read_seen(self.session(), asked_at, within=self._deadline))
         except ConnectFailed as error:
             if error.kind == REFUSED or _socket_missing(error):
-                self.notes.put_gone(error.message)
+                self.local_state.put_gone(error.message)
             else:
-                self.notes.put_trouble("observer", error.message)
+                self.local_state.put_error("observer", error.message)
         except StatementFailed as error:
-            self.notes.put_trouble("observer", error.message)
+            self.local_state.put_error("observer", error.message)
             return error.code == "connection_lost"
         except HaError as error:
-            self.notes.put_trouble("observer", error.message)
+            self.local_state.put_error("observer", error.message)
         return False
 
 
 def _socket_missing(error: ConnectFailed) -> bool:
-    """mysqld removes its socket file when it stops, so a missing one is a refused connection."""
+    """Return whether the socket file is missing. mysqld removes it on shutdown, so that counts as a refusal."""
     seen: Optional[BaseException] = error
     while seen is not None:
         if isinstance(seen, FileNotFoundError):
@@ -205,7 +209,7 @@ def _socket_missing(error: ConnectFailed) -> bool:
 
 
 def read_seen(session: Session, asked_at: float, *, within: float) -> Seen:
-    """One look at the local server."""
+    """Read the local server's role and latest membership record."""
     try:
         row = session.one(_SEEN, within=within)
     except StatementFailed as error:
@@ -228,45 +232,47 @@ def read_seen(session: Session, asked_at: float, *, within: float) -> Seen:
 
 
 class Beater(Worker):
-    """Commits the heartbeat row while ordered to. The next one is due one interval after the last was sent."""
+    """Commits the heartbeat row on request. Each heartbeat is due one interval after the previous one was sent."""
 
-    def __init__(self, notes: Notes, open_session: Open, clock: Clock, *, interval: float, deadline: float) -> None:
+    def __init__(
+        self, local_state: Notes, open_session: Open, clock: Clock, *, interval: float, deadline: float
+    ) -> None:
         super().__init__("heartbeat", open_session, clock)
-        self.notes = notes
+        self.local_state = local_state
         self._interval = interval
         self._deadline = deadline
 
     def run(self) -> None:
-        while not self.notes.stopped:
-            term = self.notes.wait_for_order(_WARM_EVERY)
+        while not self.local_state.stopped:
+            term = self.local_state.wait_for_order(_WARM_EVERY)
             if term is None:
-                self.warm()
+                self.keep_alive()
                 continue
             started = self._clock()
             if self.beat(term):
-                # The warm connection was dead: one attempt with a new one, without waiting.
+                # The idle connection was dead: retry once immediately with a new one.
                 self.beat(term)
-            self.notes.wait_for_change(term, started + self._interval - self._clock())
+            self.local_state.wait_for_change(term, started + self._interval - self._clock())
 
-    def warm(self) -> None:
-        """Keep a connection open while there is nothing to write: the first heartbeat of a new primary is urgent."""
+    def keep_alive(self) -> None:
+        """Keep a connection open while idle, because the first heartbeat of a new primary is urgent."""
         try:
             self.session().execute("DO 0", within=1.0)
         except HaError:
-            # No trouble of its own: the observer talks to the same server and reports what is wrong with it.
+            # Not reported here: the observer polls the same server and reports its errors.
             self._session = None
 
     def beat(self, term: int) -> bool:
-        """Commit one heartbeat and note that it returned. Returns whether the connection proved to be dead."""
+        """Commit one heartbeat and record that it returned. Return whether the connection was lost."""
         try:
             session = self.session()
             sent_at = self._clock()
             schema.write_heartbeat(session, term, within=self._deadline)
             row = session.one(_OWN_BEAT, within=self._deadline)
         except HaError as error:
-            self.notes.put_trouble("heartbeat", error.message)
+            self.local_state.put_error("heartbeat", error.message)
             return error.code == "connection_lost"
-        self.notes.put_beat(
+        self.local_state.put_beat(
             Beat(
                 sent_at=sent_at,
                 server_uuid=str(row["server_uuid"]),

@@ -1,24 +1,26 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """Decide whether this host may hold a VIP or the write port now. Pure: facts and the time in, an action out.
 
-The lease says that k acknowledgers still followed this server at a moment that is not long past. Two things say so:
+The lease means that k semi-sync replicas were replicating from this server a short time ago. There are two kinds of
+evidence:
 
-* an acknowledged commit: the primary's heartbeat row returned, so they followed at the moment *before it was sent*;
-* while that commit is late, the acknowledgers themselves, when they are asked (``witness``): a large transaction or a
-  global read lock holds up every commit, and is no reason to cut off anybody.
+* an acknowledged commit: the primary's heartbeat returned, so they were replicating at the time *before it was sent*;
+* while that commit is late, the answers of the replicas themselves (``lease_quorum``). A large transaction or a global
+  read lock delays every commit, and is no reason to disconnect clients.
 
-A failover has to freeze n-k+1 of them first, after which neither can be had any more. So the address is let go at the
-latest one lease after the freeze, whatever has hung meanwhile, and nobody has to reach this host for that.
+A failover must first stop the receivers of n-k+1 of them, after which neither kind of evidence is possible. The VIP is
+therefore released at most one lease after the receivers stop, whatever hangs meanwhile, and without any need to reach
+this host.
 
-What ``decide`` guarantees, for any input (``tests/unit/keeper`` checks it, also against broken copies of itself):
+``decide`` guarantees the following for any input (``tests/unit/keeper`` checks this, also against mutated copies):
 
-1. the address is taken, kept or renewed only while that *evidence* is at most one lease old, and this server was seen
-   writable and named by the newest term at most one lease ago. Whatever the acknowledgers say counts for the very term
-   row that they were counted by, and only after a heartbeat of this term was acknowledged;
-2. it is taken only on a heartbeat; a layer-2 VIP only after a recent probe that no stranger answered;
-3. it is not taken on a lease that is overdue: a server that barely keeps up would take it and lose it in turns;
-4. an address that is held without that is released by the next decision, an address that is not held is never released;
-5. a clock that jumps makes evidence too old or puts it into the future: both count as no evidence.
+1. the VIP is acquired, kept or renewed only while that *evidence* is at most one lease old, and this server was seen
+writable and named by the latest term at most one lease ago. The replicas' answers count only for the membership record
+under which they were collected, and only after a heartbeat of this term was acknowledged;
+2. it is acquired only on a heartbeat, and a layer-2 VIP only after a recent probe that no other host answered;
+3. it is not acquired on an overdue lease, because a server that barely keeps up would make it flap;
+4. a VIP that is held without such evidence is released by the next decision; one that is not held is never released;
+5. a clock jump makes evidence too old or puts it in the future; both count as no evidence.
 """
 
 from __future__ import annotations
@@ -42,24 +44,26 @@ CANDIDATE = "candidate"
 ENTITLED = "entitled"
 
 KERNEL_LATENESS = 1.0
-"""Seconds by which the kernel may be late in removing an address whose lifetime has ended.
+"""Seconds by which the kernel may be late in removing an address whose lifetime has expired.
 
-net/ipv4/devinet.c and net/ipv6/addrconf.c look at lifetimes not more often than once a second. Measured: 0.4 s."""
+net/ipv4/devinet.c and net/ipv6/addrconf.c check lifetimes at most once a second. Measured: 0.4 s.
+"""
 
 SLOW_PROBE_EVERY = 0.5
-"""Seconds between probes once a stranger has kept the address for longer than any keeper could."""
+"""Seconds between probes once another host has kept the VIP for longer than any keeper could."""
 
 
 PROBE_COUNTS_FOR = 0.1
-"""Seconds after its end for which a probe that nobody answered may still be taken for an answer: somebody may have
-taken the address meanwhile, and a busy host may be late by some ticks."""
+"""Seconds for which an unanswered probe stays valid after it ends. Another host may take the VIP in the meantime, but a
+busy host may be a few ticks late.
+"""
 
 
 @dataclasses.dataclass(frozen=True)
 class Timing:
-    """The durations that the lease rests on, in seconds.
+    """The lease timing, in seconds.
 
-    ``failover_notice``: the shortest silence of a primary after which anything may start to replace it.
+    ``failover_notice``: the shortest time for which a primary must be unresponsive before a failover may start.
     """
 
     tick: float = 0.02
@@ -70,30 +74,30 @@ class Timing:
 
     @property
     def bound(self) -> float:
-        """How long after the last evidence a running keeper may still hold the address."""
+        """Return how long after the last evidence a running keeper may still hold the VIP."""
         return self.lease + self.tick
 
     @property
     def kernel_bound(self) -> float:
-        """The same for a keeper that was killed or frozen: the kernel counts whole seconds and may be late."""
+        """Return the same bound for a killed or frozen keeper. The kernel counts whole seconds and may be late."""
         return self.lease + 1.0 + KERNEL_LATENESS
 
     @property
     def doubt_after(self) -> float:
-        """A lease of this age is overdue: a heartbeat has been missed."""
+        """Return the age at which a lease is overdue, because a heartbeat was missed."""
         return 2 * self.heartbeat_interval
 
     @property
     def ask_after(self) -> float:
-        """A heartbeat of this age should have been followed by the next one: the acknowledgers are asked."""
+        """Return the age of the last heartbeat at which the next is late and the semi-sync replicas are polled."""
         return 1.2 * self.heartbeat_interval
 
 
 def problems(timing: Timing) -> tuple[str, ...]:
-    """Why these durations do not fit together; none if they do.
+    """Return the problems with this timing; empty if it is consistent. Each starts with the name of a setting.
 
-    ``2 heartbeat_interval + tick <= lease``: one late heartbeat must not cost the address.
-    ``lease + tick < failover_notice``: the old primary has let go before anybody promotes another.
+    ``2 heartbeat_interval + tick <= lease``: one late heartbeat must not release the VIP. ``lease + tick <
+    failover_notice``: the old primary must release the VIP before another server is promoted.
     """
     found = []
     for field in dataclasses.fields(timing):
@@ -110,27 +114,27 @@ def problems(timing: Timing) -> tuple[str, ...]:
     if least > timing.lease:
         found.append(
             f"lease ({timing.lease} s) must be at least 2 heartbeat_interval + tick ({least:g} s),"
-            " or one late heartbeat costs the address"
+            " or one late heartbeat would release the VIP"
         )
     if timing.bound >= timing.failover_notice:
         found.append(
             f"lease + tick ({timing.bound:g} s) must be shorter than failover_notice ({timing.failover_notice} s),"
-            " or a new primary is made before the old one has let go"
+            " or a new primary could be promoted before the old one has released the VIP"
         )
     if timing.probe_wait > timing.lease - timing.heartbeat_interval:
         found.append(
             f"probe_wait ({timing.probe_wait} s) must not be longer than lease - heartbeat_interval"
-            f" ({timing.lease - timing.heartbeat_interval:g} s), or a lease runs out while probing"
+            f" ({timing.lease - timing.heartbeat_interval:g} s), or the lease could expire during the probe"
         )
     return tuple(found)
 
 
 @dataclasses.dataclass(frozen=True)
 class Seen:
-    """What the local server last said of itself. ``asked_at``: our clock before the question was sent.
+    """The last observation of the local server. ``asked_at``: the local clock before the query was sent.
 
-    ``writable``: neither read-only nor offline. ``term`` is ``None`` when there is no term row yet; ``k``, ``revision``
-    and ``primary_uuid`` belong to that row.
+    ``writable``: neither read-only nor offline. ``term`` is ``None`` if there is no membership record yet; ``k``,
+    ``revision`` and ``primary_uuid`` are from that record.
     """
 
     asked_at: float
@@ -147,9 +151,9 @@ class Seen:
 
 @dataclasses.dataclass(frozen=True)
 class Beat:
-    """A heartbeat whose commit returned. ``sent_at``: our clock before the statement was sent.
+    """A heartbeat whose commit returned. ``sent_at``: the local clock before the statement was sent.
 
-    ``source_active`` and ``wait_count`` are what the row itself says: how many acknowledgements its commit waited for.
+    ``source_active`` and ``wait_count`` are from the row itself, and show how many acknowledgements its commit awaited.
     """
 
     sent_at: float
@@ -160,51 +164,57 @@ class Beat:
     wait_count: int = 1
 
     def proves(self, k: int) -> bool:
-        """Whether the return of this commit says that k acknowledgers follow."""
+        """Return whether this commit proves that k semi-sync replicas are replicating."""
         return k == 0 or (self.source_active and self.wait_count >= k)
 
 
 @dataclasses.dataclass(frozen=True)
 class Facts:
-    """Everything known at ``now``. ``gone``: the local server refuses connections since ``seen`` (why, as text).
-    ``vouched``: what the acknowledgers said when they were asked."""
+    """Everything known at ``now``.
+
+    ``gone``: why the local server has refused connections since ``seen``. ``confirmation``: the result of polling
+    the semi-sync replicas.
+    """
 
     now: float
     seen: Optional[Seen] = None
     beat: Optional[Beat] = None
     gone: str = ""
     stopping: bool = False
-    vouched: Optional[Vouched] = None
+    confirmation: Optional[Vouched] = None
 
 
 @dataclasses.dataclass(frozen=True)
 class Probe:
-    """A question to the network whether somebody has the address. ``stranger``: the MAC that answered."""
+    """A network probe for the VIP. ``other_mac``: the MAC address of another host that answered."""
 
     started_at: float
-    stranger: str = ""
+    other_mac: str = ""
 
 
 @dataclasses.dataclass(frozen=True)
 class AddressState:
-    """One virtual address on this host.
+    """The state of one VIP on this host.
 
-    ``rests_on``: the time of the evidence that the address' lifetime in the kernel was computed from.
-    ``rival_at``: when another host last announced the address while we held it; ``strange_since``: since when every
-    probe found a stranger.
+    ``renewed_from``: the time of the evidence from which its kernel lifetime was computed. ``rival_at``: when a host
+    (``rival``) last announced the VIP while this host held it. ``conflict_since``: since when every probe has been
+    answered by another host.
     """
 
     held: bool = False
-    rests_on: float = -math.inf
+    renewed_from: float = -math.inf
     probe: Optional[Probe] = None
     rival_at: Optional[float] = None
     rival: str = ""
-    strange_since: Optional[float] = None
+    conflict_since: Optional[float] = None
 
 
 @dataclasses.dataclass(frozen=True)
 class Claim:
-    """``standing``: nobody, candidate (primary without a lease), entitled. ``code`` is stable, ``text`` for people."""
+    """This host's claim to the lease. ``code`` is a stable identifier, ``text`` is for display.
+
+    ``standing``: ``nobody`` (not a writable primary), ``candidate`` (primary without a lease) or ``entitled`` (has it).
+    """
 
     standing: str
     code: str
@@ -219,35 +229,38 @@ class Decision:
 
 
 def _age(now: float, then: float, limit: float) -> Optional[float]:
-    """How old evidence is, or ``None`` when it is older than the limit or lies in the future."""
+    """Return the age of evidence; ``None`` if it exceeds the limit or is in the future."""
     age = now - then
     return age if 0.0 <= age <= limit else None
 
 
 def evidence(facts: Facts, timing: Timing) -> Optional[float]:
-    """The newest moment at which k acknowledgers are known to have followed this server, within the lease."""
-    seen, beat, word = facts.seen, facts.beat, facts.vouched
+    """Return the latest time, within the lease, at which k semi-sync replicas were known to replicate from here."""
+    seen, beat, confirmation = facts.seen, facts.beat, facts.confirmation
     if seen is None or beat is None or (beat.server_uuid, beat.term) != (seen.server_uuid, seen.term):
         return None
     moments = [beat.sent_at]
-    if word is not None and (word.server_uuid, word.revision) == (seen.server_uuid, seen.revision):
-        moments.append(word.at)
+    if confirmation is not None and (confirmation.server_uuid, confirmation.revision) == (
+        seen.server_uuid,
+        seen.revision,
+    ):
+        moments.append(confirmation.at)
     return max((at for at in moments if _age(facts.now, at, timing.lease) is not None), default=None)
 
 
 def claim(facts: Facts, timing: Timing) -> Claim:
-    """This host's claim to its addresses."""
+    """Return this host's claim to the lease."""
     candidate = _candidate(facts, timing)
     if candidate.standing == NOBODY:
         return candidate
     seen, beat = facts.seen, facts.beat
     if seen is None:
-        raise AssertionError("who stands for something was seen")
+        raise AssertionError("a candidate has always been observed")
     if beat is None or beat.server_uuid != seen.server_uuid or beat.term != seen.term:
         return Claim(CANDIDATE, "no_lease", f"no heartbeat of term {seen.term} has been acknowledged yet")
     since = facts.now - beat.sent_at
     at = evidence(facts, timing)
-    # With semi-sync off nobody waits for an acknowledgement: what holds up a late heartbeat is something else.
+    # With semi-sync off, no commit waits for an acknowledgement, so a late heartbeat has another cause.
     if not beat.proves(seen.k) and (at is not None or not beat.source_active):
         return Claim(
             CANDIDATE,
@@ -259,15 +272,16 @@ def claim(facts: Facts, timing: Timing) -> Claim:
         return Claim(
             CANDIDATE,
             "lease_expired",
-            f"no commit has been acknowledged for {since:.2f} s (lease {timing.lease:g} s), and too few acknowledgers"
-            " say that they follow: they are gone or stopped, or the server hangs",
+            f"no commit has been acknowledged for {since:.2f} s (lease {timing.lease:g} s), and too few semi-sync"
+            " replicas confirm that they are connected: they are down or stopped, or this server hangs",
         )
-    if at != beat.sent_at and facts.vouched is not None:
+    if at != beat.sent_at and facts.confirmation is not None:
         return Claim(
             ENTITLED,
             "lease_vouched",
-            f"primary of term {seen.term}; no commit has returned for {since:.1f} s, but enough acknowledgers follow"
-            f" ({', '.join(facts.vouched.by)}): a large transaction, a global lock or a full disk holds commits up",
+            f"primary of term {seen.term}; no commit has returned for {since:.1f} s, but enough semi-sync replicas are"
+            f" connected ({', '.join(facts.confirmation.by)}): a large transaction, a global lock or a full disk is"
+            " delaying commits",
         )
     return Claim(
         ENTITLED,
@@ -277,12 +291,12 @@ def claim(facts: Facts, timing: Timing) -> Claim:
 
 
 def _candidate(facts: Facts, timing: Timing) -> Claim:
-    """Whether the local server is the writable primary of the newest term, by what it said a moment ago."""
+    """Return whether the local server is the writable primary of the latest term, by its last observation."""
     seen = facts.seen
     if facts.stopping:
-        return Claim(NOBODY, "stopping", "the keeper stops")
+        return Claim(NOBODY, "stopping", "the keeper is stopping")
     if facts.gone:
-        return Claim(NOBODY, "server_gone", f"mysqld is gone: {facts.gone}")
+        return Claim(NOBODY, "server_gone", f"mysqld is down: {facts.gone}")
     if seen is None:
         return Claim(NOBODY, "starting", "the local server has not answered yet")
     if _age(facts.now, seen.asked_at, timing.lease) is None:
@@ -290,7 +304,7 @@ def _candidate(facts: Facts, timing: Timing) -> Claim:
             NOBODY, "server_silent", f"the local server has not answered for {facts.now - seen.asked_at:.2f} s"
         )
     if seen.term is None:
-        return Claim(NOBODY, "no_term", "the local server has no term row: replication is not set up")
+        return Claim(NOBODY, "no_term", "the local server has no membership record: replication is not set up")
     if seen.primary_uuid != seen.server_uuid:
         return Claim(NOBODY, "not_primary", f"term {seen.term} names another primary ({seen.primary_uuid})")
     if not seen.writable:
@@ -299,14 +313,14 @@ def _candidate(facts: Facts, timing: Timing) -> Claim:
 
 
 def heartbeat_term(facts: Facts, timing: Timing) -> Optional[int]:
-    """The term to write heartbeats in, or ``None``: only the writable primary of the newest term writes them."""
+    """Return the term to write heartbeats in, or ``None``. Only the writable primary of the latest term writes them."""
     if _candidate(facts, timing).standing != CANDIDATE or facts.seen is None:
         return None
     return facts.seen.term
 
 
 def ask_witnesses(facts: Facts, timing: Timing) -> bool:
-    """Whether the acknowledgers are to be asked: this server had a lease in this term, and its heartbeat is late."""
+    """Return whether to poll the replicas: this server had a lease in this term but its heartbeat is late."""
     seen, beat = facts.seen, facts.beat
     if _candidate(facts, timing).standing != CANDIDATE or seen is None or beat is None:
         return False
@@ -315,63 +329,63 @@ def ask_witnesses(facts: Facts, timing: Timing) -> bool:
 
 
 def decide(facts: Facts, address: AddressState, timing: Timing, *, probe_first: bool = True) -> Decision:
-    """Decide what to do about one VIP, or the write port, now. The table in ``roles/vip/README.md`` is this function.
+    """Decide the action for one VIP or the write port. The table in ``roles/vip/README.md`` documents this function.
 
-    :param probe_first: ask the network before taking it. Only a layer-2 VIP can be asked for.
+    :param probe_first: probe the network before acquiring it. Only a layer-2 VIP can be probed.
     """
-    mine = claim(facts, timing)
+    own_claim = claim(facts, timing)
     if address.held:
         at = evidence(facts, timing)
-        if mine.standing != ENTITLED or at is None:
-            return Decision(RELEASE, mine.code, mine.text)
+        if own_claim.standing != ENTITLED or at is None:
+            return Decision(RELEASE, own_claim.code, own_claim.text)
         rival = _rival(facts, address, timing)
         if rival:
             return Decision(RELEASE, "rival", rival)
-        return Decision(RENEW if at > address.rests_on else HOLD, mine.code, mine.text)
-    if mine.standing == NOBODY:
-        return Decision(NOTHING, mine.code, mine.text)
+        return Decision(RENEW if at > address.renewed_from else HOLD, own_claim.code, own_claim.text)
+    if own_claim.standing == NOBODY:
+        return Decision(NOTHING, own_claim.code, own_claim.text)
     probe = address.probe
-    if mine.standing == CANDIDATE:
-        # Once per claim, while the first heartbeat is under way: it saves the probe's time when the lease comes.
-        return Decision(WAIT if probe or not probe_first else PROBE, mine.code, mine.text)
+    if own_claim.standing == CANDIDATE:
+        # Probe once per claim, while the first heartbeat is in flight, so that the lease need not wait for the probe.
+        return Decision(WAIT if probe or not probe_first else PROBE, own_claim.code, own_claim.text)
     if facts.beat is None or not 0 <= facts.now - facts.beat.sent_at <= timing.doubt_after:
-        # Good enough to keep the address, not to take it: it would soon have to be let go again, to a rival too.
-        return Decision(WAIT, "lease_overdue", f"{mine.text}: the next one is overdue")
+        # Enough to keep the VIP but not to acquire it: it would soon have to be released again, possibly to a rival.
+        return Decision(WAIT, "lease_overdue", f"{own_claim.text}: the next heartbeat is overdue")
     if not probe_first:
-        return Decision(TAKE, mine.code, mine.text)
+        return Decision(TAKE, own_claim.code, own_claim.text)
     if probe is None:
-        return Decision(PROBE, mine.code, mine.text)
+        return Decision(PROBE, own_claim.code, own_claim.text)
     since = _age(facts.now, probe.started_at, math.inf)
-    # Compared as ``loop`` computes when to look again: the same sum, or rounding would cost a tick.
+    # Use the same sum as ``loop`` does for its next wake-up, or rounding would cost a tick.
     if since is not None and facts.now < probe.started_at + timing.probe_wait:
-        return Decision(WAIT, mine.code, mine.text)
-    if probe.stranger:
-        text = f"{probe.stranger} answers for the address"
-        if address.strange_since is not None and facts.now - address.strange_since > timing.kernel_bound:
+        return Decision(WAIT, own_claim.code, own_claim.text)
+    if probe.other_mac:
+        text = f"{probe.other_mac} answers for the VIP"
+        if address.conflict_since is not None and facts.now - address.conflict_since > timing.kernel_bound:
             text += (
                 f", longer than any keeper could hold it ({timing.kernel_bound:g} s):"
-                " something else uses it, find that host"
+                " another host uses this address; find it by its MAC address"
             )
             if since is not None and since < SLOW_PROBE_EVERY:
                 return Decision(WAIT, "stranger_stays", text)
             return Decision(PROBE, "stranger_stays", text)
-        return Decision(PROBE, "stranger", text + "; waiting for it to let go")
+        return Decision(PROBE, "stranger", text + "; waiting for it to release the VIP")
     if since is None or since > timing.probe_wait + PROBE_COUNTS_FOR:
-        return Decision(PROBE, mine.code, mine.text)
-    return Decision(TAKE, mine.code, f"{mine.text}, nobody else answered")
+        return Decision(PROBE, own_claim.code, own_claim.text)
+    return Decision(TAKE, own_claim.code, f"{own_claim.text}, no other host answered the probe")
 
 
 def _rival(facts: Facts, address: AddressState, timing: Timing) -> str:
-    """Why another host's announcement weighs more than our lease: it is newer, and our next evidence is overdue."""
+    """Return why to yield to another host: its announcement is newer than our evidence, which is overdue."""
     at = evidence(facts, timing)
     if at is None or address.rival_at is None or not address.rival_at > at:
         return ""
     since = facts.now - at
     if since <= timing.doubt_after:
         return ""
-    return f"{address.rival} announced the address and our own heartbeat is overdue ({since:.2f} s)"
+    return f"{address.rival} announced the VIP and the local heartbeat is overdue ({since:.2f} s)"
 
 
 def kernel_lifetime(now: float, evidence_at: float, timing: Timing) -> int:
-    """Whole seconds to give the address in the kernel: never ends before the lease, at most a second after it."""
+    """Return the VIP's kernel lifetime in whole seconds. It ends with the lease or at most a second later."""
     return max(1, math.ceil(timing.lease - max(now - evidence_at, 0.0)))

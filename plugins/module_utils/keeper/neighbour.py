@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Asking the link who has an address, and telling it that we have it: raw sockets for ``frames``.
+"""Probe for an address and announce it on the local link, with raw sockets that carry ``frames``.
 
-Nothing here waits unless its name says so, and then with a deadline.
+Only ``ask`` and ``announce_for`` block, and they have a deadline.
 """
 
 from __future__ import annotations
@@ -23,18 +23,18 @@ _NET = Path("/sys/class/net")
 
 
 def own_macs(net: Path = _NET) -> frozenset[str]:
-    """The MACs of all interfaces of this host: an answer from one of them is no stranger's."""
+    """Return the MAC addresses of this host's interfaces. An answer from one of them is not a conflict."""
     found = set()
     for entry in net.iterdir():
         try:
             found.add((entry / "address").read_text().strip())
-        except OSError:  # an interface that vanished meanwhile, or one without a MAC
+        except OSError:  # the interface has disappeared, or has no MAC address
             continue
     return frozenset(found)
 
 
 def interface_mac(interface: str, net: Path = _NET) -> str:
-    """The MAC of an Ethernet-like interface.
+    """Return the MAC address of an Ethernet-like interface.
 
     :raises HaError: ``no_such_interface``, ``interface_without_neighbours``.
     """
@@ -46,20 +46,20 @@ def interface_mac(interface: str, net: Path = _NET) -> str:
             "no_such_interface",
             f"there is no interface {interface} on this host",
             evidence={"interface": interface},
-            next_step="Name an interface that `ip link` shows.",
+            next_step="Specify an interface that `ip link` shows.",
         ) from error
     if kind != _ARPHRD_ETHER:
         raise HaError(
             "interface_without_neighbours",
-            f"{interface} is no Ethernet-like interface: nobody can be asked who has an address there",
+            f"cannot probe for an address on {interface}: it is not an Ethernet-like interface",
             evidence={"interface": interface, "type": kind},
-            next_step="Name the interface that the applications' network is attached to.",
+            next_step="Specify the interface that is attached to the applications' network.",
         )
     return mac
 
 
 def open_packet_socket(interface: str, ethertype: int, program: frames.FilterProgram) -> socket.socket:
-    """A raw socket that never blocks and that receives only the frames that pass the filter.
+    """Open a non-blocking raw socket that receives only the frames that pass the filter.
 
     :raises HaError: see ``interface_mac``; ``raw_socket_refused`` without CAP_NET_RAW; ``link_failed``.
     """
@@ -69,12 +69,12 @@ def open_packet_socket(interface: str, ethertype: int, program: frames.FilterPro
     # struct sock_fprog: a count and a pointer, aligned as the C compiler does.
     fprog = struct.pack("@HP", len(program), ctypes.addressof(buffer))
     try:
-        # Protocol 0 receives nothing, so no frame slips in before the filter is there.
+        # Protocol 0 receives nothing, so no frame arrives before the filter is attached.
         opened = socket.socket(socket.AF_PACKET, socket.SOCK_RAW | socket.SOCK_CLOEXEC, 0)
     except OSError as error:
         raise HaError(
             "raw_socket_refused",
-            f"no raw socket on {interface}: {error.strerror}",
+            f"cannot open a raw socket on {interface}: {error.strerror}",
             evidence={"interface": interface},
             next_step="Run as root, or with CAP_NET_RAW.",
         ) from error
@@ -84,12 +84,12 @@ def open_packet_socket(interface: str, ethertype: int, program: frames.FilterPro
         opened.bind((interface, ethertype))
     except OSError as error:
         opened.close()
-        raise _wire_failed(interface, error) from error
+        raise _link_failed(interface, error) from error
     return opened
 
 
 class Wire:
-    """One address on one interface, as the link sees it.
+    """An ARP or neighbour discovery socket for one address on one interface.
 
     :raises HaError: see ``open_packet_socket``.
     """
@@ -101,21 +101,21 @@ class Wire:
 
     @property
     def mac(self) -> str:
-        """The interface's MAC now: a bond changes its own when it fails over."""
+        """Return the interface's current MAC address. A bond changes its address when it fails over."""
         return interface_mac(self.interface)
 
     def fileno(self) -> int:
         return self._socket.fileno()
 
     def probe(self) -> None:
-        """Ask once. Answers come in ``claims``.
+        """Send one probe. Read the answers with ``claims``.
 
         :raises HaError: ``link_failed``.
         """
         self._send(frames.probe(self.address, frames.mac_bytes(self.mac)))
 
     def announce(self) -> None:
-        """Say once that the address is here.
+        """Announce once that this host has the address.
 
         :raises HaError: ``link_failed``.
         """
@@ -123,7 +123,7 @@ class Wire:
             self._send(frame)
 
     def claims(self) -> tuple[str, ...]:
-        """The MACs of other hosts that claimed the address since the last call, oldest first, each once.
+        """Return the distinct MAC addresses of other hosts that claimed the address since the last call, oldest first.
 
         :raises HaError: ``link_failed``.
         """
@@ -134,7 +134,7 @@ class Wire:
             except BlockingIOError:
                 break
             except OSError as error:
-                raise _wire_failed(self.interface, error) from error
+                raise _link_failed(self.interface, error) from error
             claim = frames.claimed(frame)
             if claim and claim.address == self.address and claim.mac not in found:
                 found.append(claim.mac)
@@ -143,8 +143,8 @@ class Wire:
     def ask(self, within: float, *, times: int = 3, stop_at_first: bool = False) -> tuple[str, ...]:
         """Probe and wait for answers.
 
-        :param within: seconds to wait in all.
-        :returns: every MAC of another host that answered, or the first only.
+        :param within: total seconds to wait.
+        :returns: the MAC address of every other host that answered, or only of the first.
         """
         started = time.monotonic()
         due = [started + within * number / times for number in range(times)]
@@ -163,7 +163,7 @@ class Wire:
                 return tuple(found)
 
     def announce_for(self, offsets: tuple[float, ...]) -> tuple[str, ...]:
-        """Announce at each offset (seconds from now) and listen between: returns rivals that announced it too."""
+        """Announce at each offset, in seconds from now. Return the other hosts that announced the address too."""
         started = time.monotonic()
         found: list[str] = []
         for offset in offsets:
@@ -180,7 +180,7 @@ class Wire:
         try:
             self._socket.send(frame)
         except OSError as error:
-            raise _wire_failed(self.interface, error) from error
+            raise _link_failed(self.interface, error) from error
 
     def close(self) -> None:
         self._socket.close()
@@ -193,7 +193,7 @@ class Wire:
         return None
 
 
-def _wire_failed(interface: str, error: OSError) -> HaError:
+def _link_failed(interface: str, error: OSError) -> HaError:
     return HaError(
         "link_failed",
         f"{interface}: {error.strerror or error}",

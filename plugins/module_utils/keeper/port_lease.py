@@ -42,13 +42,13 @@ class PortLease:
         self._prepared = self._reset_due = False
         self._retry_at = -math.inf
         self._since = 0.0
-        self._reason = lease.Decision(lease.NOTHING, "starting", "the keeper starts")
+        self._reason = lease.Decision(lease.NOTHING, "starting", "the keeper is starting")
         self._error = ""
 
     @property
     def open_until(self) -> float:
-        """When the kernel closes the port, on the keeper's clock."""
-        return self._state.rests_on + self._timing.lease
+        """Return when the kernel closes the port, on the keeper's clock."""
+        return self._state.renewed_from + self._timing.lease
 
     def act(self, read_facts: Callable[[], lease.Facts]) -> None:
         """Open, renew or close the port, on the facts of this instant."""
@@ -92,11 +92,11 @@ class PortLease:
         evidence_at = lease.evidence(facts, self._timing)
         if evidence_at is None:
             raise AssertionError("nothing is opened or renewed without evidence")
-        was_open = self._state.rests_on > -math.inf
-        # Before the call: whatever comes of it, the port has to be closed again.
-        self._state = lease.AddressState(held=True, rests_on=self._state.rests_on)
+        was_open = self._state.renewed_from > -math.inf
+        # Mark it as held before the call, so that it is closed later even if the call fails.
+        self._state = lease.AddressState(held=True, renewed_from=self._state.renewed_from)
         self._firewall.open(evidence_at + self._timing.lease - facts.now)
-        self._state = lease.AddressState(held=True, rests_on=evidence_at)
+        self._state = lease.AddressState(held=True, renewed_from=evidence_at)
         self._error = ""
         if not was_open:
             self._changed(decision, status.INFO, "opened")

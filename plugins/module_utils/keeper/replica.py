@@ -36,7 +36,7 @@ _QUERY = f"""SELECT LOWER(@@GLOBAL.server_uuid) AS server_uuid, @@GLOBAL.read_on
 
 @dataclasses.dataclass(frozen=True)
 class Sample:
-    """One answer of the local server. ``primary_uuid`` is from its newest term row; empty without one.
+    """One sample of the local server. ``primary_uuid`` is from its latest membership record; empty without one.
 
     ``sequence`` and ``heartbeat_age`` describe the last applied heartbeat of that primary; the age compares the clocks
     of two hosts. ``rejoin``: the state of this server's last rejoin, empty if it never had one.
@@ -81,22 +81,22 @@ def obstacle(sample: Sample, lag: float) -> Optional[tuple[str, str]]:
 class ReplicaMonitor(Worker):
     """Samples the local server twice a second. ``status`` is the entry ``replica`` of the status file."""
 
-    def __init__(self, notes: Notes, open_session: Open, clock: Clock) -> None:
+    def __init__(self, local_state: Notes, open_session: Open, clock: Clock) -> None:
         super().__init__("replica", open_session, clock)
-        self._notes = notes
+        self._local_state = local_state
         self._heartbeat: tuple[str, int] = ("", 0)
         self._heartbeat_seen_at = 0.0
         self.status: Optional[dict[str, Any]] = None
 
     def run(self) -> None:
-        while not self._notes.stopped:
+        while not self._local_state.stopped:
             try:
                 asked_at = self._clock()
                 self.record(read_sample(self.session()), asked_at)
             except HaError:
-                # The observer talks to the same server and reports why. The last sample expires by its age.
+                # The observer polls the same server and reports the error. The last sample expires by its age.
                 pass
-            self._notes.wait_for_stop(POLL_EVERY)
+            self._local_state.wait_for_stop(POLL_EVERY)
 
     def record(self, sample: Sample, asked_at: float) -> None:
         """Turn a sample into the status."""
@@ -115,7 +115,7 @@ class ReplicaMonitor(Worker):
 
 
 def is_out_of_service(members: str, server_uuid: str) -> bool:
-    """Return whether the term row's ``members`` mark that server as out. An unreadable list counts as yes. Pure."""
+    """Return whether the membership record marks that server as out of service, or is unreadable. Pure."""
     try:
         return any(entry["server_uuid"].lower() == server_uuid and entry.get("out") for entry in json.loads(members))
     except (AttributeError, KeyError, TypeError, ValueError):

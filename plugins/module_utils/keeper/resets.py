@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Answering TCP to an address that has left this host: with a reset, as a closed port does.
+"""Answer TCP segments for a VIP that has left this host with a reset, as a closed port does.
 
-Clients that know the old place of an address go on sending there until they hear of the new one. The kernel drops what
-is for an address that it does not have, so each of them would wait for its own time-out, and one that has just begun to
-connect for a whole second. A reset lets them try again at once. It says nothing about a commit under way: its outcome
-is unknown, as with a server that died.
+Clients with a stale neighbour cache keep sending here until they learn the VIP's new location. The kernel drops packets
+for an address that it does not have, so each client would wait for its own timeout, and one that has just started to
+connect would wait a whole second. A reset lets them retry immediately. The outcome of a commit in flight is unknown, as
+after a server crash.
 
-``reset_for`` and ``segments_filter`` are pure (RFC 9293, section 3.10.7.1; classic BPF); ``Door`` is the socket.
+``reset_for`` and ``segments_filter`` are pure (RFC 9293, section 3.10.7.1; classic BPF); ``ResetSocket`` does the I/O.
 """
 
 from __future__ import annotations
@@ -23,12 +23,12 @@ _TCP = 6
 _FIN, _SYN, _RST, _ACK = 0x01, 0x02, 0x04, 0x10
 _LOAD_WORD, _LOAD_BYTE = 0x20, 0x30
 _ETHERTYPE_IPV4, _ETHERTYPE_IPV6 = 0x0800, 0x86DD
-_AT_ONCE = 256
-"""Frames answered in one go; what is beyond that comes next, after the keeper has looked at its lease."""
+_MAX_FRAMES = 256
+"""Maximum number of frames answered in one call. The rest wait until the keeper has checked its lease."""
 
 
 def segments_filter(address: Address) -> FilterProgram:
-    """A program that lets pass only TCP segments for this address."""
+    """Return a BPF program that accepts only TCP segments for this address."""
     if isinstance(address, ipaddress.IPv4Address):
         return all_equal([(_LOAD_BYTE, 23, _TCP), (_LOAD_WORD, 30, int(address))])
     words = struct.unpack("!4I", address.packed)
@@ -42,9 +42,9 @@ def ethertype(address: Address) -> int:
 
 
 def reset_for(frame: bytes, address: Address) -> Optional[bytes]:
-    """The frame that refuses this one; ``None`` for anything but a TCP segment to the address, and for resets.
+    """Return the reset for this frame; ``None`` unless it is a TCP segment to the address and not itself a reset.
 
-    The segment's data need not be there: the network card may have joined several segments into a large one.
+    The segment's data may be truncated, because the network card may have merged several segments into a large one.
     """
     network = frame[14:]
     if isinstance(address, ipaddress.IPv4Address):
@@ -75,7 +75,7 @@ def reset_for(frame: bytes, address: Address) -> Optional[bytes]:
 
 
 def _reset(segment: bytes, whole: int) -> bytes:
-    """The TCP header of the answer, its checksum still zero. ``whole``: the segment's length, header and data."""
+    """Return the TCP header of the reset, with a zero checksum. ``whole``: the segment's length, header and data."""
     source, target, sequence, acknowledged = struct.unpack("!HHII", segment[:12])
     flags = segment[13]
     if flags & _ACK:
@@ -86,7 +86,7 @@ def _reset(segment: bytes, whole: int) -> bytes:
 
 
 def is_here(address: Address) -> bool:
-    """Whether this host has the address, whoever put it there. Where the kernel lets anybody bind anything: yes."""
+    """Return whether this host has the address, however it was added. Always true if non-local binds are allowed."""
     family = socket.AF_INET if isinstance(address, ipaddress.IPv4Address) else socket.AF_INET6
     with socket.socket(family, socket.SOCK_DGRAM | socket.SOCK_CLOEXEC) as trial:
         try:
@@ -97,9 +97,9 @@ def is_here(address: Address) -> bool:
 
 
 class Door:
-    """Refuses for one address on one interface while it is open. Close it before the address comes here.
+    """Resets connections to one address on one interface while open. Close it before the address is added here.
 
-    :raises HaError: as ``neighbour.Wire``.
+    :raises HaError: see ``neighbour.NeighbourSocket``.
     """
 
     def __init__(self, interface: str, address: Address) -> None:
@@ -110,8 +110,8 @@ class Door:
         return self._socket.fileno()
 
     def answer(self) -> bool:
-        """Refuse what has come. False when the address is here after all: then nothing may be refused any more."""
-        for _frame in range(_AT_ONCE):
+        """Reset the pending segments. Return False if this host has the address after all; resets must then stop."""
+        for _frame in range(_MAX_FRAMES):
             try:
                 frame, (_interface, _protocol, kind, *_rest) = self._socket.recvfrom(2048)
                 reply = reset_for(frame, self.address) if kind == socket.PACKET_HOST else None
@@ -123,7 +123,7 @@ class Door:
             except BlockingIOError:
                 return True
             except OSError:
-                # The interface went down, or its queue is full: the client tries again, and so do we.
+                # The interface is down or its queue is full. The client retransmits, and is answered then.
                 return True
         return True
 

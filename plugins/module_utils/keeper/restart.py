@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""A deposed server that runs on is started anew: its restart gate undoes what only it has, and it follows again.
+"""Restart a demoted primary that is still running, so that it rejoins as a replica.
 
-Nobody gets in to it any more, and what commits wait there never comes to an end. Only where the gate is in the unit of
-mysqld, which the role ``server`` puts there: without it, crash recovery would commit them.
+Clients can no longer connect to it, and its blocked commits never finish. The pre-start check removes its
+unacknowledged transactions. The restart happens only if the ``server`` role has added that check to mysqld's unit;
+without it, crash recovery would commit those transactions.
 """
 
 from __future__ import annotations
@@ -11,13 +12,13 @@ import subprocess
 from typing import Callable, Optional, Sequence
 
 AFTER = 10.0
-"""Seconds from the fence on. Whoever did the failover looks at the old primary meanwhile."""
+"""Seconds between the fence and the restart, during which the failover can inspect the old primary."""
 
 _GATE = "rejoin.gate"
 
 
 def systemctl(arguments: Sequence[str]) -> Optional[str]:
-    """What it wrote; None when it failed."""
+    """Run systemctl and return its output; None if it failed."""
     try:
         done = subprocess.run(["systemctl", *arguments], capture_output=True, text=True, timeout=5.0, check=False)
     except (OSError, subprocess.TimeoutExpired):
@@ -26,33 +27,33 @@ def systemctl(arguments: Sequence[str]) -> Optional[str]:
 
 
 class Restart:
-    """Once for each deposition; again where systemd could not be asked.
+    """Restarts mysqld once for each demotion, retrying if systemctl fails.
 
-    :param unit: of mysqld; empty: never.
+    :param unit: mysqld's systemd unit; empty to never restart.
     """
 
     def __init__(
-        self, unit: str, say: Callable[[str], None], run: Callable[[Sequence[str]], Optional[str]] = systemctl
+        self, unit: str, log: Callable[[str], None], run: Callable[[Sequence[str]], Optional[str]] = systemctl
     ) -> None:
         self._unit = unit
-        self._say = say
+        self._log = log
         self._run = run
-        self._deposed: tuple[int, int] = (-1, -1)
+        self._demoted_record: tuple[int, int] = (-1, -1)
         self._since = 0.0
         self._done = False
 
     def fenced(self, row: tuple[int, int], now: float) -> None:
-        """The server is fenced.
+        """Record that the server is fenced, and restart it when that is due.
 
-        :param row: term and revision of its own newest row, which another one has replaced elsewhere.
+        :param row: term and revision of its latest membership record, which has been superseded on other servers.
         """
-        if row != self._deposed:
-            self._deposed, self._since, self._done = row, now, False
+        if row != self._demoted_record:
+            self._demoted_record, self._since, self._done = row, now, False
         if self._done or not self._unit or now - self._since < AFTER:
             return
         before_start = self._run(("show", "-P", "ExecStartPre", self._unit))
         if before_start is None or _GATE not in before_start:
             self._done = before_start is not None
             return
-        self._say(f"deposed, and fenced for {now - self._since:.0f} s: restarting {self._unit}, so that it follows")
+        self._log(f"demoted and fenced for {now - self._since:.0f} s: restarting {self._unit} to rejoin as a replica")
         self._done = self._run(("restart", "--no-block", self._unit)) is not None

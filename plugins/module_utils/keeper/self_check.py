@@ -65,9 +65,11 @@ def connect_test(open_session: Open) -> Callable[[], str]:
 class SelfCheck(Worker):
     """``tests``: by name (``write_port``, ``health``), each returning why it failed, or ""."""
 
-    def __init__(self, notes: Notes, open_session: Open, clock: Clock, tests: Mapping[str, Callable[[], str]]) -> None:
+    def __init__(
+        self, local_state: Notes, open_session: Open, clock: Clock, tests: Mapping[str, Callable[[], str]]
+    ) -> None:
         super().__init__("self-check", open_session, clock)
-        self._notes = notes
+        self._local_state = local_state
         self._tests = tests
         self._due = dict.fromkeys(tests, -math.inf)
         self._failures = dict.fromkeys(tests, 0)
@@ -80,7 +82,7 @@ class SelfCheck(Worker):
         return problems(status, self._failed)
 
     def run(self) -> None:
-        while not self._notes.wait_for_stop(PUBLISH_EVERY):
+        while not self._local_state.wait_for_stop(PUBLISH_EVERY):
             status = self._status
             if status is None:
                 continue
@@ -88,7 +90,7 @@ class SelfCheck(Worker):
             try:
                 keeper_report.publish(self.session(), problems(status, self._failed), within=TIMEOUT)
             except HaError:
-                # The observer talks to the same server and reports why.
+                # The observer polls the same server and reports the error.
                 continue
 
     def run_tests(self, status: Mapping[str, Any]) -> None:

@@ -41,16 +41,16 @@ from .restart import Restart
 from .status import clock
 
 EXIT_CONFIG = 78
-"""EX_CONFIG of sysexits.h: the unit does not start it again, for it would fail again."""
+"""EX_CONFIG of sysexits.h. The unit does not restart the keeper after it, because it would fail again."""
 
 
 class Kernel:
-    """This host's addresses. What is sent to one that is not here is refused, not left unanswered (``resets``)."""
+    """This host's VIPs. Connections to a VIP that is not here are reset rather than dropped (see ``resets``)."""
 
-    def __init__(self, selector: selectors.BaseSelector, say: Callable[[int, str], None]) -> None:
+    def __init__(self, selector: selectors.BaseSelector, log: Callable[[int, str], None]) -> None:
         self._selector = selector
-        self._say = say
-        self._doors: dict[Vip, resets.Door] = {}
+        self._log = log
+        self._reset_sockets: dict[Vip, resets.Door] = {}
 
     def present(self, vip: Vip, lifetime: int) -> None:
         self._close(vip)
@@ -64,43 +64,43 @@ class Kernel:
     def has(self, vip: Vip) -> bool:
         return address.find(vip) is not None
 
-    def answer(self, door: resets.Door) -> None:
-        """Something came for an address that is not here."""
-        if not door.answer():
-            self._close(next(vip for vip, own in self._doors.items() if own is door))
+    def answer(self, reset_socket: resets.Door) -> None:
+        """Reset the segments that arrived for a VIP that is not on this host."""
+        if not reset_socket.answer():
+            self._close(next(vip for vip, own in self._reset_sockets.items() if own is reset_socket))
 
     def _open(self, vip: Vip) -> None:
-        if vip.routed or vip in self._doors:
+        if vip.routed or vip in self._reset_sockets:
             return
         try:
-            door = resets.Door(vip.interface, vip.address)
+            reset_socket = resets.Door(vip.interface, vip.address)
         except HaError as error:
-            # A service to clients: without it they wait for their time-outs.
-            self._say(status.WARNING, f"{vip}: nobody who still sends here is refused: {error.message}")
+            # Best effort: without resets, clients wait for their timeouts.
+            self._log(status.WARNING, f"{vip}: cannot reset clients that still send to this host: {error.message}")
             return
-        self._doors[vip] = door
-        self._selector.register(door, selectors.EVENT_READ, door)
+        self._reset_sockets[vip] = reset_socket
+        self._selector.register(reset_socket, selectors.EVENT_READ, reset_socket)
 
     def _close(self, vip: Vip) -> None:
-        door = self._doors.pop(vip, None)
-        if door is not None:
-            self._selector.unregister(door)
-            door.close()
+        reset_socket = self._reset_sockets.pop(vip, None)
+        if reset_socket is not None:
+            self._selector.unregister(reset_socket)
+            reset_socket.close()
 
 
 class OpenWhenUsed:
-    """A ``Wire`` that is opened by its first use and after each failure, and that wakes the loop."""
+    """A ``NeighbourSocket`` that opens on first use, reopens after a failure, and wakes the loop."""
 
     def __init__(self, vip: Vip, selector: selectors.BaseSelector) -> None:
         self._vip = vip
         self._selector = selector
-        self._wire: Optional[neighbour.Wire] = None
+        self._socket: Optional[neighbour.Wire] = None
 
     def _open(self) -> neighbour.Wire:
-        if self._wire is None:
-            self._wire = neighbour.Wire(self._vip.interface, self._vip.address)
-            self._selector.register(self._wire, selectors.EVENT_READ)
-        return self._wire
+        if self._socket is None:
+            self._socket = neighbour.Wire(self._vip.interface, self._vip.address)
+            self._selector.register(self._socket, selectors.EVENT_READ)
+        return self._socket
 
     def probe(self) -> None:
         self._use(neighbour.Wire.probe)
@@ -120,14 +120,14 @@ class OpenWhenUsed:
             raise
 
     def close(self) -> None:
-        wire, self._wire = self._wire, None
-        if wire is not None:
-            self._selector.unregister(wire)
-            wire.close()
+        link_socket, self._socket = self._socket, None
+        if link_socket is not None:
+            self._selector.unregister(link_socket)
+            link_socket.close()
 
 
 class NoLink:
-    """The link of a routed VIP: there are no neighbours to ask or to tell."""
+    """The link of a routed VIP, which needs no probes or announcements."""
 
     def probe(self) -> None:
         """Do nothing."""
@@ -143,7 +143,7 @@ class NoLink:
 
 
 class Alarm:
-    """Wakes the loop from other threads and from signals: a byte in a socket that the loop waits for."""
+    """Wakes the loop from other threads and from signal handlers, by writing to a socket that the loop selects on."""
 
     def __init__(self, selector: selectors.BaseSelector) -> None:
         self._reader, self._writer = socket.socketpair()
@@ -156,7 +156,7 @@ class Alarm:
         try:
             self._writer.send(b"\0")
         except BlockingIOError:
-            return  # it rings already
+            return  # a wake-up is already pending
 
     def quiet(self) -> None:
         try:
@@ -175,7 +175,7 @@ class Alarm:
 
 
 def run(settings: config.Config) -> None:
-    """Keep the lease, the VIPs and the write port until a signal says stop."""
+    """Maintain the lease, the VIPs and the write port until a stop signal arrives."""
     selector = selectors.DefaultSelector()
     alarm = Alarm(selector)
     journal = status.Journal()
@@ -183,35 +183,35 @@ def run(settings: config.Config) -> None:
     links: dict[Vip, loop.Link] = {
         vip: NoLink() if vip.routed else OpenWhenUsed(vip, selector) for vip in settings.addresses
     }
-    notes = heartbeat.Notes(alarm.ring)
-    kernel = Kernel(selector, journal.say)
-    world = loop.World(
+    local_state = heartbeat.Notes(alarm.ring)
+    kernel = Kernel(selector, journal.log)
+    env = loop.World(
         clock=clock,
         wall=time.time,
         kernel=kernel,
         link=links.__getitem__,
         publish=lambda values: status.write(settings.status_file, values),
-        say=journal.say,
+        log=journal.log,
     )
-    orders = fencing.Orders(alarm.ring) if settings.self_fence else None
-    circle = acknowledgers.Circle(alarm.ring)
-    routing = _routing(settings, notes, journal)
-    keeper = loop.Loop(settings.addresses, settings.timing, notes, world, orders, circle, routing)
-    # Signals first: a stop during the start must still let go.
+    fencing_state = fencing.Orders(alarm.ring) if settings.self_fence else None
+    quorum = acknowledgers.Circle(alarm.ring)
+    routing = _routing(settings, local_state, journal)
+    keeper = loop.Loop(settings.addresses, settings.timing, local_state, env, fencing_state, quorum, routing)
+    # Install the signal handlers first, so that a stop during startup still releases the VIPs.
     alarm.catch_signals()
     for interface in {vip.interface for vip in settings.addresses if vip.routed}:
         address.ensure_dummy_interface(interface)
     keeper.begin()
     timing = settings.timing
     observer = heartbeat.Observer(
-        notes,
+        local_state,
         _opener(settings, settings.statement_deadline, heartbeat.SETTINGS),
         clock,
         tick=timing.tick,
         deadline=settings.statement_deadline,
     )
     beater = heartbeat.Beater(
-        notes,
+        local_state,
         _opener(settings, settings.statement_deadline, heartbeat.SETTINGS),
         clock,
         interval=timing.heartbeat_interval,
@@ -219,13 +219,13 @@ def run(settings: config.Config) -> None:
     )
     observer.start()
     beater.start()
-    _start_asking(settings, circle)
-    if orders is not None:
-        _start_fencing(settings, orders, journal)
+    _start_polling_replicas(settings, quorum)
+    if fencing_state is not None:
+        _start_fencing(settings, fencing_state, journal)
     for worker in (routing.hook, routing.replica, routing.self_check):
         if worker is not None:
             worker.start()
-    journal.say(status.INFO, _describe(settings))
+    journal.log(status.INFO, _describe(settings))
     systemd.notify("READY=1")
     alive_at = clock()
     try:
@@ -239,20 +239,20 @@ def run(settings: config.Config) -> None:
                 if isinstance(key.data, resets.Door):
                     kernel.answer(key.data)
             alarm.quiet()
-        journal.say(status.INFO, f"{alarm.asked_to_stop}: letting go")
+        journal.log(status.INFO, f"{alarm.asked_to_stop}: stopping and releasing the lease")
         systemd.notify("STOPPING=1")
     finally:
-        notes.stop()
-        circle.stop()
-        if orders is not None:
-            orders.stop()
+        local_state.stop()
+        quorum.stop()
+        if fencing_state is not None:
+            fencing_state.stop()
         keeper.end()
         if routing.hook is not None:
             routing.hook.stop()
 
 
 def _describe(settings: config.Config) -> str:
-    """Return the first line of the journal."""
+    """Return the startup line for the systemd journal."""
     timing, parts = settings.timing, ["keeping the lease"]
     if settings.addresses:
         parts.append(
@@ -264,7 +264,7 @@ def _describe(settings: config.Config) -> str:
     return "; ".join(parts)
 
 
-def _routing(settings: config.Config, notes: heartbeat.Notes, journal: status.Journal) -> loop.Routing:
+def _routing(settings: config.Config, local_state: heartbeat.Notes, journal: status.Journal) -> loop.Routing:
     port, timeout = settings.write_port, self_check.TIMEOUT
     tests: dict[str, Callable[[], str]] = {}
     if port is not None:
@@ -277,10 +277,10 @@ def _routing(settings: config.Config, notes: heartbeat.Notes, journal: status.Jo
         )
     local = _opener(settings, timeout, heartbeat.SETTINGS)
     return loop.Routing(
-        write_port=PortLease(write_port.Nftables(port), settings.timing, time.time, journal.say) if port else None,
-        hook=HookRunner(settings.hook, clock, journal.say) if settings.hook else None,
-        replica=ReplicaMonitor(notes, local, clock) if settings.health_port else None,
-        self_check=self_check.SelfCheck(notes, local, clock, tests),
+        write_port=PortLease(write_port.Nftables(port), settings.timing, time.time, journal.log) if port else None,
+        hook=HookRunner(settings.hook, clock, journal.log) if settings.hook else None,
+        replica=ReplicaMonitor(local_state, local, clock) if settings.health_port else None,
+        self_check=self_check.SelfCheck(local_state, local, clock, tests),
     )
 
 
@@ -303,11 +303,11 @@ def release(settings: config.Config, journal: status.Journal) -> None:
 def _remove_vip(vip: Vip, journal: status.Journal) -> None:
     # The interface of a routed VIP does not exist before the keeper's first start.
     if any(link.name == vip.interface for link in address.links()) and address.absent(vip):
-        journal.say(status.WARNING, f"{vip} removed from {vip.interface}: no keeper holds it")
+        journal.log(status.WARNING, f"{vip} removed from {vip.interface}: no keeper holds it")
 
 
-def _start_asking(settings: config.Config, circle: acknowledgers.Circle) -> None:
-    # An answer that takes longer than that would be too old to keep the lease.
+def _start_polling_replicas(settings: config.Config, quorum: acknowledgers.Circle) -> None:
+    # A slower answer would be too old to renew the lease.
     within = settings.timing.lease - settings.timing.heartbeat_interval
 
     def connect(member: Member) -> Session:
@@ -316,15 +316,15 @@ def _start_asking(settings: config.Config, circle: acknowledgers.Circle) -> None
         )
 
     opener = _opener(settings, settings.statement_deadline, heartbeat.SETTINGS)
-    acknowledgers.Reader(circle, opener, connect, clock).start()
+    acknowledgers.Reader(quorum, opener, connect, clock).start()
 
 
-def _start_fencing(settings: config.Config, orders: fencing.Orders, journal: status.Journal) -> None:
+def _start_fencing(settings: config.Config, fencing_state: fencing.Orders, journal: status.Journal) -> None:
     deadline = settings.statement_deadline
     opener = _opener(settings, deadline, fencing.SETTINGS)
-    restart = Restart(settings.restart_unit, functools.partial(journal.say, status.WARNING))
-    fencing.Fencer(orders, opener, clock, settings.spared, deadline=deadline, restart=restart).start()
-    fencing.Asker(orders, lambda: settings.peer_login, clock, deadline=deadline).start()
+    restart = Restart(settings.restart_unit, functools.partial(journal.log, status.WARNING))
+    fencing.Fencer(fencing_state, opener, clock, settings.spared, deadline=deadline, restart=restart).start()
+    fencing.Asker(fencing_state, lambda: settings.peer_login, clock, deadline=deadline).start()
 
 
 def _opener(settings: config.Config, within: float, variables: Mapping[str, Any]) -> heartbeat.Open:
@@ -339,7 +339,7 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
     parser.add_argument("--config", default=config.PATH, help=f"the configuration file (default {config.PATH})")
     action = parser.add_mutually_exclusive_group()
     action.add_argument("--check", action="store_true", help="only check the configuration")
-    action.add_argument("--release", action="store_true", help="remove the VIPs, close the write port, and end")
+    action.add_argument("--release", action="store_true", help="remove the VIPs, close the write port, and exit")
     options = parser.parse_args(arguments)
     journal = status.Journal()
     try:
@@ -349,7 +349,7 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
         elif not options.check:
             run(settings)
     except HaError as error:
-        journal.say(status.ERROR, str(error))
+        journal.log(status.ERROR, str(error))
         return EXIT_CONFIG if error.code.startswith("config_") else 1
     return 0
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What the keeper tells others: its status file, its journal lines, and systemd."""
+"""The keeper's outputs: its status file, its lines in the systemd journal, and systemd notifications."""
 
 from __future__ import annotations
 
@@ -14,38 +14,38 @@ from typing import Any, Mapping, Optional, TextIO
 PATH = "/run/lossless-mysql-ha/keeper.json"
 
 INFO, WARNING, ERROR = 6, 4, 3
-"""Priorities as syslog counts them; journald reads them from the line's ``<6>``."""
+"""Syslog priorities. journald reads them from a line prefix such as ``<6>``."""
 
 
 def clock() -> float:
-    """Return the seconds since boot, including suspend: a lease must not sleep with its host."""
+    """Return the seconds since boot, including suspend, so that a lease also expires while its host is suspended."""
     return time.clock_gettime(time.CLOCK_BOOTTIME)
 
 
 class Journal:
-    """One readable line for each thing that happened."""
+    """Writes one line to the systemd journal for each event."""
 
     def __init__(self, out: Optional[TextIO] = None) -> None:
         self._out = out or sys.stderr
 
-    def say(self, priority: int, text: str) -> None:
+    def log(self, priority: int, text: str) -> None:
         self._out.write(f"<{priority}>{text}\n")
         self._out.flush()
 
 
 def write(path: str, values: Mapping[str, Any]) -> None:
-    """Replace the status file in one step: a reader sees the old one or the new one, whole."""
+    """Replace the status file atomically, so that a reader sees either the old file or the new one."""
     target = Path(path)
     target.parent.mkdir(mode=0o755, parents=True, exist_ok=True)
-    fresh = target.with_name(f".{target.name}.{os.getpid()}")
-    descriptor = os.open(fresh, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, 0o644)
+    temporary = target.with_name(f".{target.name}.{os.getpid()}")
+    descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, 0o644)
     with os.fdopen(descriptor, "w", encoding="utf-8") as handle:
         handle.write(json.dumps(values, indent=1, sort_keys=True) + "\n")
-    os.replace(fresh, target)
+    os.replace(temporary, target)
 
 
 def read(path: str) -> dict[str, Any]:
-    """The status file's values; empty when there is none or it is not the keeper's."""
+    """Return the contents of the status file; empty if it is missing or invalid."""
     try:
         values = json.loads(Path(path).read_text(encoding="utf-8"))
     except (OSError, ValueError):
@@ -54,7 +54,7 @@ def read(path: str) -> dict[str, Any]:
 
 
 def age(values: Mapping[str, Any]) -> Optional[float]:
-    """Seconds since the status was written, ``None`` when it does not say, or says a time to come."""
+    """Return the seconds since the status was written; ``None`` if its timestamp is missing or in the future."""
     at = values.get("updated_at")
     if not isinstance(at, (int, float)):
         return None
@@ -63,7 +63,7 @@ def age(values: Mapping[str, Any]) -> Optional[float]:
 
 
 class Systemd:
-    """``sd_notify`` by hand: one datagram to the socket that systemd names; nothing without one."""
+    """A minimal ``sd_notify``: sends one datagram to NOTIFY_SOCKET, or nothing if that is not set."""
 
     def __init__(self, environ: Mapping[str, str]) -> None:
         self._path = environ.get("NOTIFY_SOCKET", "")
@@ -74,7 +74,7 @@ class Systemd:
 
     @property
     def watchdog_every(self) -> float:
-        """Seconds between signs of life, 0.0 when nobody waits for them."""
+        """Return the seconds between watchdog notifications; 0.0 if the watchdog is disabled."""
         return self._watchdog / 3
 
     def notify(self, *lines: str) -> None:
@@ -86,5 +86,5 @@ class Systemd:
             try:
                 channel.sendto("\n".join(lines).encode(), address)
             except OSError:
-                # systemd is restarting or busy: the next sign of life comes soon, and the address is what matters.
+                # systemd is restarting or busy. The next notification follows soon, and managing the VIP matters more.
                 return

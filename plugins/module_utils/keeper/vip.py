@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""One virtual address, moved by hand: what the module ``mysql_vip`` does."""
+"""Add, remove or probe one VIP manually: the implementation of the ``mysql_vip`` module."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from .address import Assigned, Vip
 PRESENT, ABSENT, PROBED = "present", "absent", "probed"
 
 ANNOUNCE_AT = (0.0, 0.1, 0.3, 1.0)
-"""Seconds after adding the address at which it is announced."""
+"""Seconds after adding the VIP at which it is announced."""
 
 _ALIVE_WITHIN = 5.0
 
@@ -36,7 +36,7 @@ class Request:
 
 @dataclasses.dataclass(frozen=True)
 class Result:
-    """``before`` and ``after`` are one line each: where the address is on this host."""
+    """The module's result. ``before`` and ``after`` are one line each, describing the VIP on this host."""
 
     changed: bool
     before: str
@@ -46,34 +46,34 @@ class Result:
 
 @dataclasses.dataclass(frozen=True)
 class Managed:
-    """A keeper on this host has the address in its configuration. ``holding`` by its status file."""
+    """The state of a local keeper that manages the VIP. ``holding``: according to its status file."""
 
     running: bool
     holding: bool
 
 
 def converge(request: Request) -> Result:
-    """Bring the address to the state asked for, or only ask the network about it.
+    """Bring the VIP to the requested state, or only probe the network for it.
 
-    :raises HaError: ``address_in_use``, ``address_managed_by_keeper``, ``would_cut_off_host``, and those of ``address``
-        and ``neighbour``.
+    :raises HaError: ``address_in_use``, ``address_managed_by_keeper``, ``would_cut_off_host``; see also ``address`` and
+        ``neighbour``.
     """
     plain, prefix = address.parse(request.address)
     links = address.links()
     interface = request.interface or address.choose_interface(links, plain)
     vip = Vip(plain, plain.max_prefixlen if prefix is None else prefix, interface)
-    there = next((link.find(plain) for link in links if link.name == interface), None)
-    if request.state != ABSENT and there is None:
+    current = next((link.find(plain) for link in links if link.name == interface), None)
+    if request.state != ABSENT and current is None:
         address.require_network(links, vip)
     found: tuple[str, ...] = ()
-    if request.state == PROBED or (request.state == PRESENT and there is None):
-        with neighbour.Wire(vip.interface, plain) as wire:
-            found = wire.ask(request.probe_wait)
+    if request.state == PROBED or (request.state == PRESENT and current is None):
+        with neighbour.Wire(vip.interface, plain) as link_socket:
+            found = link_socket.ask(request.probe_wait)
     if request.state == PROBED:
-        return _result(vip, there, there, found, changed=False)
-    wanted = _wanted(request, vip, there, prefix)
-    if wanted == there:
-        return _result(vip, there, there, found, changed=False)
+        return _result(vip, current, current, found, changed=False)
+    desired = _desired(request, vip, current, prefix)
+    if desired == current:
+        return _result(vip, current, current, found, changed=False)
     if not request.force:
         _refuse_managed(request, vip, managed_by(request.keeper_config, vip))
     if request.state == ABSENT:
@@ -81,68 +81,69 @@ def converge(request: Request) -> Result:
         if not address.stays_reachable(link, vip) and not request.force:
             raise HaError(
                 "would_cut_off_host",
-                f"{vip} is the only address of its kind on {interface}: removing it may cut this host off",
+                f"cannot remove {vip}: it is the only address of its family on {interface}, so the host may become"
+                " unreachable",
                 evidence={"interface": interface, "addresses": [str(own.address) for own in link.addresses]},
-                next_step="Check the address. If it is right: force=true.",
+                next_step="Check the address. If it is correct, set force=true.",
             )
         if not request.dry:
             address.absent(vip)
-        return _result(vip, there, None, found, changed=True)
+        return _result(vip, current, None, found, changed=True)
     if found:
         raise HaError(
             "address_in_use",
-            f"{vip} is not added to {interface}: {', '.join(found)} answers for it",
+            f"cannot add {vip} to {interface}: {', '.join(found)} answers for it",
             evidence={"address": str(vip), "interface": interface, "answered_by": list(found)},
-            next_step="Find the host with that MAC (on each host: `ip -br link`) and take the address off there first.",
+            next_step="Find the host with that MAC address (run `ip -br link` on each) and remove the VIP there first.",
         )
     if not request.dry:
-        _add(vip, request.lifetime, there)
-    return _result(vip, there, wanted, found, changed=True)
+        _add(vip, request.lifetime, current)
+    return _result(vip, current, desired, found, changed=True)
 
 
-def _wanted(request: Request, vip: Vip, there: Optional[Assigned], prefix: Optional[int]) -> Optional[Assigned]:
-    """The address as it should be; the very one that is there when that will do. Pure."""
+def _desired(request: Request, vip: Vip, current: Optional[Assigned], prefix: Optional[int]) -> Optional[Assigned]:
+    """Return the desired assignment, which is the current one if that is acceptable. Pure."""
     if request.state == ABSENT:
         return None
-    wanted = Assigned(vip.address, vip.prefix, request.lifetime)
-    if there is None or (prefix is not None and there.prefix != prefix):
-        return wanted
+    desired = Assigned(vip.address, vip.prefix, request.lifetime)
+    if current is None or (prefix is not None and current.prefix != prefix):
+        return desired
     if request.lifetime is None:
-        return there if there.lifetime is None else wanted
-    # Renewed when half of it is over: a second run within that time changes nothing.
-    fresh = there.lifetime is not None and request.lifetime / 2 <= there.lifetime <= request.lifetime
-    return there if fresh else wanted
+        return current if current.lifetime is None else desired
+    # Renew only after half of the lifetime, so that a second run within that time changes nothing.
+    fresh = current.lifetime is not None and request.lifetime / 2 <= current.lifetime <= request.lifetime
+    return current if fresh else desired
 
 
-def _add(vip: Vip, lifetime: Optional[int], there: Optional[Assigned]) -> None:
-    if there is not None and there.prefix != vip.prefix:
+def _add(vip: Vip, lifetime: Optional[int], current: Optional[Assigned]) -> None:
+    if current is not None and current.prefix != vip.prefix:
         address.absent(vip)
     address.present(vip, lifetime)
-    if there is None:
-        with neighbour.Wire(vip.interface, vip.address) as wire:
-            wire.announce_for(ANNOUNCE_AT)
+    if current is None:
+        with neighbour.Wire(vip.interface, vip.address) as link_socket:
+            link_socket.announce_for(ANNOUNCE_AT)
 
 
 def managed_by(path: str, vip: Vip) -> Optional[Managed]:
-    """Whether a keeper on this host has the address in its configuration. A file that cannot be read manages all."""
+    """Return the local keeper's state if it manages the VIP. An unreadable configuration is an error for any VIP."""
     try:
         data = json.loads(Path(path).read_text(encoding="utf-8"))
         entries: Sequence[dict[str, str]] = data["addresses"]
-        kept = [address.parse(entry["address"])[0] for entry in entries]
+        managed_addresses = [address.parse(entry["address"])[0] for entry in entries]
     except FileNotFoundError:
         return None
     except (OSError, ValueError, KeyError, TypeError) as error:
         raise HaError(
             "keeper_config_unreadable",
-            f"{path} is there and could not be read, so it is not known which addresses the keeper moves: {error}",
+            f"cannot read {path}, so the VIPs that the keeper manages are unknown: {error}",
             evidence={"path": path},
-            next_step="Run as root; if the file is damaged, run the role vip. Or, knowing what you do, force=true.",
+            next_step="Run as root. If the file is damaged, run the vip role. To skip this check, set force=true.",
         ) from error
-    if vip.address not in kept:
+    if vip.address not in managed_addresses:
         return None
-    said = status.read(str(data.get("status_file", status.PATH)))
-    age = status.age(said)
-    entry = said.get("addresses", {}).get(str(vip), {})
+    keeper_status = status.read(str(data.get("status_file", status.PATH)))
+    age = status.age(keeper_status)
+    entry = keeper_status.get("addresses", {}).get(str(vip), {})
     return Managed(running=age is not None and age < _ALIVE_WITHIN, holding=bool(entry.get("holding")))
 
 
@@ -152,17 +153,17 @@ def _refuse_managed(request: Request, vip: Vip, managed: Optional[Managed]) -> N
     unit = "lossless-mysql-ha-keeper"
     if managed.running:
         next_step = (
-            "The address follows the primary: to move it, switch over (playbook switchover). To take it away from this"
-            f" host now: `systemctl stop {unit}`, it lets go at once. force=true does not last: the keeper undoes it."
+            "The VIP follows the primary: to move it, run the switchover playbook. To remove it from this host"
+            f" immediately, run `systemctl stop {unit}`. The keeper would undo a change made with force=true."
         )
     else:
         next_step = (
-            f"The keeper does not run: see `systemctl status {unit}`. Starting it is the way back."
-            " With force=true the address is changed by hand; the keeper removes it when it starts."
+            f"The keeper is not running: check `systemctl status {unit}` and start it."
+            " force=true changes the VIP manually, but the keeper removes it when it starts."
         )
     raise HaError(
         "address_managed_by_keeper",
-        f"{vip} belongs to the keeper of this host, which is {'running' if managed.running else 'not running'}",
+        f"{vip} is managed by the keeper on this host, which is {'running' if managed.running else 'not running'}",
         evidence={
             "config": request.keeper_config,
             "keeper_running": managed.running,

@@ -1,31 +1,32 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Do k acknowledgers still follow this server, though no commit returns? Pure: their answers go in, a moment comes out.
+"""Decide whether k semi-sync replicas still replicate from this server although no commit returns. Pure: their answers
+in, a time out.
 
-A heartbeat can be late for two reasons: too few acknowledge, or something stands before it that takes its time, as a
-transaction of a gigabyte or the global read lock of a backup. So whoever is registered to acknowledge is asked.
+A heartbeat can be late for two reasons: too few replicas acknowledge, or something slow is ahead of it, such as a 1 GB
+transaction or a backup's global read lock. So the registered semi-sync replicas are polled.
 
-**Why an answer is as good as an acknowledgement.** A promotion has to stop the receivers of n-k+1 of the n registered
-acknowledgers before it is complete, and for good: they follow the new primary afterwards, or nobody. Whoever answers
-that its receiver is connected to this server says so *after* it was asked. So when k of them say it, each asked at the
-moment t or later, at most n-k had been stopped for good at t, one fewer than a promotion needs. None had been completed
-at t, and that is all that a returned heartbeat says about the moment at which it was sent. For the special cases:
+**Why an answer is as good as an acknowledgement.** Before a promotion completes, it must permanently stop the receivers
+of n-k+1 of the n registered semi-sync replicas; afterwards they replicate from the new primary or from no server. A
+replica that reports its receiver as connected to this server does so *after* it was polled. So if k replicas report
+that, each polled at time t or later, at most n-k had been permanently stopped at t, one fewer than a promotion needs.
+No promotion had completed at t, which is all that a returned heartbeat proves about the time at which it was sent. The
+special cases:
 
-* *a promotion under way*: those that it has stopped say so, and cease to count at once; the address goes one lease
-  later at the latest, as it does when heartbeats cease to return;
-* *one that was undone*: the receivers run again and count again, from the moment of the next question on;
-* *one for which a person accepted the loss of data*, so that fewer than n-k+1 were stopped: those that were out of its
-  reach still acknowledge, heartbeats too. Here witnesses are stricter: one of them that holds a newer term row which
-  names another server voids what all the others say;
-* *another row is in force* since they were asked (who is registered, k): the answers are void, for they were counted by
-  the old one.
+* *a promotion in progress*: the replicas that it has stopped report that, and stop counting immediately. The VIP is
+  released at most one lease later, as when heartbeats stop returning;
+* *a promotion that was rolled back*: the receivers run again, and count again from the next poll;
+* *a promotion for which an operator accepted data loss*, so that fewer than n-k+1 were stopped: the replicas that it
+  could not reach still acknowledge, including heartbeats. Polling is stricter here: one replica with a newer membership
+  record that names another primary voids all other answers;
+* *a different membership record is current* since the poll (other members or another k): the answers are void, because
+  they were counted under the old record.
 
-**Why it also has to have heard of us.** A receiver says that it is connected until its read times out, which takes
-seconds. So an answer counts for the moment of the question, less the time for which its receiver had heard nothing of
-this server, by the answering server's own clock. A source that has nothing to send sends a (replication) heartbeat
-every half second. One that is sending a large transaction does not: it reads an event as a whole before it sends the
-first byte of it, and is seen *sending*; then the receiver is in the middle of *queueing*. Both count as hearing. That
-hides no source that is gone: a receiver that gets no byte gives up after ``replica_net_timeout`` (2 to 8 s), and says
-so.
+**Why the receiver must also have received something recently.** A receiver reports that it is connected until its read
+times out, which takes seconds. An answer therefore counts for the time of the poll minus the time for which the
+receiver had received nothing from this server, by the replica's own clock. An idle source sends a replication heartbeat
+every half second. A source that is sending a large transaction does not: it reads a whole event before it sends the
+first byte, and is seen *sending*; after that the receiver is seen *queueing*. Both count as receiving. This cannot hide
+a dead source, because a receiver that gets no data gives up after ``replica_net_timeout`` (2 to 8 s) and reports that.
 """
 
 from __future__ import annotations
@@ -36,19 +37,20 @@ from typing import Optional, Sequence
 from ..server.state import ON, Heartbeat
 
 PATIENCE = 600.0
-"""Seconds for which a receiver may be in the middle of one transaction while its relay log does not grow.
+"""Seconds for which a receiver may be queueing one transaction while its relay log does not grow.
 
-A compressed transaction is a single event of up to 1 GB: nothing of it is written before all of it has arrived, and
-then it is synced at once; 1 GB at 2 MB/s takes that long. What is longer is a disk that hangs."""
+A compressed transaction is a single event of up to 1 GB. Nothing is written until all of it has arrived, and then it is
+synced at once; 1 GB at 2 MB/s takes about this long. Anything longer means that the disk hangs.
+"""
 
 
 @dataclasses.dataclass(frozen=True)
 class Answer:
-    """What one registered acknowledger said. ``asked_at``: our clock before the question was sent.
+    """The answer of one registered semi-sync replica. ``asked_at``: the local clock before the query was sent.
 
-    ``clock``, ``heard_at`` (the last that its receiver got: a heartbeat or a transaction) and ``queueing_since`` (0.0:
-    it is not in the middle of one) are by its own clock. ``grown_at``: our clock before the last question but for which
-    its relay log had grown. ``term``, ``revision`` and ``primary_uuid`` are its newest term row.
+    ``clock``, ``heard_at`` (when its receiver last got a heartbeat or a transaction) and ``queueing_since`` (0.0 if it
+    is not queueing) are on the replica's clock. ``grown_at``: the local clock before the last query after which its
+    relay log grew. ``term``, ``revision`` and ``primary_uuid`` are from its latest membership record.
     """
 
     name: str
@@ -69,8 +71,10 @@ class Answer:
 
 @dataclasses.dataclass(frozen=True)
 class Own:
-    """What this server said of its own semi-sync, and our clock before it was asked. ``sending``: the server_uuids of
-    the replicas that it is sending an event to."""
+    """This server's own semi-sync state (``said``), and the local clock before it was queried.
+
+    ``sending``: the server_uuids of the replicas that it is sending an event to.
+    """
 
     asked_at: float
     said: Heartbeat
@@ -79,7 +83,7 @@ class Own:
 
 @dataclasses.dataclass(frozen=True)
 class Row:
-    """Of the term row that is in force here: what answers are counted by."""
+    """The parts of the current local membership record by which answers are counted."""
 
     server_uuid: str
     term: int
@@ -90,7 +94,10 @@ class Row:
 
 @dataclasses.dataclass(frozen=True)
 class Vouched:
-    """At ``at`` (our clock) or later, k acknowledgers followed ``server_uuid``, by the row of that revision."""
+    """Confirmation that k semi-sync replicas replicated from ``server_uuid`` at ``at`` (local clock) or later.
+
+    ``revision``: the membership record under which they were counted. ``by``: their names.
+    """
 
     at: float
     server_uuid: str
@@ -99,7 +106,7 @@ class Vouched:
 
 
 def after(before: Optional[Answer], answer: Answer) -> Answer:
-    """The answer, and since when the relay log has not grown, given the one before."""
+    """Return the answer with ``grown_at`` set, given the previous answer."""
     if before is None:
         return dataclasses.replace(answer, grown_at=answer.asked_at)
     grown = answer.relay_bytes != before.relay_bytes
@@ -107,25 +114,25 @@ def after(before: Optional[Answer], answer: Answer) -> Answer:
 
 
 def moment(answer: Answer, own: Own) -> Optional[float]:
-    """The moment for which it vouches that it follows this server; ``None``: it does not."""
+    """Return the time for which the answer proves replication from this server; ``None`` if it proves nothing."""
     if answer.receiver != ON or answer.source_uuid != own.said.server_uuid or not answer.acknowledges:
         return None
     if answer.server_uuid in own.sending:
         return answer.asked_at
     if answer.queueing_since:
-        at_it = min(answer.clock - answer.queueing_since, answer.asked_at - answer.grown_at)
-        if at_it <= PATIENCE:
+        queueing_for = min(answer.clock - answer.queueing_since, answer.asked_at - answer.grown_at)
+        if queueing_for <= PATIENCE:
             return answer.asked_at
     if not answer.heard_at:
         return None
     return answer.asked_at - max(answer.clock - answer.heard_at, 0.0)
 
 
-def vouched(row: Row, own: Optional[Own], answers: Sequence[Answer]) -> Optional[Vouched]:
-    """What the answers come to, for the k-th youngest moment; ``None`` when they vouch for nothing.
+def confirmation(row: Row, own: Optional[Own], answers: Sequence[Answer]) -> Optional[Vouched]:
+    """Return the confirmation for the k-th most recent answer; ``None`` if the answers confirm nothing.
 
-    :param own: this server has to say at that moment, too, that it waits for k: while no heartbeat returns, nothing
-        else would show that semi-sync was switched off.
+    :param own: this server must also report that it waits for k acknowledgements at that time. While no heartbeat
+        returns, nothing else would show that semi-sync was turned off.
     """
     if own is None or own.said.server_uuid != row.server_uuid:
         return None
@@ -143,8 +150,8 @@ def vouched(row: Row, own: Optional[Own], answers: Sequence[Answer]) -> Optional
             moments.append((at, answer.name))
     if len(moments) < row.k:
         return None
-    youngest = sorted(moments, reverse=True)[: row.k]
-    oldest = min((at for at, _name in youngest), default=own.asked_at)
+    most_recent = sorted(moments, reverse=True)[: row.k]
+    oldest = min((at for at, _name in most_recent), default=own.asked_at)
     return Vouched(
-        min(oldest, own.asked_at), row.server_uuid, row.revision, tuple(sorted(name for _at, name in youngest))
+        min(oldest, own.asked_at), row.server_uuid, row.revision, tuple(sorted(name for _at, name in most_recent))
     )

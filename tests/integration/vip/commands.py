@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Commands in a container, through a process that stays there: ``docker exec`` costs more than most commands."""
+"""Run commands in a container through a persistent process, because ``docker exec`` costs more than most commands."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ for line in sys.stdin:
 
 
 class Commands:
-    """For any number of threads."""
+    """A thread-safe command runner."""
 
     def __init__(self, container: str) -> None:
         self._enter = ["docker", "exec", "-i", container, "python3", "-c", _INSIDE]

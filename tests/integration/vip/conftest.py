@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The scratch site, once for all these tests."""
+"""Fixtures for the scratch site that all of these tests share."""
 
 from __future__ import annotations
 
@@ -29,9 +29,9 @@ def built() -> Iterator[scratch.Site]:
 
 @pytest.fixture
 def site(built: scratch.Site) -> Iterator[scratch.Site]:
-    """db1 is primary and holds both addresses, every keeper runs; whatever a test breaks is mended for the next."""
-    if not whole(built):
-        mend(built)
+    """Return the site with db1 as primary holding both VIPs and all keepers running, repaired after earlier tests."""
+    if not is_intact(built):
+        repair(built)
     try:
         yield built
     finally:
@@ -51,16 +51,16 @@ timeout -s KILL 3 mysql -uroot -S/tmp/mysqld.sock -BN -e "SELECT CONCAT_WS(' ', 
  USING (CHANNEL_NAME) WHERE @@super_read_only))"
 : >/var/log/keeper.log
 """
-"""All that a test may have changed, asked at once: to make it anew takes longer than most tests."""
+"""Reads everything that a test may have changed, in one call. Rebuilding the site takes longer than most tests."""
 
 
-def whole(site: scratch.Site) -> bool:
-    """Whether it is as ``mend`` leaves it. What the keepers have said so far is forgotten, as there."""
+def is_intact(site: scratch.Site) -> bool:
+    """Return whether the site is in the state that ``repair`` leaves. This also clears the keepers' logs."""
     with ThreadPoolExecutor() as pool:
-        return all(pool.map(lambda host: host_is_whole(site, host), site.databases))
+        return all(pool.map(lambda host: host_is_intact(site, host), site.databases))
 
 
-def host_is_whole(site: scratch.Site, host: scratch.Host) -> bool:
+def host_is_intact(site: scratch.Site, host: scratch.Host) -> bool:
     lines = host.run("bash", "-c", STATE, check=False).splitlines()
     if len(lines) != 4 or not lines[2]:
         return False  # mysqld does not answer, or no keeper has been started yet
@@ -81,7 +81,7 @@ def host_is_whole(site: scratch.Site, host: scratch.Host) -> bool:
 
 
 def close(host: scratch.Host) -> None:
-    """Make it read-only. A commit that waits for an acknowledgement holds that up: then by way of a crash."""
+    """Make the server read-only. If a commit that waits for an acknowledgement blocks that, kill and restart it."""
     closing = "SET lock_wait_timeout=1; SET GLOBAL super_read_only=1; SET GLOBAL rpl_semi_sync_source_enabled=0;"
     try:
         host.sql(closing)
@@ -93,16 +93,16 @@ def close(host: scratch.Host) -> None:
     host.sql("SET GLOBAL offline_mode=0")
 
 
-def mend(site: scratch.Site) -> None:
+def repair(site: scratch.Site) -> None:
     with ThreadPoolExecutor() as pool:
-        list(pool.map(mend_host, site.databases))
+        list(pool.map(repair_host, site.databases))
         site.promote(site.databases[0])
         list(pool.map(scratch.Host.start_keeper, site.databases))
     for vip in site.vips:
         scratch.eventually(f"db1 takes {vip}", lambda vip=vip: site.holders(vip) == ["db1"])
 
 
-def mend_host(host: scratch.Host) -> None:
+def repair_host(host: scratch.Host) -> None:
     scratch.docker("unpause", host.container, check=False)
     host.run("nft", "flush", "ruleset", check=False)
     if host.runs("mysqld"):

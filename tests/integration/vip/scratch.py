@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Hosts of these tests' own: containers of the lab's image with mysqld, the keeper and an application host.
+"""Dedicated hosts for these tests: containers of the lab's image with mysqld and the keeper, and an application host.
 
-Their network, addresses and names are theirs alone, so addresses can be stolen, hosts frozen and keepers killed without
-disturbing the lab. Nothing here uses the code under test but the keeper itself, run as a process.
+They have their own network, addresses and names, so tests can steal VIPs, freeze hosts and kill keepers without
+disturbing the lab. The only code under test that is used here is the keeper itself, run as a process.
 """
 
 from __future__ import annotations
@@ -77,7 +77,7 @@ while not select.select([sys.stdin], [], [], 0)[0]:
         last = seen
     time.sleep(0.003)
 """
-"""Says when an address begins and ceases to serve, as new connections see it."""
+"""Reports when an address starts and stops accepting new connections."""
 
 
 CLAIM = r"""
@@ -90,7 +90,7 @@ own = socket.inet_aton(address)
 arp = bytes.fromhex("0001080006040001") + mac + own + bytes(6) + own
 sock.send(b"\xff" * 6 + mac + bytes.fromhex("0806") + arp)
 """
-"""Says once that an IPv4 address is here, without having it."""
+"""Announces an IPv4 address once, without having it."""
 
 
 BUYER = r"""
@@ -113,7 +113,7 @@ while not select.select([sys.stdin], [], [], 0.02)[0]:
         say("error" if connection else "refused", error.args[0] if error.args else str(error))
         connection = None
 """
-"""An application that writes through one server's own address, one transaction after the other."""
+"""An application that commits one transaction after another through a server's own address."""
 
 
 def eventually(what: str, holds: Callable[[], Any], within: float = 30.0) -> None:
@@ -121,9 +121,9 @@ def eventually(what: str, holds: Callable[[], Any], within: float = 30.0) -> Non
 
 
 class Client:
-    """A program on the application host, from now until ``end``; what it has met so far is in ``events``.
+    """A program that runs on the application host until ``end``; ``events`` holds what it has reported so far.
 
-    How long a test takes depends on the machine, so a client ends when the test has seen what it waited for.
+    The duration of a test depends on the machine, so a client ends when the test has seen what it waited for.
     """
 
     def __init__(self, host: Host, program: str, *arguments: str) -> None:
@@ -143,7 +143,7 @@ class Client:
             self.events.append(json.loads(line))
 
     def first(self, what: str, after: float = 0.0, error: int | None = None) -> float | None:
-        """When it met that first, in seconds since the epoch; None: not yet."""
+        """Return the time of the first such event, in seconds since the epoch; None if there is none yet."""
         return next(
             (
                 event["at"]
@@ -154,19 +154,19 @@ class Client:
         )
 
     def meets(self, what: str, after: float = 0.0, error: int | None = None) -> float:
-        """Wait until it has met that."""
+        """Wait for such an event, and return its time."""
         eventually(f"the client meets {what} {error or ''}", lambda: self.first(what, after, error) is not None)
         found = self.first(what, after, error)
         assert found is not None
         return found
 
     def goes_on(self, times: int = 50) -> None:
-        """Wait until it has met so much more, whatever that is."""
+        """Wait for this many further events of any kind."""
         before = len(self.events)
         eventually("the client goes on", lambda: len(self.events) >= before + times)
 
     def end(self) -> list[dict[str, Any]]:
-        """Let it end, and return all that it has met."""
+        """Stop the client, and return all of its events."""
         assert self._process.stdin is not None
         self._process.stdin.close()
         self._process.wait(timeout=180)
@@ -192,7 +192,7 @@ class Host:
             *("run", "-d", "--init", "--name", self.container, "--hostname", self.name, "--network", NAME),
             *("--ip", self.address, "--ip6", self.address6, "--tmpfs", "/run", "-v", "/var/lib/mysql"),
             *("--cap-add", "NET_ADMIN", "--cap-add", "NET_RAW", "--cap-add", "SYS_NICE"),
-            # A database host does not forward. Where it does, what comes for an address that has left finds its way.
+            # A database host does not forward. With forwarding, packets for a VIP that has moved would still reach it.
             *("--sysctl", "net.ipv4.ip_forward=0", "--sysctl", "net.ipv6.conf.all.forwarding=0"),
             # Docker turns IPv6 off for new interfaces, such as that of a routed VIP.
             *("--sysctl", "net.ipv6.conf.default.disable_ipv6=0"),
@@ -206,12 +206,12 @@ class Host:
         return done.stdout.strip()
 
     def freeze(self) -> None:
-        """Commands fail from now on, until ``docker unpause``."""
+        """Pause the container. Commands fail until ``docker unpause``."""
         self.commands.close()
         docker("pause", self.container)
 
     def start(self, name: str, *command: str, log: str = "/dev/null") -> None:
-        """Start something that stays, under a name for ``signal``."""
+        """Start a background process, under a name for ``signal``."""
         self.run("setsid", "-f", "bash", "-c", f'echo $$ >/run/{name}.pid; exec "$@" >>{log} 2>&1', "-", *command)
 
     def signal(self, signal: str, name: str) -> None:
@@ -260,7 +260,7 @@ class Host:
             **changes,
         }
         self.put("/etc/keeper.json", json.dumps(settings, indent=1))
-        # As its unit does.
+        # Same as the keeper's systemd unit.
         urgent = ("nice", "-n", "-10")
         self.start("keeper", *urgent, *self.keeper("--config", "/etc/keeper.json"), log="/var/log/keeper.log")
         newer = ("find", "/run/lossless-mysql-ha/keeper.json", "-newer", "/run/keeper.pid")
@@ -285,12 +285,12 @@ class Host:
             eventually("the keeper ends", lambda: not self.runs("keeper"))
 
     def watch_addresses(self) -> None:
-        """Let the kernel say when addresses come and go: exact, where asking takes its time."""
+        """Record the kernel's address events, which are exact, unlike polling."""
         self.run("bash", "-c", "exec >/var/log/addresses.log; rm -f /var/log/addresses.log", check=False)
         self.start("monitor", "stdbuf", "-oL", "ip", "-ts", "-o", "monitor", "address", log="/var/log/addresses.log")
 
     def dropped_at(self, vip: str, after: float) -> float | None:
-        """When the kernel removed the address, in seconds since the epoch, if it did."""
+        """Return when the kernel removed the address, in seconds since the epoch; None if it did not."""
         for line in self.run("cat", "/var/log/addresses.log").splitlines():
             stamp, _bracket, what = line.partition("] ")
             at = datetime.datetime.fromisoformat(stamp[1:]).replace(tzinfo=datetime.UTC).timestamp()
@@ -303,8 +303,8 @@ class Host:
         return dict(json.loads(text)) if text else {}
 
     def says(self, words: str) -> None:
-        """The keeper acts first, and tells afterwards."""
-        eventually(f"the keeper says {words!r}", lambda: words in self.journal(), within=5)
+        """Wait for a log line. The keeper acts first and logs afterwards."""
+        eventually(f"the keeper logs {words!r}", lambda: words in self.journal(), within=5)
 
     def journal(self) -> str:
         return self.run("cat", "/var/log/keeper.log", check=False)
@@ -366,7 +366,7 @@ class Site:
         return self._uuids[host.name]
 
     def members(self) -> str:
-        """The members of a term row. These servers have no admin port."""
+        """Return the members for a membership record. These servers have no admin port."""
         return json.dumps(
             [
                 {"name": host.name, "host": host.address, "port": 3306, "server_uuid": self.uuid(host)}
@@ -383,7 +383,7 @@ class Site:
         )
 
     def promote(self, host: Host, *, create: bool = False) -> float:
-        """Make a host primary by hand, in the order of the procedure. Returns when its term row was acknowledged."""
+        """Promote a host manually, in the procedure's order. Return when its membership record was acknowledged."""
         others = [other for other in self.databases if other is not host]
         if not create:
             host.sql("STOP REPLICA; SET GLOBAL rpl_semi_sync_replica_enabled=0;")
@@ -411,16 +411,16 @@ class Site:
         return [host.name for host in self.databases if host.has(vip)]
 
     def watch(self, vip: str) -> Client:
-        """On the application host: ``served`` and ``nothing``, as new connections to the address see it."""
+        """Start a client that reports ``served`` or ``nothing`` for new connections to the VIP."""
         return self.client(WATCHER, vip)
 
     def buy(self, host: Host, port: int = 3306) -> Client:
-        """On the application host: writing to that server's own address."""
+        """Start a client that writes to that server's own address."""
         self.bought += 100_000
         return self.client(BUYER, host.address, str(self.bought), str(port))
 
     def client(self, program: str, *arguments: str) -> Client:
-        """Another program on the application host; it ends with the test."""
+        """Start another program on the application host; it ends with the test."""
         client = Client(self.app, program, *arguments)
         self._clients.append(client)
         return client

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Self-fencing on real servers: an application that uses the primary's own address, which no lease takes from it."""
+"""Self-fencing on real servers, with an application that uses the primary's own address instead of the VIP."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ import pytest
 from .scratch import Host, Site, eventually
 from .test_keeper import BOUND, CUT_OFF, WITHIN, both, measured
 
-# Who would follow cannot, and who would ask how they are cannot either.
+# Blocks both replication from this host and the keeper's queries to its peers.
 CUT_OFF_ENTIRELY = """table inet cut {
  chain inbound {
   type filter hook input priority 0
@@ -43,27 +43,27 @@ def no_password(host: Host) -> None:
         assert "k'\"" not in text
 
 
-def test_a_hung_primary_that_wakes_up_deposed_is_fenced(site: Site, record_property: Record) -> None:
+def test_hung_primary_that_resumes_after_a_failover_is_fenced(site: Site, record_property: Record) -> None:
     old, new = site.databases[:2]
     client = site.buy(old)
     client.meets("acknowledged")
     old.signal("STOP", "mysqld")
     eventually("it has lost its lease", lambda: both(site, []))
     site.promote(new)
-    eventually("db2 takes the address", lambda: all(new.has(vip) for vip in site.vips), within=WITHIN)
+    eventually("db2 takes the VIP", lambda: all(new.has(vip) for vip in site.vips), within=WITHIN)
     woken = time.time()
     old.signal("CONT", "mysqld")
-    eventually("the status says so", lambda: old.status()["fence"]["fenced"], within=WITHIN)
+    eventually("the status reports it", lambda: old.status()["fence"]["fenced"], within=WITHIN)
     assert offline(old)
     ended, refused = client.meets("error", woken), client.meets("refused", woken, 3032)
     client.goes_on()
     events = client.end()
     measured(record_property, "from SIGCONT to the end of the session", ended - woken, BOUND)
     measured(record_property, "from SIGCONT to 3032", refused - woken, BOUND)
-    # One commit was on its way when it hung; its acknowledgement may have arrived before anything was frozen.
+    # One commit was in flight when it hung; its acknowledgement may have arrived before the receivers were stopped.
     late = acknowledged(events, after=woken)
-    assert len(late) <= 1 and lacking(site, late, new) == set(), "nobody reads OK for what only a deposed primary has"
-    assert not [e for e in events if e["what"] == "connected" and e["at"] > refused], "nor get in again"
+    assert len(late) <= 1 and lacking(site, late, new) == set(), "no client gets OK for a lost transaction"
+    assert not [e for e in events if e["what"] == "connected" and e["at"] > refused], "no client can reconnect"
     assert lacking(site, acknowledged(events), new) == set()
     fence = old.status()["fence"]
     assert (fence["action"], fence["reason_code"]) == ("fence", "deposed")
@@ -74,11 +74,11 @@ def test_a_hung_primary_that_wakes_up_deposed_is_fenced(site: Site, record_prope
     assert not offline(new)
     assert not offline(site.databases[2])
     no_password(old)
-    # The heartbeat that hung waits for an acknowledgement that never comes: it keeps super_read_only off.
+    # The blocked heartbeat waits for an acknowledgement that never comes, which keeps super_read_only off.
     assert "restart mysqld" in fence["waits"] or fence["super_read_only"]
     old.stop_keeper()
     old.start_keeper()
-    eventually("a keeper that starts says the same", lambda: old.status()["fence"]["fenced"], within=WITHIN)
+    eventually("a restarted keeper reports the same", lambda: old.status()["fence"]["fenced"], within=WITHIN)
 
 
 @pytest.mark.parametrize(
@@ -86,7 +86,7 @@ def test_a_hung_primary_that_wakes_up_deposed_is_fenced(site: Site, record_prope
     [(CUT_OFF, "lease_expired"), (CUT_OFF_ENTIRELY, "peers_silent")],
     ids=["receivers", "everything"],
 )
-def test_without_acknowledgers_sessions_end_and_the_same_primary_goes_on_by_itself(
+def test_sessions_end_without_semi_sync_replicas_and_the_primary_recovers(
     site: Site, record_property: Record, rules: str, code: str
 ) -> None:
     old = site.databases[0]
@@ -97,51 +97,51 @@ def test_without_acknowledgers_sessions_end_and_the_same_primary_goes_on_by_itse
     cut = time.time()
     ended = client.meets("error", cut)
     eventually("it ends sessions", lambda: old.status()["fence"]["sessions_ended"] >= 1, within=WITHIN)
-    client.meets("error", cut + 4)  # and it does not cease to
+    client.meets("error", cut + 4)  # and it keeps ending them
     assert old.status()["fence"]["reason_code"] == code
     heals = time.time()
     for replica in site.databases[1:]:
         replica.run("nft", "flush", "ruleset")
     healed = time.time()
-    eventually("it leaves sessions alone", lambda: old.status()["fence"]["action"] == "nothing", within=WITHIN)
+    eventually("it stops ending sessions", lambda: old.status()["fence"]["action"] == "nothing", within=WITHIN)
     client.meets("acknowledged", healed)
     events = client.end()
-    measured(record_property, "from the cut to the end of a session", ended - cut, BOUND + 0.5)
+    measured(record_property, "from the partition to the end of a session", ended - cut, BOUND + 0.5)
     quiet = [e for e in events if e["what"] == "acknowledged" and cut + 0.5 < e["at"] < heals]
-    assert quiet == [], "nobody is told OK without an acknowledger"
-    assert 3032 not in {e["error"] for e in events}, "nobody was kept out, though some were ended at once"
+    assert quiet == [], "no client gets OK without a semi-sync replica"
+    assert 3032 not in {e["error"] for e in events}, "no login was refused, although some sessions were ended at once"
     assert not offline(old)
     assert lacking(site, acknowledged(events), old) == set()
-    old.says("ending the sessions of applications")
-    old.says("sessions are left alone again")
+    old.says("ending application sessions")
+    old.says("no longer ending sessions")
     no_password(old)
 
 
-def test_stopped_receivers_are_no_deposition_and_an_undone_freeze_leaves_nothing_behind(
-    site: Site, record_property: Record
-) -> None:
+def test_stopped_receivers_do_not_fence_and_restarting_them_recovers(site: Site, record_property: Record) -> None:
     old = site.databases[0]
     client = site.buy(old)
     client.meets("acknowledged")
     frozen = time.time()
     for replica in site.databases[1:]:
         replica.sql("STOP REPLICA IO_THREAD")
-    eventually("it knows why", lambda: old.status()["fence"]["reason_code"] == "frozen", within=WITHIN)
+    eventually(
+        "it reports the stopped receivers", lambda: old.status()["fence"]["reason_code"] == "frozen", within=WITHIN
+    )
     assert old.status()["fence"]["action"] == "end_sessions"
     assert not offline(old)
     ended = client.meets("error", frozen)
     for replica in site.databases[1:]:
         replica.sql("START REPLICA IO_THREAD")
     thawed = time.time()
-    eventually("it leaves sessions alone", lambda: old.status()["fence"]["action"] == "nothing", within=WITHIN)
+    eventually("it stops ending sessions", lambda: old.status()["fence"]["action"] == "nothing", within=WITHIN)
     client.meets("acknowledged", thawed)
     events = client.end()
-    measured(record_property, "from the freeze to the end of a session", ended - frozen)
+    measured(record_property, "from stopping the receivers to the end of a session", ended - frozen)
     assert lacking(site, acknowledged(events), old) == set()
     assert not offline(old)
 
 
-def test_a_keeper_that_restarts_ends_no_session(site: Site, record_property: Record) -> None:
+def test_keeper_restart_ends_no_session(site: Site, record_property: Record) -> None:
     old = site.databases[0]
     client = site.buy(old)
     client.meets("acknowledged")
@@ -153,12 +153,16 @@ def test_a_keeper_that_restarts_ends_no_session(site: Site, record_property: Rec
     assert [e["what"] for e in events if e["what"] != "acknowledged"] == ["connected"]
 
 
-def test_a_replica_and_a_primary_that_was_closed_are_left_alone(site: Site, record_property: Record) -> None:
+def test_replica_and_read_only_primary_are_not_fenced(site: Site, record_property: Record) -> None:
     old, new = site.databases[:2]
-    eventually("db2 knows what it is", lambda: new.status()["fence"]["reason_code"] == "not_primary", within=5)
+    eventually(
+        "db2 reports that it is not the primary",
+        lambda: new.status()["fence"]["reason_code"] == "not_primary",
+        within=5,
+    )
     old.sql("SET GLOBAL super_read_only=1; SET GLOBAL rpl_semi_sync_source_enabled=0;")
     site.promote(new)
-    eventually("db2 takes the address", lambda: all(new.has(vip) for vip in site.vips), within=WITHIN)
+    eventually("db2 takes the VIP", lambda: all(new.has(vip) for vip in site.vips), within=WITHIN)
     assert old.status()["fence"]["action"] == "nothing"
     assert not offline(old)
     assert "fencing" not in old.journal()

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The keeper on real hosts: what the application host sees when servers, keepers and hosts fail.
 
-Every time that is asserted is also printed (``pytest -rP``) and recorded, so that the documentation can be checked.
+Every asserted duration is also printed (``pytest -rP``) and recorded, so that the documentation can be checked.
 """
 
 from __future__ import annotations
@@ -39,34 +39,36 @@ def both(site: Site, holder: list[str]) -> bool:
 
 
 def dropped(site: Site, after: float) -> float:
-    """Seconds until db1 had dropped both addresses, by its kernel's own clock."""
-    eventually("the kernel tells", lambda: all(site.databases[0].dropped_at(vip, after) for vip in site.vips), 5)
+    """Return the seconds until db1 had removed both VIPs, by its kernel's clock."""
+    eventually(
+        "the kernel reports the removal", lambda: all(site.databases[0].dropped_at(vip, after) for vip in site.vips), 5
+    )
     return max(site.databases[0].dropped_at(vip, after) for vip in site.vips) - after
 
 
 def load() -> float:
-    """Runnable processes for each core, now; at least 1."""
+    """Return the current number of runnable processes per core; at least 1."""
     return max(1.0, os.getloadavg()[0] / (os.cpu_count() or 1))
 
 
 def measured(record: Record, what: str, seconds: float, promised: float | None = None) -> None:
-    """Record a time. Only a promised bound is asserted; how fast things are is for the benchmarks.
+    """Record a duration. Only a guaranteed bound is asserted; speed is measured by the benchmarks.
 
-    What is measured from outside takes longer on a machine that does other things as well: its load grants that.
+    Measurements from outside take longer on a busy machine, so the bound is scaled by the load.
     """
     record(what, round(seconds, 3))
     print(f"MEASURED {what}: {seconds * 1000:.0f} ms (load {load():.1f})")
     assert promised is None or seconds <= promised + 0.3 * load()
 
 
-def test_the_application_host_learns_the_holders_place(site: Site, record_property: Record) -> None:
+def test_application_host_learns_the_mac_of_the_vip_holder(site: Site, record_property: Record) -> None:
     for vip in site.vips:
         site.app.run("ping", "-c1", "-W1", vip)
         assert site.databases[0].mac() in site.app.run("ip", "neigh", "show", vip)
 
 
 @pytest.mark.parametrize("family", [0, 1], ids=["ipv4", "ipv6"])
-def test_a_switchover_moves_the_address_by_itself(site: Site, record_property: Record, family: int) -> None:
+def test_switchover_moves_the_vip(site: Site, record_property: Record, family: int) -> None:
     vip = site.vips[family]
     watch = site.watch(vip)
     watch.meets("served")
@@ -74,9 +76,9 @@ def test_a_switchover_moves_the_address_by_itself(site: Site, record_property: R
     old.sql("SET GLOBAL super_read_only=1; SET GLOBAL rpl_semi_sync_source_enabled=0;")
     promoted = site.promote(new)
     served = watch.meets("served", promoted)
-    measured(record_property, "from the term row's commit to a connection through the address", served - promoted)
-    eventually("the other address moves with it", lambda: both(site, ["db2"]), within=2)
-    old.says("let go on eth0: the local server is read-only")
+    measured(record_property, "from the membership record's commit to a connection through the VIP", served - promoted)
+    eventually("the other VIP moves too", lambda: both(site, ["db2"]), within=2)
+    old.says("released on eth0: the local server is read-only")
     site.app.run("ping", "-c1", "-W1", vip)
     assert new.mac() in site.app.run("ip", "neigh", "show", vip)
 
@@ -85,7 +87,7 @@ REFUSED_HERE = r"""
 import json, socket, subprocess, sys, time
 address, mac = sys.argv[1:3]
 family = socket.AF_INET6 if ":" in address else socket.AF_INET
-# As a client that has not heard yet that the address has left: its table still names the old place.
+# Act as a client with a stale neighbour entry that still points to the old holder.
 subprocess.run(["ip", "neigh", "replace", address, "lladdr", mac, "dev", "eth0", "nud", "permanent"], check=True)
 began = time.monotonic()
 with socket.socket(family, socket.SOCK_STREAM) as sock:
@@ -101,7 +103,7 @@ subprocess.run(["ip", "neigh", "del", address, "dev", "eth0"], check=True)
 
 
 @pytest.mark.parametrize("family", [0, 1], ids=["ipv4", "ipv6"])
-def test_who_still_sends_to_the_old_place_is_refused_and_does_not_wait(
+def test_client_with_a_stale_neighbour_entry_is_reset_immediately(
     site: Site, record_property: Record, family: int
 ) -> None:
     replica, vip = site.databases[1], site.vips[family]
@@ -110,80 +112,80 @@ def test_who_still_sends_to_the_old_place_is_refused_and_does_not_wait(
     measured(record_property, "from the first packet to the refusal", seconds)
     replica.stop_keeper()
     how, _seconds = json.loads(site.app.run("python3", "-c", REFUSED_HERE, vip, replica.mac()))
-    assert how == "TimeoutError", "without the keeper nobody refuses: the test can fail"
+    assert how == "TimeoutError", "without the keeper there is no reset, so the test can fail"
     replica.start_keeper()
     how, _seconds = json.loads(site.app.run("python3", "-c", REFUSED_HERE, vip, site.databases[0].mac()))
-    assert how == "connected", "the holder refuses nobody"
+    assert how == "connected", "the holder resets no connection"
 
 
-def test_a_crashed_mysqld_costs_the_address_at_once(site: Site, record_property: Record) -> None:
+def test_mysqld_crash_releases_the_vip_immediately(site: Site, record_property: Record) -> None:
     host = site.databases[0]
     started = time.time()
     host.signal("KILL", "mysqld")
-    eventually("the address goes", lambda: both(site, []), within=WITHIN)
+    eventually("the VIP is released", lambda: both(site, []), within=WITHIN)
     measured(record_property, "from kill -9 of mysqld to no holder", dropped(site, started), BOUND)
-    host.says("mysqld is gone")
+    host.says("mysqld is down")
 
 
-def test_a_hung_mysqld_costs_the_address_within_the_bound(site: Site, record_property: Record) -> None:
+def test_hung_mysqld_releases_the_vip_within_the_bound(site: Site, record_property: Record) -> None:
     host = site.databases[0]
     started = time.time()
     host.signal("STOP", "mysqld")
-    eventually("the address goes", lambda: both(site, []), within=WITHIN)
+    eventually("the VIP is released", lambda: both(site, []), within=WITHIN)
     measured(record_property, "from SIGSTOP of mysqld to no holder", dropped(site, started), BOUND)
     host.signal("CONT", "mysqld")
-    eventually("the address comes back", lambda: both(site, ["db1"]))
+    eventually("the VIP is taken again", lambda: both(site, ["db1"]))
 
 
-def test_without_acknowledgers_the_lease_runs_out(site: Site, record_property: Record) -> None:
-    """The commit of the heartbeat blocks; nobody tells the keeper anything."""
+def test_lease_expires_without_semi_sync_replicas(site: Site, record_property: Record) -> None:
+    """The heartbeat's commit blocks, and the keeper gets no other signal."""
     host = site.databases[0]
     started = time.time()
     for replica in site.databases[1:]:
         replica.run("nft", "-f", "-", stdin=CUT_OFF)
-    eventually("the address goes", lambda: both(site, []), within=WITHIN)
-    measured(record_property, "from cutting off both acknowledgers to no holder", dropped(site, started), BOUND + 0.5)
+    eventually("the VIP is released", lambda: both(site, []), within=WITHIN)
+    measured(
+        record_property, "from partitioning both semi-sync replicas to no holder", dropped(site, started), BOUND + 0.5
+    )
     host.says("no commit has been acknowledged for")
     for replica in site.databases[1:]:
         replica.run("nft", "flush", "ruleset")
-    eventually("the address comes back", lambda: both(site, ["db1"]), within=WITHIN)
+    eventually("the VIP is taken again", lambda: both(site, ["db1"]), within=WITHIN)
 
 
-def test_commits_that_wait_for_nobody_renew_no_lease(site: Site, record_property: Record) -> None:
-    """Semi-sync switched off by hand: every commit returns, and says nothing."""
+def test_commits_without_semi_sync_do_not_renew_the_lease(site: Site, record_property: Record) -> None:
+    """With semi-sync turned off manually, every commit returns and proves nothing."""
     host = site.databases[0]
     started = time.time()
     host.sql("SET GLOBAL rpl_semi_sync_source_enabled=0")
-    eventually("the address goes", lambda: both(site, []), within=WITHIN)
+    eventually("the VIP is released", lambda: both(site, []), within=WITHIN)
     measured(record_property, "from semi-sync off to no holder", dropped(site, started), BOUND + 0.5)
     host.says("semi-sync is off")
     host.sql("SET GLOBAL rpl_semi_sync_source_enabled=1")
-    eventually("the address comes back", lambda: both(site, ["db1"]))
+    eventually("the VIP is taken again", lambda: both(site, ["db1"]))
 
 
 @pytest.mark.parametrize("signal", ["KILL", "STOP"])
-def test_the_kernel_takes_the_address_from_a_keeper_that_can_not(
-    site: Site, record_property: Record, signal: str
-) -> None:
+def test_kernel_removes_the_vip_of_a_killed_or_frozen_keeper(site: Site, record_property: Record, signal: str) -> None:
     host = site.databases[0]
     started = time.time()
     host.signal(signal, "keeper")
-    eventually("the address goes", lambda: both(site, []), within=WITHIN)
+    eventually("the VIP is released", lambda: both(site, []), within=WITHIN)
     measured(record_property, f"from SIG{signal} of the keeper to no holder", dropped(site, started), KERNEL_BOUND)
     if signal == "STOP":
         host.signal("CONT", "keeper")
     else:
         host.start_keeper()
-    eventually("the address comes back", lambda: both(site, ["db1"]))
+    eventually("the VIP is taken again", lambda: both(site, ["db1"]))
 
 
-def test_a_frozen_host_loses_the_address_and_does_not_take_it_back(site: Site, record_property: Record) -> None:
-    """The freezer stops every process of the host; its kernel goes on and would answer for the address."""
+def test_frozen_host_loses_the_vip_and_does_not_take_it_back(site: Site, record_property: Record) -> None:
+    """The freezer stops every process of the host, but its kernel keeps running and would answer for the VIP."""
     old, new = site.databases[:2]
     started = time.time()
     old.freeze()
     promoted = site.promote(new)
-    eventually("db2 takes the address", lambda: all(new.has(vip) for vip in site.vips), within=WITHIN)
+    eventually("db2 takes the VIP", lambda: all(new.has(vip) for vip in site.vips), within=WITHIN)
     measured(record_property, "from freezing the holder to the new holder", time.time() - started, KERNEL_BOUND + 1)
     print(f"promoted after {promoted - started:.3f} s")
     docker("unpause", old.container)
@@ -193,7 +195,7 @@ def test_a_frozen_host_loses_the_address_and_does_not_take_it_back(site: Site, r
     assert both(site, ["db2"])
 
 
-def test_stopping_lets_go_and_starting_takes_it_again(site: Site, record_property: Record) -> None:
+def test_keeper_releases_the_vip_on_stop_and_takes_it_on_start(site: Site, record_property: Record) -> None:
     host = site.databases[0]
     watch = site.watch(site.vips[0])
     watch.meets("served")
@@ -202,14 +204,14 @@ def test_stopping_lets_go_and_starting_takes_it_again(site: Site, record_propert
     assert both(site, [])
     lost = watch.meets("nothing", stopped)
     host.start_keeper()
-    eventually("the address comes back", lambda: both(site, ["db1"]))
+    eventually("the VIP is taken again", lambda: both(site, ["db1"]))
     back = watch.meets("served", lost)
-    measured(record_property, "without the address at a restart of the keeper", back - lost)
-    host.says("SIGTERM: letting go")
+    measured(record_property, "without the VIP at a restart of the keeper", back - lost)
+    host.says("SIGTERM: stopping and releasing the lease")
 
 
 @pytest.mark.parametrize("family", [0, 1], ids=["ipv4", "ipv6"])
-def test_a_stranger_is_named_and_not_fought(site: Site, record_property: Record, family: int) -> None:
+def test_vip_in_use_by_another_host_is_reported_and_not_taken(site: Site, record_property: Record, family: int) -> None:
     vip, thief = site.vips[family], site.app
     host = site.databases[0]
     host.stop_keeper()
@@ -218,35 +220,35 @@ def test_a_stranger_is_named_and_not_fought(site: Site, record_property: Record,
         host.start_keeper()
         eventually("the keeper names it", lambda: f"{vip} not taken: {thief.mac()} answers" in host.journal())
         assert not host.has(vip)
-        eventually("the other address is free and is held", lambda: host.has(site.vips[1 - family]), within=5)
+        eventually("the other VIP is free and is held", lambda: host.has(site.vips[1 - family]), within=5)
         eventually("its status names it", lambda: host.status()["addresses"][vip]["conflict"] == thief.mac(), within=5)
         eventually(
-            "it says that no keeper could be that slow",
+            "it logs that no keeper could hold it that long",
             lambda: "longer than any keeper could hold it" in host.journal(),
             within=KERNEL_BOUND + 2,
         )
         assert not host.has(vip)
     finally:
         thief.run("ip", "addr", "flush", "dev", "eth0", "to", vip)
-    eventually("it is taken when the stranger is gone", lambda: both(site, ["db1"]))
+    eventually("it is taken when the other host has released it", lambda: both(site, ["db1"]))
 
 
-def test_a_rival_while_holding_is_reported(site: Site, record_property: Record) -> None:
+def test_address_conflict_while_holding_the_vip_is_reported(site: Site, record_property: Record) -> None:
     host, vip = site.databases[0], site.vips[0]
     site.databases[2].run("python3", "-c", CLAIM, "eth0", vip)
-    eventually("the status says so", lambda: host.status()["conflict"])
+    eventually("the status reports it", lambda: host.status()["conflict"])
     assert host.status()["addresses"][vip]["conflict"] == site.databases[2].mac()
-    assert host.has(vip), "with a young lease it stays"
+    assert host.has(vip), "with a valid lease the VIP stays"
 
 
-def test_an_address_that_somebody_removed_is_taken_again(site: Site, record_property: Record) -> None:
+def test_vip_removed_by_another_process_is_taken_again(site: Site, record_property: Record) -> None:
     host, vip = site.databases[0], site.vips[0]
     host.run("ip", "addr", "del", f"{vip}/32", "dev", "eth0")
     eventually("it is back", lambda: host.has(vip))
-    host.says("somebody removed it")
+    host.says("another process removed it")
 
 
-def test_an_address_left_on_the_host_is_removed_at_start(site: Site, record_property: Record) -> None:
+def test_leftover_vip_is_removed_at_start(site: Site, record_property: Record) -> None:
     replica, vip = site.databases[1], site.vips[0]
     replica.stop_keeper()
     replica.run("ip", "addr", "add", f"{vip}/24", "dev", "eth0")
@@ -255,7 +257,7 @@ def test_an_address_left_on_the_host_is_removed_at_start(site: Site, record_prop
     replica.says("was on eth0 at start: removed")
 
 
-def test_the_password_is_in_no_journal_status_or_command_line(site: Site, record_property: Record) -> None:
+def test_password_is_not_in_the_journal_status_or_command_line(site: Site, record_property: Record) -> None:
     host = site.databases[0]
     for text in (host.journal(), str(host.status()), host.run("ps", "axww")):
         assert "k'\"" not in text

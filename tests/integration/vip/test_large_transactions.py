@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Nothing is committed for a while, and the primary is as good as ever: a large transaction, the lock of a backup.
+"""A healthy primary that commits nothing for a while, because of a large transaction or a backup lock.
 
-The application host loads through the address, and a session beside it must not notice.
+The application host loads data through the VIP, and a concurrent session must not be affected.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ try:
 except (pymysql.err.MySQLError, OSError) as error:
     say("error", error.args[0] if error.args else str(error))
 """
-"""A session that reads through the address, and is not opened again when it breaks."""
+"""A session that reads through the VIP and does not reconnect when it breaks."""
 
 LOADER = r"""
 import json, sys, time, pymysql
@@ -54,21 +54,19 @@ with connection.cursor() as cursor:
 
 
 def undisturbed(site: Site, reader: Client, since: float) -> None:
-    """The session is the same one and goes on, the address stayed, and nobody was thrown out."""
+    """Assert that the session is still alive, the VIP stayed, and no session was ended."""
     reader.goes_on(5)
     events = reader.end()
     assert [e for e in events if e["what"] not in ("connected", "read")] == []
     assert both(site, ["db1"])
     journal = site.databases[0].journal()
-    assert "let go" not in journal
-    assert "ending the sessions" not in journal
+    assert "released on" not in journal
+    assert "ending application sessions" not in journal
     assert site.databases[0].dropped_at(site.vips[0], since) is None
 
 
 @pytest.mark.parametrize("compressed", ["ON", "OFF"])
-def test_a_transaction_of_a_hundred_megabytes_is_an_ordinary_write(
-    site: Site, record_property: Record, compressed: str
-) -> None:
+def test_transaction_of_100_mb_does_not_disturb_clients(site: Site, record_property: Record, compressed: str) -> None:
     began = time.time()
     reader = site.client(READER, site.vips[0])
     reader.meets("read")
@@ -80,7 +78,7 @@ def test_a_transaction_of_a_hundred_megabytes_is_an_ordinary_write(
 
 @contextmanager
 def locked(host: Host, seconds: int) -> Iterator[subprocess.Popen[str]]:
-    """As a backup does it: nothing is committed meanwhile."""
+    """Hold the global read lock, as a backup does, so that nothing commits."""
     command = ["docker", "exec", "-i", host.container, "mysql", "-uroot", "-S/tmp/mysqld.sock", "-BN"]
     backup = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
     assert backup.stdin
@@ -89,7 +87,7 @@ def locked(host: Host, seconds: int) -> Iterator[subprocess.Popen[str]]:
     try:
         yield backup
     finally:
-        # It sleeps on without its client, and holds the lock.
+        # The session keeps sleeping without its client, and holds the lock.
         host.sql(
             host.sql(
                 "SELECT CONCAT('KILL ', ID, ';') FROM performance_schema.processlist WHERE INFO LIKE '%SLEEP(%'"
@@ -100,40 +98,38 @@ def locked(host: Host, seconds: int) -> Iterator[subprocess.Popen[str]]:
         backup.wait(30)
 
 
-def vouched(host: Host) -> Any:
+def confirmed_by_replicas(host: Host) -> Any:
     status = host.status()
     return status["reason_code"] == "lease_vouched" and status["lease_age"] > 2 * BOUND
 
 
-def test_the_read_lock_of_a_backup_cuts_off_nobody(site: Site, record_property: Record) -> None:
+def test_backup_read_lock_disconnects_no_client(site: Site, record_property: Record) -> None:
     host, began = site.databases[0], time.time()
     reader = site.client(READER, site.vips[0])
     reader.meets("read")
     with locked(host, 5) as backup:
-        eventually("the acknowledgers vouch for it", lambda: vouched(host), within=WITHIN)
+        eventually("the semi-sync replicas confirm the lease", lambda: confirmed_by_replicas(host), within=WITHIN)
         backup.wait(60)
     undisturbed(site, reader, began)
 
 
-def test_a_primary_that_is_isolated_meanwhile_lets_go_within_the_bound(site: Site, record_property: Record) -> None:
+def test_primary_isolated_during_a_lock_releases_the_vip_within_the_bound(site: Site, record_property: Record) -> None:
     host = site.databases[0]
     with locked(host, 60):
-        eventually("the acknowledgers vouch for it", lambda: vouched(host), within=WITHIN)
+        eventually("the semi-sync replicas confirm the lease", lambda: confirmed_by_replicas(host), within=WITHIN)
         cut = time.time()
         for replica in site.databases[1:]:
             replica.run("nft", "-f", "-", stdin=CUT_OFF_ENTIRELY)
-        eventually("the address goes", lambda: both(site, []), within=WITHIN)
-        measured(record_property, "from the cut to no holder", dropped(site, cut), BOUND + 0.5)
+        eventually("the VIP is released", lambda: both(site, []), within=WITHIN)
+        measured(record_property, "from the partition to no holder", dropped(site, cut), BOUND + 0.5)
 
 
-def test_a_failover_that_freezes_meanwhile_takes_the_address_within_the_bound(
-    site: Site, record_property: Record
-) -> None:
+def test_failover_during_a_lock_releases_the_vip_within_the_bound(site: Site, record_property: Record) -> None:
     host = site.databases[0]
     with locked(host, 60):
-        eventually("the acknowledgers vouch for it", lambda: vouched(host), within=WITHIN)
+        eventually("the semi-sync replicas confirm the lease", lambda: confirmed_by_replicas(host), within=WITHIN)
         for replica in site.databases[1:]:
             replica.sql("STOP REPLICA IO_THREAD")
         frozen = time.time()
-        eventually("the address goes", lambda: both(site, []), within=WITHIN)
-        measured(record_property, "from the freeze to no holder", dropped(site, frozen - 0.5) - 0.5, BOUND)
+        eventually("the VIP is released", lambda: both(site, []), within=WITHIN)
+        measured(record_property, "from stopping the receivers to no holder", dropped(site, frozen - 0.5) - 0.5, BOUND)

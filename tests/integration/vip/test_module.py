@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""``mysql_vip`` as Ansible runs it, inside real hosts: what their kernels, and other hosts, say afterwards."""
+"""``mysql_vip`` as Ansible runs it on real hosts, verified by their kernels and from other hosts."""
 
 from __future__ import annotations
 
@@ -24,27 +24,27 @@ def call(host: Host, address: str, state: str = "present", check: bool = False, 
     return Call(MODULE, given, check, host.container)
 
 
-def shown(host: Host) -> list[dict[str, Any]]:
-    """Every address of the host, as its kernel says."""
+def host_addresses(host: Host) -> list[dict[str, Any]]:
+    """Return every address of the host, according to its kernel."""
     return [info for link in json.loads(host.run("ip", "-j", "addr")) for info in link["addr_info"]]
 
 
 def lasting(host: Host) -> list[tuple[str, int]]:
-    return sorted((info["local"], info["prefixlen"]) for info in shown(host))
+    return sorted((info["local"], info["prefixlen"]) for info in host_addresses(host))
 
 
 def found(host: Host, address: str) -> dict[str, Any]:
-    return next((info for info in shown(host) if info["local"] == address), {})
+    return next((info for info in host_addresses(host) if info["local"] == address), {})
 
 
-def place(host: Host, address: str) -> str:
-    """Where the host's neighbour table says that the address is."""
+def neighbour_mac(host: Host, address: str) -> str:
+    """Return the MAC address for the address in the host's neighbour table."""
     return next((row.get("lladdr", "") for row in json.loads(host.run("ip", "-j", "neigh", "show", address))), "")
 
 
 @pytest.fixture
 def free(built: Site) -> Iterator[list[str]]:
-    """An address of each family that no keeper manages and nobody has, before and after."""
+    """Return an unassigned, unmanaged address of each family, and remove it afterwards."""
     addresses = [str(built.v4[101]), str(V6[101])]
     yield addresses
     for host in built.hosts.values():
@@ -53,7 +53,7 @@ def free(built: Site) -> Iterator[list[str]]:
             host.run("ip", "neigh", "del", address, "dev", "eth0", check=False)
 
 
-def test_an_address_comes_is_announced_is_verified_from_another_host_and_goes(built: Site, free: list[str]) -> None:
+def test_vip_is_added_announced_probed_from_another_host_and_removed(built: Site, free: list[str]) -> None:
     holder, user = built.databases[0], built.app
     before = lasting(holder)
     for address in free:
@@ -64,7 +64,7 @@ def test_an_address_comes_is_announced_is_verified_from_another_host_and_goes(bu
     )
     assert [(r["changed"], r["held"]) for r in planned] == [(True, True)] * 2 + [(False, False)] * 2
     assert lasting(holder) == before
-    assert [place(user, address) for address in free] == [NOBODY] * 2, "check mode announced it"
+    assert [neighbour_mac(user, address) for address in free] == [NOBODY] * 2, "check mode announced it"
 
     results, _printed = play(*(call(holder, address) for address in free * 2))
     for address, plan, done, again in zip(free, planned, results[:2], results[2:], strict=False):
@@ -76,7 +76,7 @@ def test_an_address_comes_is_announced_is_verified_from_another_host_and_goes(bu
         assert done["diff"]["after"] == f"{address}/{bits} on eth0\n"
         assert found(holder, address)["prefixlen"] == bits
         assert bool(found(holder, address).get("deprecated")) == (":" in address), "replication would leave from it"
-        assert place(user, address) == holder.mac(), "who had it elsewhere was told"
+        assert neighbour_mac(user, address) == holder.mac(), "the stale neighbour entry was updated"
         user.run("ping", "-c1", "-W2", address)
 
     seen, _printed = play(
@@ -99,7 +99,7 @@ def test_an_address_comes_is_announced_is_verified_from_another_host_and_goes(bu
     assert lasting(holder) == before
 
 
-def test_an_address_with_a_lifetime_is_taken_by_the_kernel(built: Site, free: list[str]) -> None:
+def test_vip_with_a_lifetime_is_removed_by_the_kernel(built: Site, free: list[str]) -> None:
     host = built.databases[0]
     results, _printed = play(*(call(host, address, lifetime=600) for address in free * 2))
     assert [result["changed"] for result in results] == [True, True, False, False]
@@ -110,7 +110,7 @@ def test_an_address_with_a_lifetime_is_taken_by_the_kernel(built: Site, free: li
     eventually("the kernel removes them", lambda: not any(found(host, address) for address in free), within=5)
 
 
-def test_an_address_in_use_by_a_stranger_is_not_added(built: Site, free: list[str]) -> None:
+def test_vip_in_use_by_another_host_is_not_added(built: Site, free: list[str]) -> None:
     host, stranger, second, witness = built.databases[0], built.app, built.databases[2], built.databases[1]
     before = lasting(host)
     for address in free:
@@ -129,7 +129,7 @@ def test_an_address_in_use_by_a_stranger_is_not_added(built: Site, free: list[st
         assert address in result["msg"] and all(mac in result["msg"] for mac in owners[address])
         assert "Find the host with that MAC" in result["next_step"]
     for address, result in zip(free, results[-2:], strict=True):
-        assert set(result["answered_by"]) == owners[address], "everybody who claims it is named"
+        assert set(result["answered_by"]) == owners[address], "every host that claims it is reported"
     assert lasting(host) == before
 
 
@@ -157,7 +157,7 @@ def test_bad_input_is_refused_and_changes_nothing(built: Site, free: list[str]) 
     assert lasting(host) == before
 
 
-def test_an_address_of_the_keeper_is_left_to_it(site: Site, free: list[str]) -> None:
+def test_vip_managed_by_the_keeper_is_not_changed(site: Site, free: list[str]) -> None:
     holder, replica = site.databases[:2]
     replica.put("/tmp/kept.json", json.dumps({"addresses": [{"address": free[0]}], "status_file": "/run/none.json"}))
     replica.put("/tmp/torn.json", "{")
@@ -168,7 +168,7 @@ def test_an_address_of_the_keeper_is_left_to_it(site: Site, free: list[str]) -> 
         call(holder, site.vips[0], "absent", **kept),
         call(replica, site.vips[0], "present", check=True, **kept),
         call(replica, site.vips[1], "present", **kept),
-        # The keeper's lease on it has an end, and this asks for none.
+        # The keeper assigns it with a lifetime, and this requests a permanent one.
         call(holder, site.vips[0], "present", **kept),
     ]
     results, _printed = play(
@@ -179,7 +179,7 @@ def test_an_address_of_the_keeper_is_left_to_it(site: Site, free: list[str]) -> 
     for result in results[: len(cases)]:
         assert (result["failed"], result.get("code")) == (True, "address_managed_by_keeper"), result
         assert result["evidence"]["keeper_running"] is True
-        assert "switch over" in result["next_step"]
+        assert "switchover playbook" in result["next_step"]
     idle, torn = results[len(cases) :]
     assert (idle["code"], idle["evidence"]["keeper_running"]) == ("address_managed_by_keeper", False)
     assert "systemctl status" in idle["next_step"]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Running a packet filter on a frame, as the kernel would."""
+"""Run a packet filter on a frame, as the kernel would."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import fr
 
 
 def run(program: frames.FilterProgram, frame: bytes) -> bool:
-    """Classic BPF, as far as it is used; a load beyond the frame rejects it, as in the kernel."""
+    """Interpret the subset of classic BPF in use. As in the kernel, a load beyond the frame rejects it."""
     place, accumulator = 0, 0
     while True:
         code, if_true, if_false, constant = program[place]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The threads that ask the acknowledgers, each of their steps alone, on servers that are made up."""
+"""The threads that poll the semi-sync replicas, step by step, against fake servers."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ MEMBERS = [
 
 
 class Server:
-    """A session that answers from its fields, and notes what it was told."""
+    """A fake session that answers from its fields and records the statements it receives."""
 
     def __init__(self, uuid: str = ME, plugins: str = "source") -> None:
         self.dialect = Dialect((8, 0, 33), plugins)
@@ -72,10 +72,10 @@ class Server:
 
 
 @pytest.fixture
-def circle() -> Circle:
-    circle = Circle(lambda: None)
-    circle.order(serving=True, asking=True, revision=9, sequence=44)
-    return circle
+def quorum() -> Circle:
+    quorum = Circle(lambda: None)
+    quorum.order(serving=True, asking=True, revision=9, sequence=44)
+    return quorum
 
 
 class Clock:
@@ -87,114 +87,114 @@ class Clock:
         return self.now
 
 
-def test_the_local_server_is_asked_for_its_row_once_and_for_its_semi_sync_each_time(circle: Circle) -> None:
+def test_membership_record_is_read_once_and_semi_sync_state_every_time(quorum: Circle) -> None:
     server = Server()
-    reader = Reader(circle, lambda: server, lambda _member: Server(OTHER), Clock())  # type: ignore
+    reader = Reader(quorum, lambda: server, lambda _member: Server(OTHER), Clock())  # type: ignore
     for _turn in range(3):
         reader.read(True)
     assert [sql for sql, _values in server.said].count(schema.SELECT_TERM) == 1
-    own = circle.own()
+    own = quorum.own()
     assert own and own.sending == {OTHER}
     assert (own.said.server_uuid, own.said.term, own.said.sequence) == (ME, 7, 44)
-    circle.order(serving=True, asking=True, revision=10)
+    quorum.order(serving=True, asking=True, revision=10)
     server.revision = 10
     reader.read(True)
     assert [sql for sql, _values in server.said].count(schema.SELECT_TERM) == 2
-    assert circle.own(), "and what it said is not forgotten with the row"
+    assert quorum.own(), "the semi-sync state outlives the membership record"
 
 
-def test_only_registered_acknowledgers_of_a_primary_are_talked_to(circle: Circle) -> None:
+def test_only_registered_semi_sync_replicas_of_a_primary_are_polled(quorum: Circle) -> None:
     server = Server()
-    reader = Reader(circle, lambda: server, lambda _member: Server(OTHER), Clock())  # type: ignore
+    reader = Reader(quorum, lambda: server, lambda _member: Server(OTHER), Clock())  # type: ignore
     reader.read(False)
-    assert [m.name for m in circle.members()] == ["db2"]
-    circle.order(serving=False, asking=False)
-    assert circle.members() == ()
-    circle.order(serving=None, asking=False)
-    assert circle.members() == (), "as before"
+    assert [m.name for m in quorum.members()] == ["db2"]
+    quorum.order(serving=False, asking=False)
+    assert quorum.members() == ()
+    quorum.order(serving=None, asking=False)
+    assert quorum.members() == (), "as before"
 
 
-def told(peer: Server) -> list[dict[str, Any]]:
+def heartbeats_sent(peer: Server) -> list[dict[str, Any]]:
     return [json.loads(values[0]) for sql, values in peer.said if sql == spoken_heartbeat.SAY]
 
 
-def test_a_word_is_dated_by_the_acknowledgers_clock_before_the_state_was_read(circle: Circle) -> None:
-    """Dated by its arrival, a word would be as young as its way was long."""
+def test_out_of_band_heartbeat_has_the_replica_time_from_before_the_state_was_read(quorum: Circle) -> None:
+    """Stamped on arrival, a heartbeat that was delayed in transit would look fresh."""
     clock, server, peer = Clock(), Server(), Server(OTHER)
-    reader = Reader(circle, lambda: server, lambda _member: peer, clock)  # type: ignore
-    its = Witness(circle, DB2, lambda _member: peer, clock)  # type: ignore
+    reader = Reader(quorum, lambda: server, lambda _member: peer, clock)  # type: ignore
+    poller = Witness(quorum, DB2, lambda _member: peer, clock)  # type: ignore
     reader.read(True)
-    its.talk(True)
-    assert told(peer) == [], "its clock is not known yet"
+    poller.poll(True)
+    assert heartbeats_sent(peer) == [], "its clock is not known yet"
     peer.clock = 560.0
-    its.talk(True)
-    assert told(peer) == [], "what is known is older than what is known of its clock"
+    poller.poll(True)
+    assert heartbeats_sent(peer) == [], "the local state was read before the replica's clock"
     reader.read(True)
     peer.clock = 999.0
-    its.talk(True)
-    assert [said["said_at"] for said in told(peer)] == [560.0]
-    assert told(peer)[0]["sequence"] == 44
-    heard = spoken_heartbeat.parse(json.dumps(told(peer)[0]))
-    assert heard and heard.heartbeat.server_uuid == ME
+    poller.poll(True)
+    assert [said["said_at"] for said in heartbeats_sent(peer)] == [560.0]
+    assert heartbeats_sent(peer)[0]["sequence"] == 44
+    reported = spoken_heartbeat.parse(json.dumps(heartbeats_sent(peer)[0]))
+    assert reported and reported.heartbeat.server_uuid == ME
 
 
-def test_a_word_is_said_again_where_its_connection_broke(circle: Circle) -> None:
-    """The primary may be dead by then, and it is all that is left of it."""
+def test_out_of_band_heartbeat_is_resent_after_a_reconnect(quorum: Circle) -> None:
+    """The primary may be dead by then, and this is its only remaining semi-sync state."""
     clock, server, peers = Clock(), Server(), [Server(OTHER), Server(OTHER)]
-    reader = Reader(circle, lambda: server, lambda _member: peers[0], clock)  # type: ignore
-    its = Witness(circle, DB2, lambda _member: next(p for p in peers if p.usable), clock)  # type: ignore
+    reader = Reader(quorum, lambda: server, lambda _member: peers[0], clock)  # type: ignore
+    poller = Witness(quorum, DB2, lambda _member: next(p for p in peers if p.usable), clock)  # type: ignore
     for _turn in range(2):
-        its.talk(True)
+        poller.poll(True)
         reader.read(True)
-    its.talk(True)
+    poller.poll(True)
     peers[0].close()
-    its.talk(False)
-    assert told(peers[1]) == [told(peers[0])[-1]]
+    poller.poll(False)
+    assert heartbeats_sent(peers[1]) == [heartbeats_sent(peers[0])[-1]]
 
 
 @pytest.mark.parametrize("plugins", ["source", "master"])
-def test_answers_come_to_a_lease_for_that_row_only(circle: Circle, plugins: str) -> None:
-    """Also from servers with the old plugins, which know their own names only."""
+def test_answers_confirm_the_lease_only_for_their_membership_record(quorum: Circle, plugins: str) -> None:
+    """This includes servers with the old semi-sync plugins, which know only the old variable names."""
     clock, server, peer = Clock(), Server(plugins=plugins), Server(OTHER, plugins)
-    reader = Reader(circle, lambda: server, lambda _member: peer, clock)  # type: ignore
+    reader = Reader(quorum, lambda: server, lambda _member: peer, clock)  # type: ignore
     reader.read(True)
-    Witness(circle, DB2, lambda _member: peer, clock).talk(True)  # type: ignore
-    found = circle.vouched(7, 9)
+    Witness(quorum, DB2, lambda _member: peer, clock).poll(True)  # type: ignore
+    found = quorum.confirmation(7, 9)
     assert found and found.by == ("db2",)
-    assert circle.vouched(7, 10) is None
-    assert circle.vouched(8, 9) is None
-    circle.put_row(ME, None)
-    assert circle.vouched(7, 9) is None
+    assert quorum.confirmation(7, 10) is None
+    assert quorum.confirmation(8, 9) is None
+    quorum.put_row(ME, None)
+    assert quorum.confirmation(7, 9) is None
 
 
-def test_in_quiet_times_there_is_a_ping_and_no_question(circle: Circle) -> None:
+def test_idle_replica_is_pinged_and_not_queried(quorum: Circle) -> None:
     peer = Server(OTHER)
-    its = Witness(circle, DB2, lambda _member: peer, Clock())  # type: ignore
-    its.talk(False)
+    poller = Witness(quorum, DB2, lambda _member: peer, Clock())  # type: ignore
+    poller.poll(False)
     assert [sql for sql, _values in peer.said] == ["DO 0"]
 
 
 @pytest.mark.parametrize(
     "error", [ConnectFailed("timed_out", "timed out"), StatementFailed("deadline_exceeded", "timed out")]
 )
-def test_who_says_nothing_is_named_and_vouches_for_nothing_new(circle: Circle, error: Exception) -> None:
+def test_unreachable_replica_is_reported_and_confirms_nothing_new(quorum: Circle, error: Exception) -> None:
     peer = Server(OTHER)
     peer.fails = error
-    its = Witness(circle, DB2, lambda _member: peer, Clock())  # type: ignore
-    its.talk(True)
-    assert circle.said() == {"db2": "timed out"}
+    poller = Witness(quorum, DB2, lambda _member: peer, Clock())  # type: ignore
+    poller.poll(True)
+    assert quorum.last_answers() == {"db2": "timed out"}
     peer.fails = None
-    its.talk(True)
-    assert circle.said() == {"db2": "receiver ON"}
+    poller.poll(True)
+    assert quorum.last_answers() == {"db2": "receiver ON"}
 
 
-def test_another_server_at_that_address_is_not_believed(circle: Circle) -> None:
-    Witness(circle, DB2, lambda _member: Server("dddd"), Clock()).talk(True)  # type: ignore
-    assert "another server answers" in circle.said()["db2"]
+def test_different_server_at_the_replica_address_is_not_trusted(quorum: Circle) -> None:
+    Witness(quorum, DB2, lambda _member: Server("dddd"), Clock()).poll(True)  # type: ignore
+    assert "a different server responds" in quorum.last_answers()["db2"]
 
 
-def test_an_acknowledger_that_hangs_holds_up_nobody(circle: Circle) -> None:
-    """The other one is asked, and the loop gets its answer, while the first still waits for its connection."""
+def test_hanging_replica_blocks_no_other_thread(quorum: Circle) -> None:
+    """The second replica is polled and its answer reaches the loop while the first connection is still pending."""
     hangs, answered = threading.Event(), threading.Event()
 
     def connect(member: Member) -> Any:
@@ -203,19 +203,19 @@ def test_an_acknowledger_that_hangs_holds_up_nobody(circle: Circle) -> None:
             raise ConnectFailed("timed_out", "timed out")
         return Server("cccc")
 
-    circle._wake = answered.set
-    witnesses = [Witness(circle, m, connect, Clock()) for m in (DB2, Member("db3", "h3", server_uuid="cccc"))]
-    for its in witnesses:
-        its.start()
+    quorum._wake = answered.set
+    witnesses = [Witness(quorum, m, connect, Clock()) for m in (DB2, Member("db3", "h3", server_uuid="cccc"))]
+    for poller in witnesses:
+        poller.start()
     assert answered.wait(20)
-    assert circle.said() == {"db3": "receiver ON"}
-    circle.stop()
+    assert quorum.last_answers() == {"db3": "receiver ON"}
+    quorum.stop()
     hangs.set()
-    for its in witnesses:
-        its.join(20)
-        assert not its.is_alive()
+    for poller in witnesses:
+        poller.join(20)
+        assert not poller.is_alive()
 
 
 @pytest.mark.parametrize("text", ["", "{", "[]", "7", "null", '{"said_at": 1}', '{"server_uuid": "x", "term": "y"}'])
-def test_a_word_that_is_none_of_ours_is_not_heard(text: str) -> None:
+def test_malformed_out_of_band_heartbeat_is_ignored(text: str) -> None:
     assert spoken_heartbeat.parse(text) is None

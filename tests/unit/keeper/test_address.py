@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Addresses: what `ip -j` says, what is run, and mysql_vip on a pretended host."""
+"""Parsing `ip -j`, building `ip` commands, and mysql_vip on a fake host."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ RECORDED = """[{"ifindex":1,"ifname":"lo","flags":["LOOPBACK","UP","LOWER_UP"],"
 """Recorded from iproute2 7.3.0, addresses changed; the empty object is what older versions print for filtered links."""
 
 
-def test_what_ip_prints_is_understood() -> None:
+def test_ip_json_output_is_parsed() -> None:
     lo, eth0, eth1 = address.parse_links(RECORDED)
     assert (lo.loopback, eth0.loopback, eth0.up, eth1.up) == (True, False, True, False)
     assert eth0.mac == "02:42:0a:00:00:0b"
@@ -47,7 +47,7 @@ def test_what_ip_prints_is_understood() -> None:
 
 
 @pytest.mark.parametrize("text", ["nonsense", '{"a": 1}', '[{"ifname": "x"}]', "[1]", '[{"ifname":"x","flags":1}]'])
-def test_anything_else_is_an_error_and_not_an_empty_host(text: str) -> None:
+def test_unparsable_ip_output_is_an_error_and_not_an_empty_host(text: str) -> None:
     with pytest.raises(HaError) as caught:
         address.parse_links(text)
     assert caught.value.code == "ip_not_understood"
@@ -57,18 +57,18 @@ def test_anything_else_is_an_error_and_not_an_empty_host(text: str) -> None:
     "text",
     ["", "10.0.0", "10.0.0.1/", "10.0.0.1/33", "10.0.0.1/0", "fd00::/129", "db1", "127.0.0.1", "0.0.0.0", "ff02::1"],
 )
-def test_what_is_no_address_of_a_host_is_refused(text: str) -> None:
+def test_invalid_vip_is_refused(text: str) -> None:
     with pytest.raises(HaError) as caught:
         address.parse(text)
     assert caught.value.code == "bad_address"
 
 
-def test_addresses_are_read_with_and_without_a_network() -> None:
+def test_addresses_are_parsed_with_and_without_a_prefix() -> None:
     assert address.parse("10.0.0.100") == (V4.address, None)
     assert address.parse("fd00::64/64") == (V6.address, 64)
 
 
-def test_the_interface_is_the_one_that_has_it_or_whose_network_contains_it() -> None:
+def test_interface_is_the_one_with_the_address_or_its_subnet() -> None:
     links = address.parse_links(RECORDED)
     assert address.choose_interface(links, V4.address) == "eth0"
     assert address.choose_interface(links, ipaddress.ip_address("10.0.0.99")) == "eth0", "eth1 is down"
@@ -82,7 +82,7 @@ def test_the_interface_is_the_one_that_has_it_or_whose_network_contains_it() -> 
     assert caught.value.code == "several_interfaces"
 
 
-def test_a_virtual_address_does_not_vouch_for_its_own_network() -> None:
+def test_vip_does_not_count_as_its_own_subnet() -> None:
     links = address.parse_links(RECORDED)
     address.require_network(links, V4)
     with pytest.raises(HaError) as caught:
@@ -93,7 +93,7 @@ def test_a_virtual_address_does_not_vouch_for_its_own_network() -> None:
     assert caught.value.code == "no_such_interface"
 
 
-def test_commands() -> None:
+def test_ip_commands_are_built() -> None:
     assert " ".join(address.add_command(V4, 2)) == ("addr replace 10.0.0.100/32 dev eth0 valid_lft 2 preferred_lft 2")
     assert " ".join(address.add_command(V6, 2)) == (
         "addr replace fd00::64/128 dev eth0 valid_lft 2 preferred_lft 0 nodad"
@@ -104,9 +104,9 @@ def test_commands() -> None:
     assert " ".join(address.remove_command("eth0", Assigned(V4.address, 24))) == "addr del 10.0.0.100/24 dev eth0"
 
 
-# --- mysql_vip on a pretended host ------------------------------------------------------------------------------------
-class Pretended:
-    """A host whose `ip` and whose network are here."""
+# --- mysql_vip on a fake host ----------------------------------------------------------------------------------------
+class FakeHost:
+    """A host with a fake `ip` command and a fake network."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch, directory: Path) -> None:
         self.ran: list[str] = []
@@ -160,11 +160,11 @@ class Pretended:
 
 
 @pytest.fixture
-def host(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Pretended:
-    return Pretended(monkeypatch, tmp_path)
+def host(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> FakeHost:
+    return FakeHost(monkeypatch, tmp_path)
 
 
-def test_adding_probes_adds_and_announces(host: Pretended) -> None:
+def test_present_probes_adds_and_announces(host: FakeHost) -> None:
     result = host.ask("present")
     assert result.changed
     assert host.ran == ["addr replace 10.0.0.50/32 dev eth0 valid_lft forever preferred_lft forever"]
@@ -172,7 +172,7 @@ def test_adding_probes_adds_and_announces(host: Pretended) -> None:
     assert (result.before, result.after) == ("10.0.0.50 not on eth0\n", "10.0.0.50/32 on eth0\n")
 
 
-def test_check_mode_changes_nothing_and_foresees_the_refusal(host: Pretended) -> None:
+def test_check_mode_changes_nothing_and_predicts_the_refusal(host: FakeHost) -> None:
     assert host.ask("present", dry=True).changed
     assert host.ask("absent", "10.0.0.100", dry=True).changed
     assert (host.ran, host.announced) == ([], 0)
@@ -181,14 +181,14 @@ def test_check_mode_changes_nothing_and_foresees_the_refusal(host: Pretended) ->
 
 
 @pytest.mark.parametrize("force", [False, True])
-def test_a_strangers_address_is_never_taken(host: Pretended, force: bool) -> None:
+def test_address_of_another_host_is_never_taken(host: FakeHost, force: bool) -> None:
     host.answers = ("02:00:00:00:00:01",)
     error = host.refused("present", force=force)
     assert error.code == "address_in_use"
     assert error.evidence["answered_by"] == ["02:00:00:00:00:01"]
 
 
-def test_a_second_run_changes_nothing(host: Pretended) -> None:
+def test_second_run_changes_nothing(host: FakeHost) -> None:
     assert not host.ask("absent").changed
     assert not host.ask("present", "10.0.0.11").changed
     assert not host.ask("present", "10.0.0.11/24").changed
@@ -196,19 +196,19 @@ def test_a_second_run_changes_nothing(host: Pretended) -> None:
     assert host.ran == []
 
 
-def test_a_lifetime_is_renewed_when_half_is_over_and_can_be_made_endless(host: Pretended) -> None:
+def test_lifetime_is_renewed_after_half_and_can_be_made_permanent(host: FakeHost) -> None:
     assert host.ask("present", "10.0.0.100", lifetime=5).changed
     assert host.ask("present", "10.0.0.100").changed
     assert len(host.ran) == 2
     assert host.announced == 0, "it was here already"
 
 
-def test_another_prefix_length_replaces_the_address(host: Pretended) -> None:
+def test_different_prefix_length_replaces_the_address(host: FakeHost) -> None:
     assert host.ask("present", "10.0.0.100/24").changed
     assert [command.split()[1] for command in host.ran] == ["del", "replace"]
 
 
-def test_looking_changes_nothing_and_names_everybody_who_answers(host: Pretended) -> None:
+def test_probed_changes_nothing_and_reports_every_answering_host(host: FakeHost) -> None:
     host.answers = ("02:00:00:00:00:01", "02:00:00:00:00:02")
     result = host.ask("probed", "10.0.0.100")
     assert not result.changed
@@ -218,7 +218,7 @@ def test_looking_changes_nothing_and_names_everybody_who_answers(host: Pretended
 
 
 @pytest.mark.parametrize("running", [True, False])
-def test_what_the_keeper_manages_is_not_changed_behind_its_back(host: Pretended, running: bool) -> None:
+def test_vip_managed_by_the_keeper_is_not_changed(host: FakeHost, running: bool) -> None:
     host.keeper("10.0.0.50/32", "10.0.0.100", running=running)
     for state, plain in (("present", "10.0.0.50"), ("absent", "10.0.0.100")):
         error = host.refused(state, plain)
@@ -226,17 +226,17 @@ def test_what_the_keeper_manages_is_not_changed_behind_its_back(host: Pretended,
         assert error.evidence["keeper_running"] is running
         assert "lossless-mysql-ha-keeper" in error.next_step
     assert not host.ask("probed", "10.0.0.50").changed
-    assert not host.ask("absent", "10.0.0.50").changed, "what is so already is no change"
+    assert not host.ask("absent", "10.0.0.50").changed, "it is already in that state"
     assert host.ask("present", "10.0.0.50", force=True).changed
     assert host.ask("present", "10.0.0.51").changed, "another address is free"
 
 
-def test_a_keeper_configuration_that_can_not_be_read_protects_everything(host: Pretended) -> None:
+def test_unreadable_keeper_configuration_protects_every_address(host: FakeHost) -> None:
     host.config.write_text("{")
     assert host.refused("present").code == "keeper_config_unreadable"
 
 
-def test_the_last_address_is_not_removed_by_a_slip(host: Pretended) -> None:
+def test_last_address_is_not_removed_without_force(host: FakeHost) -> None:
     host.text = RECORDED.replace('"local":"10.0.0.100"', '"local":"fe80::5"').replace(
         '"prefixlen":32', '"prefixlen":64'
     )
@@ -263,6 +263,6 @@ def link(*cidrs: str) -> address.Link:
         (("fd00::b/128", "fd00::64/128"), "fd00::64", True),
     ],
 )
-def test_the_host_keeps_an_address_of_its_own(there: tuple[str, ...], going: str, stays: bool) -> None:
+def test_host_keeps_an_address_of_its_own(there: tuple[str, ...], going: str, stays: bool) -> None:
     plain = ipaddress.ip_address(going)
     assert address.stays_reachable(link(*there), Vip(plain, plain.max_prefixlen, "eth0")) is stays

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A configuration that is not understood is refused, with the line and the reason, and without the password."""
+"""An invalid keeper configuration is refused with the line and the reason, and without exposing the password."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def text(**changes: Any) -> str:
     return json.dumps(values, indent=1)
 
 
-def test_a_good_file_is_read() -> None:
+def test_valid_file_is_read() -> None:
     found = config.parse(text(lease=3, failover_notice=4.0))
     assert [vip.cidr for vip in found.addresses] == ["10.0.0.100/32", "fd00::64/64"]
     assert (found.timing.lease, found.timing.tick, found.port) == (3.0, 0.02, 33062)
@@ -34,8 +34,8 @@ def test_a_good_file_is_read() -> None:
     assert "canary" not in repr(found)
 
 
-def test_a_new_password_is_used_without_a_restart(tmp_path: Path) -> None:
-    """A keeper that restarts lets the address go: everybody who came through it was cut off when passwords changed."""
+def test_new_password_is_used_without_a_restart(tmp_path: Path) -> None:
+    """A keeper restart releases the VIP, which would disconnect every client on each password change."""
     password, path = tmp_path / "keeper.password", tmp_path / "keeper.json"
     password.write_text("canary")
     password.chmod(0o600)
@@ -51,9 +51,7 @@ def test_a_new_password_is_used_without_a_restart(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("content", "mode", "code"), [("", 0o600, "config_invalid"), ("x", 0o640, "config_not_private")]
 )
-def test_a_password_file_that_will_not_do_is_refused_at_the_start(
-    tmp_path: Path, content: str, mode: int, code: str
-) -> None:
+def test_unusable_password_file_is_refused_at_start(tmp_path: Path, content: str, mode: int, code: str) -> None:
     password, path = tmp_path / "keeper.password", tmp_path / "keeper.json"
     password.write_text(content)
     password.chmod(mode)
@@ -78,13 +76,13 @@ def test_a_password_file_that_will_not_do_is_refused_at_the_start(
         ({"hook": ["update-dns"]}, 17, "the absolute path of a program"),
         ({"hook": ["/bin/true", 1]}, 17, "the absolute path of a program"),
         ({"hook_timeout": 0}, 17, "greater than 0"),
-        ({"addresses": ["10.0.0.1"]}, 3, "an entry of addresses"),
+        ({"addresses": ["10.0.0.1"]}, 3, "each entry of addresses"),
         ({"addresses": [{"address": "10.0.0.1"}]}, 3, "'interface' is missing"),
         ({"addresses": [{"address": "10.0.0", "interface": "eth0"}]}, 4, "does not appear to be"),
-        ({"addresses": [GOOD["addresses"][0]] * 2}, 8, "there twice"),
+        ({"addresses": [GOOD["addresses"][0]] * 2}, 8, "listed twice"),
         ({"lease": "1.5"}, 16, "lease must be a number"),
         ({"lease": True}, 16, "lease must be a number"),
-        ({"lease": 1.0}, 16, "one late heartbeat costs the address"),
+        ({"lease": 1.0}, 16, "one late heartbeat would release the VIP"),
         ({"lease": 2.0}, 16, "must be shorter than failover_notice"),
         ({"port": 1.5}, 17, "port must be a whole number"),
         ({"host": None}, 1, "one of host and unix_socket"),
@@ -97,7 +95,7 @@ def test_a_password_file_that_will_not_do_is_refused_at_the_start(
         ({"spared_users": [1]}, 17, "spared_users must be a list of account names"),
     ],
 )
-def test_what_is_wrong_is_said_with_its_line(changes: dict[str, Any], line: int, why: str) -> None:
+def test_invalid_value_is_reported_with_its_line(changes: dict[str, Any], line: int, why: str) -> None:
     with pytest.raises(HaError) as caught:
         config.parse(text(**changes), "/keeper.json")
     assert caught.value.code == "config_invalid"
@@ -109,13 +107,13 @@ def test_what_is_wrong_is_said_with_its_line(changes: dict[str, Any], line: int,
 @pytest.mark.parametrize(
     ("content", "line"), [("", 1), ("[]", 1), ('{\n"a": 1,\n}', 2), ('{"user": "a",\n"user": "b"}', 2)]
 )
-def test_what_is_no_json_object_is_refused(content: str, line: int) -> None:
+def test_content_that_is_not_a_json_object_is_refused(content: str, line: int) -> None:
     with pytest.raises(HaError) as caught:
         config.parse(content)
     assert f"line {line}:" in caught.value.message or line == 2
 
 
-def test_who_is_spared_and_how_peers_are_asked() -> None:
+def test_spared_accounts_and_peer_login_are_derived() -> None:
     found = config.parse(text(host=None, unix_socket="/s", spared_users=["a"], replication_user_prefix="r_"))
     assert found.self_fence
     assert found.spared.users == {"a", "lossless_keeper"}
@@ -133,7 +131,7 @@ def test_who_is_spared_and_how_peers_are_asked() -> None:
     }
 
 
-def test_a_file_that_others_may_read_is_refused(tmp_path: Path) -> None:
+def test_file_readable_by_others_is_refused(tmp_path: Path) -> None:
     path = tmp_path / "keeper.json"
     path.write_text(text())
     path.chmod(0o640)

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Must sessions end, must the server be fenced? By tables, by invariants over everything hypothesis can think of, and
-by mutants: copies of the decision that are broken on purpose, each of which the invariants must catch."""
+"""The fencing decision, tested by tables, by invariants over hypothesis inputs, and by mutants: deliberately broken
+copies of the decision that the invariants must catch.
+"""
 
 from __future__ import annotations
 
@@ -46,84 +47,99 @@ def seen(**changes: object) -> Facts:
     return local(seen=dataclasses.replace(SEEN, **changes))
 
 
-def heard(*answers: Heard, facts: Facts = BASE) -> Facts:
-    return dataclasses.replace(facts, heard=answers)
+def reported(*answers: Heard, facts: Facts = BASE) -> Facts:
+    return dataclasses.replace(facts, reported=answers)
 
 
 OFFLINE = {"writable": False, "offline": True}
 TABLE = [
-    ("a young lease", local(beat=YOUNG), NOTHING, "lease_young"),
-    ("a young lease, and a newer term", heard(NEWER, facts=local(beat=YOUNG)), NOTHING, "lease_young"),
+    ("a valid lease", local(beat=YOUNG), NOTHING, "lease_young"),
+    ("a valid lease, and a newer term", reported(NEWER, facts=local(beat=YOUNG)), NOTHING, "lease_young"),
     (
         "a newer term was there before a heartbeat that was acknowledged",
-        heard(dataclasses.replace(NEWER, asked_at=NOW - 0.2), facts=local(beat=YOUNG)),
+        reported(dataclasses.replace(NEWER, asked_at=NOW - 0.2), facts=local(beat=YOUNG)),
         NOTHING,
         "contradiction",
     ),
-    ("the keeper stops", local(stopping=True), NOTHING, "stopping"),
-    ("mysqld is gone", local(gone="refused"), NOTHING, "server_gone"),
+    ("the keeper is stopping", local(stopping=True), NOTHING, "stopping"),
+    ("mysqld is down", local(gone="refused"), NOTHING, "server_gone"),
     ("never answered", local(seen=None), NOTHING, "starting"),
-    ("no term row", seen(term=None), NOTHING, "no_term"),
+    ("no membership record", seen(term=None), NOTHING, "no_term"),
     ("a replica", seen(primary_uuid=NEW, writable=False), NOTHING, "not_primary"),
-    ("it is being promoted: open before its row", heard(NEWER, facts=seen(primary_uuid=NEW)), NOTHING, "not_primary"),
+    (
+        "it is being promoted: writable before its record",
+        reported(NEWER, facts=seen(primary_uuid=NEW)),
+        NOTHING,
+        "not_primary",
+    ),
     ("read-only", seen(writable=False), NOTHING, "read_only"),
-    ("read-only, and deposed", heard(NEWER, facts=seen(writable=False)), NOTHING, "read_only"),
+    ("read-only, and demoted", reported(NEWER, facts=seen(writable=False)), NOTHING, "read_only"),
     ("it hangs", seen(asked_at=NOW - 9.0), ASK_PEERS, "server_silent"),
-    ("it hangs, and is deposed", heard(NEWER, facts=seen(asked_at=NOW - 9.0)), ASK_PEERS, "server_silent"),
+    ("it hangs, and is demoted", reported(NEWER, facts=seen(asked_at=NOW - 9.0)), ASK_PEERS, "server_silent"),
     ("a replica that hangs", seen(asked_at=NOW - 9.0, primary_uuid=NEW), NOTHING, "server_silent"),
     ("a read-only server that hangs", seen(asked_at=NOW - 9.0, writable=False), NOTHING, "server_silent"),
-    ("the lease ran out", BASE, END_SESSIONS, "lease_expired"),
+    ("the lease expired", BASE, END_SESSIONS, "lease_expired"),
     ("no heartbeat for a whole lease", local(beat=None), END_SESSIONS, "no_lease"),
-    ("it answers again", dataclasses.replace(BASE, stand=Stand(NOW - 1.4, ME, 7)), ASK_PEERS, "lease_expired"),
-    ("the keeper started", dataclasses.replace(local(beat=None), stand=None), ASK_PEERS, "no_lease"),
-    ("a stand from the future", dataclasses.replace(BASE, stand=Stand(NOW + 5, ME, 7)), ASK_PEERS, "lease_expired"),
-    ("nobody answers", heard(), END_SESSIONS, "peers_silent"),
-    ("they answered long ago", heard(dataclasses.replace(SAME, asked_at=NOW - 9)), END_SESSIONS, "peers_silent"),
-    ("k=1: all but one stopped", heard(OFF2, SAME3), END_SESSIONS, "lease_expired"),
-    ("k=1: all stopped", heard(OFF2, OFF3), END_SESSIONS, "frozen"),
-    ("k=2 of 2: one stopped", heard(OFF2, SAME3, facts=seen(k=2)), END_SESSIONS, "frozen"),
+    ("it answers again", dataclasses.replace(BASE, tenure=Stand(NOW - 1.4, ME, 7)), ASK_PEERS, "lease_expired"),
+    ("the keeper started", dataclasses.replace(local(beat=None), tenure=None), ASK_PEERS, "no_lease"),
+    (
+        "a tenure that starts in the future",
+        dataclasses.replace(BASE, tenure=Stand(NOW + 5, ME, 7)),
+        ASK_PEERS,
+        "lease_expired",
+    ),
+    ("no peer answers", reported(), END_SESSIONS, "peers_silent"),
+    ("they answered long ago", reported(dataclasses.replace(SAME, asked_at=NOW - 9)), END_SESSIONS, "peers_silent"),
+    ("k=1: all but one stopped", reported(OFF2, SAME3), END_SESSIONS, "lease_expired"),
+    ("k=1: all stopped", reported(OFF2, OFF3), END_SESSIONS, "frozen"),
+    ("k=2 of 2: one stopped", reported(OFF2, SAME3, facts=seen(k=2)), END_SESSIONS, "frozen"),
     (
         "stopped a moment ago",
-        heard(OFF2, dataclasses.replace(OFF3, off_since=NOW - 0.5)),
+        reported(OFF2, dataclasses.replace(OFF3, off_since=NOW - 0.5)),
         END_SESSIONS,
         "lease_expired",
     ),
-    ("connecting", heard(OFF2, dataclasses.replace(SAME3, receiver="CONNECTING")), END_SESSIONS, "lease_expired"),
+    ("connecting", reported(OFF2, dataclasses.replace(SAME3, receiver="CONNECTING")), END_SESSIONS, "lease_expired"),
     (
         "stopped, and not registered",
-        dataclasses.replace(heard(OFF2, OFF3), acknowledgers=frozenset({NEW, "fourth"})),
+        dataclasses.replace(reported(OFF2, OFF3), acknowledgers=frozenset({NEW, "fourth"})),
         END_SESSIONS,
         "lease_expired",
     ),
-    ("nobody is registered", dataclasses.replace(heard(OFF2, OFF3), acknowledgers=frozenset()), END_SESSIONS, None),
-    ("deposed", heard(NEWER, SAME3), FENCE, "deposed"),
-    ("deposed by a revision", heard(dataclasses.replace(NEWER, term=7)), FENCE, "deposed"),
-    ("deposed, said long ago", heard(dataclasses.replace(NEWER, asked_at=NOW - 99)), FENCE, "deposed"),
-    ("deposed, and it has just woken up", dataclasses.replace(heard(NEWER), stand=None), FENCE, "deposed"),
     (
-        "deposed, and commits wait for nobody",
-        heard(NEWER, facts=local(beat=dataclasses.replace(YOUNG, source_active=False))),
+        "no replica is registered",
+        dataclasses.replace(reported(OFF2, OFF3), acknowledgers=frozenset()),
+        END_SESSIONS,
+        None,
+    ),
+    ("deposed", reported(NEWER, SAME3), FENCE, "deposed"),
+    ("demoted by a revision", reported(dataclasses.replace(NEWER, term=7)), FENCE, "deposed"),
+    ("demoted, reported long ago", reported(dataclasses.replace(NEWER, asked_at=NOW - 99)), FENCE, "deposed"),
+    ("demoted, and it has just resumed", dataclasses.replace(reported(NEWER), tenure=None), FENCE, "deposed"),
+    (
+        "demoted, and commits wait for no acknowledgement",
+        reported(NEWER, facts=local(beat=dataclasses.replace(YOUNG, source_active=False))),
         FENCE,
         "deposed",
     ),
-    ("deposed and offline", heard(NEWER, facts=seen(**OFFLINE)), FENCE, "deposed"),
-    ("deposed, offline, read-only", heard(NEWER, facts=seen(**OFFLINE, super_read_only=True)), FENCE, "deposed"),
-    ("offline, and not deposed", seen(**OFFLINE), ASK_PEERS, "offline"),
+    ("demoted and offline", reported(NEWER, facts=seen(**OFFLINE)), FENCE, "deposed"),
+    ("demoted, offline, read-only", reported(NEWER, facts=seen(**OFFLINE, super_read_only=True)), FENCE, "deposed"),
+    ("offline, and not demoted", seen(**OFFLINE), ASK_PEERS, "offline"),
     (
-        "a newer row that names us",
-        heard(dataclasses.replace(NEWER, primary_uuid=ME)),
+        "a newer record that names us",
+        reported(dataclasses.replace(NEWER, primary_uuid=ME)),
         END_SESSIONS,
         "lease_expired",
     ),
     (
-        "a newer row that names another, and a yet newer one that names us",
-        heard(NEWER, dataclasses.replace(SAME3, term=9, revision=11)),
+        "a newer record that names another, and a yet newer one that names us",
+        reported(NEWER, dataclasses.replace(SAME3, term=9, revision=11)),
         END_SESSIONS,
         "lease_expired",
     ),
-    ("our own row, naming another", heard(dataclasses.replace(NEWER, term=7, revision=9)), END_SESSIONS, None),
-    ("an older row, naming another", heard(dataclasses.replace(NEWER, term=6, revision=8)), END_SESSIONS, None),
-    ("a peer without a term row", heard(Heard("db2", NEW, NOW - 0.1)), END_SESSIONS, "lease_expired"),
+    ("the same record, naming another", reported(dataclasses.replace(NEWER, term=7, revision=9)), END_SESSIONS, None),
+    ("an older record, naming another", reported(dataclasses.replace(NEWER, term=6, revision=8)), END_SESSIONS, None),
+    ("a peer without a membership record", reported(Heard("db2", NEW, NOW - 0.1)), END_SESSIONS, "lease_expired"),
     (
         "semi-sync was switched off",
         local(beat=dataclasses.replace(YOUNG, source_active=False)),
@@ -131,7 +147,7 @@ TABLE = [
         "not_acknowledged",
     ),
     (
-        "semi-sync was switched off, and a large transaction holds the heartbeat up",
+        "semi-sync was switched off, and a large transaction delays the heartbeat",
         local(beat=dataclasses.replace(YOUNG, source_active=False, sent_at=NOW - 30)),
         ASK_PEERS,
         "not_acknowledged",
@@ -147,29 +163,29 @@ def test_decision_table(facts: Facts, action: str, code: str | None) -> None:
     assert decision.text
 
 
-def test_a_deposition_says_by_whom_and_in_which_term() -> None:
-    decision = decide(heard(NEWER, SAME3), TIMING)
+def test_demotion_names_the_peer_and_the_term() -> None:
+    decision = decide(reported(NEWER, SAME3), TIMING)
     assert decision.deposed_by == NEWER
-    assert "db2 holds term 8.10, which names new" in decision.text
+    assert "db2 has term 8.10, which names new as primary" in decision.text
     assert (decision.term, decision.revision) == (7, 9)
 
 
-def test_frozen_says_who_is_stopped() -> None:
-    assert "db2, db3 are stopped" in decide(heard(OFF2, OFF3), TIMING).text
+def test_frozen_decision_names_the_stopped_receivers() -> None:
+    assert "db2, db3 are stopped" in decide(reported(OFF2, OFF3), TIMING).text
 
 
-def test_how_long_it_stands() -> None:
-    started = fence.stand(lease.Facts(NOW, SEEN, None), TIMING, None)
+def test_primary_tenure_is_tracked() -> None:
+    started = fence.tenure(lease.Facts(NOW, SEEN, None), TIMING, None)
     assert started == Stand(NOW, ME, 7)
     later = lease.Facts(NOW + 0.5, dataclasses.replace(SEEN, asked_at=NOW + 0.5), OLD)
-    assert fence.stand(later, TIMING, started) == started
+    assert fence.tenure(later, TIMING, started) == started
     hung = lease.Facts(NOW + 3.0, SEEN, OLD)
-    assert fence.stand(hung, TIMING, started) is None
+    assert fence.tenure(hung, TIMING, started) is None
     closed = dataclasses.replace(later, seen=dataclasses.replace(SEEN, asked_at=NOW + 0.5, writable=False))
-    assert fence.stand(closed, TIMING, started) is None
+    assert fence.tenure(closed, TIMING, started) is None
     for other in ({"term": 8}, {"server_uuid": NEW, "primary_uuid": NEW}):
         facts = dataclasses.replace(later, seen=dataclasses.replace(SEEN, asked_at=NOW + 0.5, **other))
-        found = fence.stand(facts, TIMING, started)
+        found = fence.tenure(facts, TIMING, started)
         assert found is not None and found.since == NOW + 0.5
 
 
@@ -188,7 +204,7 @@ def test_how_long_it_stands() -> None:
         (FENCE, {"revision": 10, "term": 8, "primary_uuid": NEW}, False),
     ],
 )
-def test_who_acts_looks_again(action: str, changes: dict[str, object], holds: bool) -> None:
+def test_decision_is_rechecked_before_acting(action: str, changes: dict[str, object], holds: bool) -> None:
     decision = Decision(action, "x", "x", 7, 9)
     assert fence.still_holds(decision, dataclasses.replace(SEEN, **changes)) is holds
 
@@ -239,27 +255,27 @@ cases = st.builds(
         gone=st.sampled_from(["", "", "", "refused"]),
         stopping=st.sampled_from([False, False, False, True]),
     ),
-    stand=st.one_of(st.none(), st.builds(Stand, times, st.just(ME), st.just(7))),
+    tenure=st.one_of(st.none(), st.builds(Stand, times, st.just(ME), st.just(7))),
     acknowledgers=st.sampled_from([frozenset(), frozenset({NEW}), frozenset({NEW, THIRD})]),
-    heard=all_heard,
+    reported=all_heard,
 )
 
 
 def violated(facts: Facts, decision: Decision) -> str:
-    """Which promise the decision breaks. Written anew from the promises, not from the code."""
+    """Return the guarantee that the decision violates. Written from the guarantees, not from the code."""
     s, b, now = facts.local.seen, facts.local.beat, facts.local.now
     if not decision.code or not decision.text:
         return "gave no reason"
     if decision.action not in (NOTHING, ASK_PEERS, END_SESSIONS, FENCE):
-        return "did what there is no word for"
+        return "returned an unknown action"
     if decision.action == NOTHING:
         return ""
     if facts.local.stopping or facts.local.gone or s is None:
-        return "acted on a server that nobody can reach"
+        return "acted on a server that is down"
     if s.term is None or s.primary_uuid != s.server_uuid:
-        return "acted on a server that its own row does not name"
+        return "acted on a server that its own record does not name"
     if not s.writable and not s.offline:
-        return "acted on a server that is closed"
+        return "acted on a server that is read-only"
     leased = (
         b is not None
         and (b.server_uuid, b.term) == (s.server_uuid, s.term)
@@ -269,25 +285,25 @@ def violated(facts: Facts, decision: Decision) -> str:
         and 0 <= now - s.asked_at <= TIMING.lease
     )
     if leased:
-        return "acted with a young lease"
+        return "acted with a valid lease"
     if decision.action == ASK_PEERS:
         return ""
     if not 0 <= now - s.asked_at <= TIMING.lease:
         return "acted on a server that does not answer"
-    newest = max((h for h in facts.heard), key=lambda h: (h.term, h.revision), default=None)
+    newest = max((h for h in facts.reported), key=lambda h: (h.term, h.revision), default=None)
     deposed = (
         newest is not None
         and (newest.term, newest.revision) > (s.term, s.revision)
         and newest.primary_uuid not in ("", s.server_uuid)
     )
     if decision.action == FENCE:
-        return "" if deposed else "fenced a server that nobody deposed"
+        return "" if deposed else "fenced a server that was not demoted"
     if deposed:
-        return "left a deposed server open"
+        return "left a demoted server unfenced"
     if not s.writable:
-        return "ended sessions where nobody writes"
-    if facts.stand is None or not now - facts.stand.since >= TIMING.lease:
-        return "gave the heartbeat no chance"
+        return "ended sessions on a server that takes no writes"
+    if facts.tenure is None or not now - facts.tenure.since >= TIMING.lease:
+        return "did not wait for the heartbeat"
     return ""
 
 
@@ -297,8 +313,8 @@ Decide = Callable[[Facts, Timing], Decision]
 @settings(max_examples=1000)
 @given(cases)
 @example(BASE)
-@example(heard(NEWER))
-def test_no_decision_breaks_a_promise(facts: Facts) -> None:
+@example(reported(NEWER))
+def test_no_decision_violates_a_guarantee(facts: Facts) -> None:
     assert violated(facts, decide(facts, TIMING)) == ""
 
 
@@ -321,9 +337,7 @@ def _instead(action: str, other: str, code: str = "") -> Decide:
 
 
 MUTANTS: dict[str, Decide] = {
-    "the lease is not looked at": _changed(
-        lambda f: dataclasses.replace(f, local=dataclasses.replace(f.local, beat=None))
-    ),
+    "the lease is ignored": _changed(lambda f: dataclasses.replace(f, local=dataclasses.replace(f.local, beat=None))),
     "a stop is not noticed": _changed(
         lambda f: dataclasses.replace(f, local=dataclasses.replace(f.local, stopping=False))
     ),
@@ -331,33 +345,33 @@ MUTANTS: dict[str, Decide] = {
         lambda f: dataclasses.replace(f, local=dataclasses.replace(f.local, gone=""))
     ),
     "an old answer is as good as a new one": _changed(lambda f: _seen(f, asked_at=NOW)),
-    "who the row names is not looked at": _changed(
+    "the primary in the record is ignored": _changed(
         lambda f: _seen(f, primary_uuid=f.local.seen.server_uuid) if f.local.seen else f
     ),
-    "a closed server is fenced, too": _changed(lambda f: _seen(f, writable=True)),
-    "any newer row deposes": _changed(
-        lambda f: dataclasses.replace(f, heard=tuple(dataclasses.replace(h, primary_uuid=NEW) for h in f.heard))
+    "a read-only server is fenced, too": _changed(lambda f: _seen(f, writable=True)),
+    "any newer record demotes": _changed(
+        lambda f: dataclasses.replace(f, reported=tuple(dataclasses.replace(h, primary_uuid=NEW) for h in f.reported))
     ),
-    "any row deposes": _changed(
-        lambda f: dataclasses.replace(f, heard=tuple(dataclasses.replace(h, term=h.term + 5) for h in f.heard))
+    "any record demotes": _changed(
+        lambda f: dataclasses.replace(f, reported=tuple(dataclasses.replace(h, term=h.term + 5) for h in f.reported))
     ),
-    "the first peer is believed": _changed(lambda f: dataclasses.replace(f, heard=f.heard[:1])),
-    "no peer is believed": _changed(lambda f: dataclasses.replace(f, heard=())),
-    "the heartbeat gets no chance": _changed(lambda f: dataclasses.replace(f, stand=LONG)),
-    "stopped receivers depose": _instead(END_SESSIONS, FENCE, "frozen"),
-    "silence deposes": _instead(END_SESSIONS, FENCE, "peers_silent"),
-    "a server that is offline by hand is fenced": _instead(ASK_PEERS, FENCE, "offline"),
+    "the first peer is trusted": _changed(lambda f: dataclasses.replace(f, reported=f.reported[:1])),
+    "no peer is trusted": _changed(lambda f: dataclasses.replace(f, reported=())),
+    "the heartbeat is not waited for": _changed(lambda f: dataclasses.replace(f, tenure=LONG)),
+    "stopped receivers demote": _instead(END_SESSIONS, FENCE, "frozen"),
+    "unreachable peers demote": _instead(END_SESSIONS, FENCE, "peers_silent"),
+    "a server that is manually offline is fenced": _instead(ASK_PEERS, FENCE, "offline"),
     "a lease in contradiction is fenced": _instead(NOTHING, FENCE, "contradiction"),
     "a fenced server is opened": _instead(FENCE, "open"),
 }
 
 
 @pytest.mark.parametrize("mutant", MUTANTS.values(), ids=MUTANTS.keys())
-def test_the_invariants_catch_a_broken_decision(mutant: Decide) -> None:
+def test_invariants_catch_a_broken_decision(mutant: Decide) -> None:
     caught = {violated(facts, mutant(facts, TIMING)) for _name, facts, *_expected in TABLE} - {""}
     assert caught, "the invariants do not notice this mutant"
 
 
-def test_the_right_decision_is_not_caught() -> None:
+def test_invariants_accept_the_real_decision() -> None:
     for _name, facts, *_expected in TABLE:
         assert violated(facts, decide(facts, TIMING)) == ""

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The threads of self-fencing, each of their steps alone, on servers that are made up."""
+"""The self-fencing threads, step by step, against fake servers."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ SPARED = Spared(frozenset({"lossless_keeper", "lossless_admin"}), "lossless_repl
 
 
 class Server:
-    """A session that answers from its fields, and notes what it was told."""
+    """A fake session that answers from its fields and records the statements it receives."""
 
     def __init__(self) -> None:
         self.usable = True
@@ -119,18 +119,18 @@ def failed(errno: int) -> StatementFailed:
 
 
 @pytest.fixture
-def orders() -> Orders:
+def fencing_state() -> Orders:
     return Orders(lambda: None)
 
 
-def fencer(orders: Orders, server: Server) -> Fencer:
-    return Fencer(orders, lambda: server, lambda: 100.0, SPARED, deadline=0.5)
+def fencer(fencing_state: Orders, server: Server) -> Fencer:
+    return Fencer(fencing_state, lambda: server, lambda: 100.0, SPARED, deadline=0.5)
 
 
-def obey(orders: Orders, server: Server, order: Decision) -> Fencer:
-    worker = fencer(orders, server)
-    orders.order(order)
-    worker.obey(order)
+def execute_decision(fencing_state: Orders, server: Server, order: Decision) -> Fencer:
+    worker = fencer(fencing_state, server)
+    fencing_state.order(order)
+    worker.execute_decision(order)
     return worker
 
 
@@ -146,134 +146,136 @@ def obey(orders: Orders, server: Server, order: Decision) -> Fencer:
         ("lossless_admin", True),
     ],
 )
-def test_whose_sessions_end(user: str, spared: bool) -> None:
+def test_collection_accounts_are_spared(user: str, spared: bool) -> None:
     assert SPARED.spares(user) is spared
-    assert not Spared().spares("lossless_repl_3"), "an empty prefix is the prefix of everybody"
+    assert not Spared().spares("lossless_repl_3"), "an empty prefix must not match every account"
 
 
-def test_sessions_of_applications_end_and_no_others(orders: Orders) -> None:
+def test_only_application_sessions_are_ended(fencing_state: Orders) -> None:
     server = Server()
     server.sessions[14], server.sessions[15] = "lossless_admin", "lossless_repl_2"
-    obey(orders, server, END)
+    execute_decision(fencing_state, server, END)
     assert server.said == ["KILL CONNECTION 11", "KILL CONNECTION 12", "KILL CONNECTION 13"]
-    assert orders.done() == fencing.Done(ended=3)
+    assert fencing_state.done() == fencing.Done(ended=3)
 
 
-def test_a_commit_that_waits_stays_in_the_list_and_is_counted_once(orders: Orders) -> None:
+def test_blocked_commit_stays_in_the_process_list_and_is_counted_once(fencing_state: Orders) -> None:
     server = Server()
-    worker = obey(orders, server, END)
+    worker = execute_decision(fencing_state, server, END)
     server.sessions = {12: "app", 16: "app"}
-    worker.obey(END)
-    assert orders.done().ended == 4
-    assert len(server.said) == 5, "it is ended again all the same: a number may be another session's"
+    worker.execute_decision(END)
+    assert fencing_state.done().ended == 4
+    assert len(server.said) == 5, "it is killed again, because the ID may belong to another session"
 
 
-def test_who_may_not_be_ended_is_named_and_who_is_gone_is_no_error(orders: Orders) -> None:
+def test_unkillable_session_is_reported_and_closed_session_is_ignored(fencing_state: Orders) -> None:
     server = Server()
     server.errors = {"KILL CONNECTION 11": failed(1094), "KILL CONNECTION 13": failed(1095)}
-    obey(orders, server, END)
-    assert orders.done() == fencing.Done(ended=1, refused=("report",))
-    assert orders.trouble() == ()
+    execute_decision(fencing_state, server, END)
+    assert fencing_state.done() == fencing.Done(ended=1, refused=("report",))
+    assert fencing_state.trouble() == ()
 
 
-def test_no_session_more_ends_once_the_lease_is_back(orders: Orders) -> None:
+def test_no_further_session_is_ended_once_the_lease_is_back(fencing_state: Orders) -> None:
     server = Server()
-    server.after = lambda sql: orders.order(NOTHING)
-    obey(orders, server, END)
+    server.after = lambda sql: fencing_state.order(NOTHING)
+    execute_decision(fencing_state, server, END)
     assert server.said == ["KILL CONNECTION 11"]
 
 
 @pytest.mark.parametrize("changes", [{"read_only": 1}, {"offline": 1}, {"revision": 10}, {"primary": OTHER}], ids=str)
-def test_a_server_that_is_another_by_now_is_left_alone(orders: Orders, changes: dict[str, Any]) -> None:
+def test_server_whose_state_changed_is_not_fenced(fencing_state: Orders, changes: dict[str, Any]) -> None:
     server = Server()
     for name, value in changes.items():
         setattr(server, name, value)
-    obey(orders, server, END)
+    execute_decision(fencing_state, server, END)
     assert server.said == []
 
 
-def test_an_order_that_was_withdrawn_is_not_obeyed(orders: Orders) -> None:
+def test_withdrawn_decision_is_not_executed(fencing_state: Orders) -> None:
     server = Server()
-    worker = fencer(orders, server)
-    orders.order(NOTHING)
-    worker.obey(END)
-    worker.obey(FENCE)
+    worker = fencer(fencing_state, server)
+    fencing_state.order(NOTHING)
+    worker.execute_decision(END)
+    worker.execute_decision(FENCE)
     assert server.said == []
 
 
 # --- the fence -------------------------------------------------------------------------------------------------------
-def test_the_fence_is_offline_first_and_then_read_only(orders: Orders) -> None:
+def test_fence_sets_offline_mode_before_super_read_only(fencing_state: Orders) -> None:
     server = Server()
-    worker = obey(orders, server, FENCE)
+    worker = execute_decision(fencing_state, server, FENCE)
     assert server.said == ["SET GLOBAL offline_mode = ON", "SET GLOBAL super_read_only = ON"]
-    worker.obey(FENCE)
-    assert len(server.said) == 2, "done is done"
-    assert orders.done().waits == ""
+    worker.execute_decision(FENCE)
+    assert len(server.said) == 2, "the statements are not repeated"
+    assert fencing_state.done().waits == ""
 
 
-def test_a_commit_that_waits_keeps_it_from_being_read_only_and_it_is_tried_again(orders: Orders) -> None:
+def test_super_read_only_blocked_by_a_commit_is_retried(fencing_state: Orders) -> None:
     server = Server()
     server.errors = {"super_read_only": failed(1205)}
-    worker = obey(orders, server, FENCE)
+    worker = execute_decision(fencing_state, server, FENCE)
     assert server.offline
-    assert "restart mysqld" in orders.done().waits
-    assert orders.trouble() == (orders.done().waits,)
+    assert "restart mysqld" in fencing_state.done().waits
+    assert fencing_state.trouble() == (fencing_state.done().waits,)
     server.errors = {}
-    worker.obey(FENCE)
+    worker.execute_decision(FENCE)
     assert server.said == ["SET GLOBAL offline_mode = ON", *["SET GLOBAL super_read_only = ON"] * 2]
-    assert orders.trouble() == ()
+    assert fencing_state.trouble() == ()
 
 
-def test_nothing_ever_opens_a_server_or_touches_semi_sync(orders: Orders) -> None:
+def test_fencer_never_opens_a_server_or_changes_semi_sync(fencing_state: Orders) -> None:
     server = Server()
     for order in (END, FENCE, ASK, END, NOTHING, FENCE):
-        obey(orders, server, order)
+        execute_decision(fencing_state, server, order)
     assert not [s for s in server.said if "OFF" in s or "semi_sync" in s]
 
 
-def test_what_goes_wrong_is_said_and_forgotten_when_it_is_over(orders: Orders) -> None:
+def test_fencing_error_is_reported_and_cleared_afterwards(fencing_state: Orders) -> None:
     server = Server()
     server.errors = {"offline_mode": StatementFailed("deadline_exceeded", "no answer within 0.5 s")}
-    worker = obey(orders, server, FENCE)
-    assert orders.trouble() == ("self-fencing: no answer within 0.5 s",)
+    worker = execute_decision(fencing_state, server, FENCE)
+    assert fencing_state.trouble() == ("self-fencing: no answer within 0.5 s",)
     server.errors = {}
-    worker.obey(FENCE)
-    assert orders.trouble() == ()
+    worker.execute_decision(FENCE)
+    assert fencing_state.trouble() == ()
 
 
-def test_a_connection_is_there_before_it_is_needed(orders: Orders) -> None:
+def test_fencing_connection_is_opened_in_advance(fencing_state: Orders) -> None:
     opened = []
-    worker = Fencer(orders, lambda: opened.append(1) or Server(), lambda: 0.0, SPARED, deadline=0.5)  # type: ignore
-    worker.warm()
-    worker.warm()
+    worker = Fencer(fencing_state, lambda: opened.append(1) or Server(), lambda: 0.0, SPARED, deadline=0.5)  # type: ignore
+    worker.keep_alive()
+    worker.keep_alive()
     assert opened == [1]
-    assert orders.acknowledgers() == {OTHER}
-    orders.order(ASK)
-    question = orders.wait_for_question(0.0)
+    assert fencing_state.acknowledgers() == {OTHER}
+    fencing_state.order(ASK)
+    question = fencing_state.wait_for_question(0.0)
     assert question is not None
-    assert [m.name for m in question[1]] == ["db2", "db3"], "everybody registered but ourselves"
+    assert [m.name for m in question[1]] == ["db2", "db3"], "all registered members except the local server"
 
 
-def test_a_server_without_our_schema_has_no_peers(orders: Orders) -> None:
+def test_server_without_the_ha_schema_has_no_peers(fencing_state: Orders) -> None:
     server = Server()
     server.errors = {"term": failed(1146)}
-    fencer(orders, server).warm()
-    assert orders.acknowledgers() == frozenset()
+    fencer(fencing_state, server).keep_alive()
+    assert fencing_state.acknowledgers() == frozenset()
 
 
 @pytest.mark.parametrize("members", ["{", "[1]", '[{"name": "db2"}]'])
-def test_a_term_row_made_by_hand_stops_no_thread(orders: Orders, monkeypatch: pytest.MonkeyPatch, members: str) -> None:
+def test_malformed_membership_record_stops_no_thread(
+    fencing_state: Orders, monkeypatch: pytest.MonkeyPatch, members: str
+) -> None:
     monkeypatch.setattr(json, "dumps", lambda _members: members)
-    worker = obey(orders, Server(), ASK)
-    assert "is not one of ours" in orders.trouble()[0]
+    worker = execute_decision(fencing_state, Server(), ASK)
+    assert "cannot parse the latest membership record" in fencing_state.trouble()[0]
     monkeypatch.undo()
-    worker.obey(ASK)
-    assert orders.trouble() == ()
-    assert orders.acknowledgers() == {OTHER}
+    worker.execute_decision(ASK)
+    assert fencing_state.trouble() == ()
+    assert fencing_state.acknowledgers() == {OTHER}
 
 
-# --- asking ----------------------------------------------------------------------------------------------------------
-def test_what_a_peer_says() -> None:
+# --- polling the peers -----------------------------------------------------------------------------------------------
+def test_peer_report_is_parsed() -> None:
     server = Server()
     server.uuid, server.primary, server.receiver = OTHER, OTHER, "CONNECTING"
     assert read_peer(server, PEER, 5.0, within=0.5) == Heard("db2", OTHER, 5.0, 7, 9, OTHER, "proven", "CONNECTING", ME)
@@ -282,7 +284,7 @@ def test_what_a_peer_says() -> None:
     assert (found.receiver, found.term, found.revision, found.primary_uuid) == ("OFF", 0, 0, "")
 
 
-def test_another_server_at_that_address_is_not_believed() -> None:
+def test_different_server_at_the_peer_address_is_not_trusted() -> None:
     server = Server()
     server.uuid = "dddd"
     with pytest.raises(HaError) as caught:
@@ -294,8 +296,8 @@ def said(receiver: str, at: float, **more: Any) -> Heard:
     return Heard("db2", OTHER, at, receiver=receiver, **more)
 
 
-def test_since_when_a_receiver_is_off(orders: Orders) -> None:
-    orders.order(ASK)
+def test_receiver_stop_time_is_tracked(fencing_state: Orders) -> None:
+    fencing_state.order(ASK)
     for receiver, at, since in (
         ("OFF", 10.0, 10.0),
         ("OFF", 11.0, 10.0),
@@ -303,53 +305,53 @@ def test_since_when_a_receiver_is_off(orders: Orders) -> None:
         ("OFF", 13.0, 13.0),
         ("ON", 14.0, None),
     ):
-        orders.put_heard(0, said(receiver, at))
-        assert orders.heard()[0].off_since == since
+        fencing_state.put_report(0, said(receiver, at))
+        assert fencing_state.reported()[0].off_since == since
 
 
-def test_what_was_heard_is_forgotten_with_the_lease_and_late_answers_are_dropped(orders: Orders) -> None:
-    orders.order(ASK)
-    orders.put_heard(0, said("ON", 10.0))
-    orders.put_silent(0, "db3", "timed out")
-    orders.order(END)
-    assert orders.heard() and orders.silent()
-    orders.order(NOTHING)
-    assert not orders.heard() and not orders.silent()
-    orders.put_heard(0, said("ON", 11.0))
-    orders.put_silent(0, "db3", "timed out")
-    assert not orders.heard() and not orders.silent()
-    orders.order(ASK)
-    orders.put_heard(1, said("ON", 12.0))
-    assert orders.heard()
+def test_peer_reports_are_cleared_when_the_lease_returns_and_late_ones_dropped(fencing_state: Orders) -> None:
+    fencing_state.order(ASK)
+    fencing_state.put_report(0, said("ON", 10.0))
+    fencing_state.put_unreachable(0, "db3", "timed out")
+    fencing_state.order(END)
+    assert fencing_state.reported() and fencing_state.unreachable()
+    fencing_state.order(NOTHING)
+    assert not fencing_state.reported() and not fencing_state.unreachable()
+    fencing_state.put_report(0, said("ON", 11.0))
+    fencing_state.put_unreachable(0, "db3", "timed out")
+    assert not fencing_state.reported() and not fencing_state.unreachable()
+    fencing_state.order(ASK)
+    fencing_state.put_report(1, said("ON", 12.0))
+    assert fencing_state.reported()
 
 
-def test_only_news_wakes_the_loop() -> None:
+def test_only_a_changed_report_wakes_the_loop() -> None:
     woken = []
-    orders = Orders(lambda: woken.append(1))
-    orders.order(ASK)
+    fencing_state = Orders(lambda: woken.append(1))
+    fencing_state.order(ASK)
     for answer in (said("ON", 1.0), said("ON", 2.0), said("OFF", 3.0), said("OFF", 4.0), said("OFF", 5.0, term=8)):
-        orders.put_heard(0, answer)
+        fencing_state.put_report(0, answer)
     assert len(woken) == 3
 
 
 def asked(monkeypatch: pytest.MonkeyPatch, connect: Any) -> tuple[Orders, list[Any]]:
-    orders, logins = Orders(lambda: None), []
+    fencing_state, logins = Orders(lambda: None), []
 
     def opened(name: str, host: str, port: int, login: Login, *, within: float) -> Server:
         logins.append((name, host, port, login))
         return connect(name)
 
     monkeypatch.setattr(fencing.Session, "connect", opened)
-    orders.order(ASK)
-    fencer(orders, Server()).obey(ASK)
-    question = orders.wait_for_question(0.0)
+    fencing_state.order(ASK)
+    fencer(fencing_state, Server()).execute_decision(ASK)
+    question = fencing_state.wait_for_question(0.0)
     assert question is not None
-    asker = Asker(orders, lambda: Login("lossless_keeper", CANARY, ca="/ca.pem"), lambda: 100.0, deadline=0.5)
+    asker = Asker(fencing_state, lambda: Login("lossless_keeper", CANARY, ca="/ca.pem"), lambda: 100.0, deadline=0.5)
     asker.ask(*question)
-    return orders, logins
+    return fencing_state, logins
 
 
-def test_all_peers_are_asked_and_who_is_silent_is_said(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_all_peers_are_polled_and_unreachable_ones_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     def connect(name: str) -> Server:
         if name == "db3":
             raise ConnectFailed("timed_out", "db3: timed out")
@@ -357,15 +359,15 @@ def test_all_peers_are_asked_and_who_is_silent_is_said(monkeypatch: pytest.Monke
         server.uuid, server.term, server.primary = OTHER, 8, OTHER
         return server
 
-    orders, logins = asked(monkeypatch, connect)
-    assert [(h.name, h.term, h.primary_uuid) for h in orders.heard()] == [("db2", 8, OTHER)]
-    assert orders.silent() == {"db3": "db3: timed out"}
+    fencing_state, logins = asked(monkeypatch, connect)
+    assert [(h.name, h.term, h.primary_uuid) for h in fencing_state.reported()] == [("db2", 8, OTHER)]
+    assert fencing_state.unreachable() == {"db3": "db3: timed out"}
     assert sorted(login[:3] for login in logins) == [("db2", "h2", 33062), ("db3", "h3", 33062)]
     assert {login[3].unix_socket for login in logins} == {""}
     assert CANARY not in repr(logins)
 
 
-def test_a_peer_that_hangs_is_not_asked_twice_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_hanging_peer_is_not_queried_twice_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
     hangs, attempts = threading.Event(), []
 
     def connect(*_arguments: Any, **_named: Any) -> Server:
@@ -374,31 +376,31 @@ def test_a_peer_that_hangs_is_not_asked_twice_at_once(monkeypatch: pytest.Monkey
         raise ConnectFailed("timed_out", "timed out")
 
     monkeypatch.setattr(fencing.Session, "connect", connect)
-    orders = Orders(lambda: None)
+    fencing_state = Orders(lambda: None)
     peer = Peer(PEER, lambda: Login("k"), lambda: 0.0, 0.5)
-    first = threading.Thread(target=peer.ask, args=(orders, 0))
+    first = threading.Thread(target=peer.ask, args=(fencing_state, 0))
     first.start()
     while not attempts:
         pass
-    peer.ask(orders, 0)
+    peer.ask(fencing_state, 0)
     hangs.set()
     first.join()
     assert attempts == [1]
 
 
-def test_the_fencer_has_work_while_something_is_to_be_done_or_read(orders: Orders) -> None:
-    assert orders.wait_for_work(0.0) is None
-    orders.order(ASK)
-    assert orders.wait_for_work(0.0) == ASK, "its peers are not known yet"
-    orders.put_row(ME, 9, ())
-    assert orders.wait_for_work(0.0) is None
+def test_fencer_has_work_while_an_action_or_a_record_read_is_pending(fencing_state: Orders) -> None:
+    assert fencing_state.wait_for_work(0.0) is None
+    fencing_state.order(ASK)
+    assert fencing_state.wait_for_work(0.0) == ASK, "its peers are not known yet"
+    fencing_state.put_row(ME, 9, ())
+    assert fencing_state.wait_for_work(0.0) is None
     for order in (END, FENCE):
-        orders.order(order)
-        assert orders.wait_for_work(0.0) == order
-    orders.order(dataclasses.replace(FENCE, text="another text"))
-    assert orders.stands(FENCE)
-    orders.order(dataclasses.replace(FENCE, revision=10))
-    assert not orders.stands(FENCE)
-    orders.stop()
-    assert orders.wait_for_work(0.0) is None
-    assert orders.wait_for_question(0.0) is None
+        fencing_state.order(order)
+        assert fencing_state.wait_for_work(0.0) == order
+    fencing_state.order(dataclasses.replace(FENCE, text="another text"))
+    assert fencing_state.is_current(FENCE)
+    fencing_state.order(dataclasses.replace(FENCE, revision=10))
+    assert not fencing_state.is_current(FENCE)
+    fencing_state.stop()
+    assert fencing_state.wait_for_work(0.0) is None
+    assert fencing_state.wait_for_question(0.0) is None

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Frames against bytes that were written down by hand from the RFCs (and agree with what tcpdump shows)."""
+"""Frames compared with bytes derived from the RFCs, which agree with what tcpdump shows."""
 
 from __future__ import annotations
 
@@ -17,22 +17,22 @@ V4 = ipaddress.IPv4Address("10.0.0.100")
 V6 = ipaddress.IPv6Address("fd00::64")
 
 
-def test_an_arp_probe_names_no_sender() -> None:
+def test_arp_probe_has_no_sender_address() -> None:
     assert frames.probe(V4, MAC).hex() == (
         "ffffffffffff02420a00000b0806"  # to all, from us, ARP
         "0001080006040001"  # Ethernet, IPv4, request
-        "02420a00000b00000000"  # our MAC, no address: nobody learns anything
+        "02420a00000b00000000"  # our MAC and no address, so no cache is updated
         "0000000000000a000064"  # who has 10.0.0.100
     )
 
 
-def test_an_arp_announcement_has_both_forms() -> None:
+def test_arp_announcement_has_both_forms() -> None:
     request, reply = frames.announcements(V4, MAC)
     assert request.hex() == "ffffffffffff02420a00000b0806000108000604000102420a00000b0a0000640000000000000a000064"
     assert reply.hex() == "ffffffffffff02420a00000b0806000108000604000202420a00000b0a000064ffffffffffff0a000064"
 
 
-def test_a_neighbour_solicitation_is_that_of_duplicate_address_detection() -> None:
+def test_neighbour_solicitation_is_that_of_duplicate_address_detection() -> None:
     frame = frames.probe(V6, MAC)
     assert frame.hex() == (
         "3333ff00006402420a00000b86dd"  # to the solicited-node group's MAC
@@ -44,7 +44,7 @@ def test_a_neighbour_solicitation_is_that_of_duplicate_address_detection() -> No
     )
 
 
-def test_a_neighbour_advertisement_overrides_what_was_known() -> None:
+def test_neighbour_advertisement_sets_the_override_flag() -> None:
     (frame,) = frames.announcements(V6, MAC)
     assert frame[:14].hex() == "33330000000102420a00000b86dd"
     assert frame[14:54].hex() == "6000000000203aff" + V6.packed.hex() + "ff020000000000000000000000000001"
@@ -53,7 +53,7 @@ def test_a_neighbour_advertisement_overrides_what_was_known() -> None:
 
 
 @given(st.ip_addresses(v=6), st.binary(min_size=6, max_size=6))
-def test_the_checksum_of_what_is_sent_verifies(address: ipaddress.IPv6Address, mac: bytes) -> None:
+def test_icmpv6_checksum_is_valid(address: ipaddress.IPv6Address, mac: bytes) -> None:
     for frame in (frames.probe(address, mac), *frames.announcements(address, mac)):
         length = int.from_bytes(frame[18:20], "big")
         assert len(frame) == 54 + length
@@ -62,7 +62,7 @@ def test_the_checksum_of_what_is_sent_verifies(address: ipaddress.IPv6Address, m
 
 
 @given(st.ip_addresses(), st.binary(min_size=6, max_size=6))
-def test_an_announcement_is_read_as_a_claim_and_a_probe_is_not(address: frames.Address, mac: bytes) -> None:
+def test_announcement_is_a_claim_and_a_probe_is_not(address: frames.Address, mac: bytes) -> None:
     for frame in frames.announcements(address, mac):
         expected = frames.Claimed(address, frames.mac_text(mac))
         if address.packed != bytes(4):
@@ -72,7 +72,7 @@ def test_an_announcement_is_read_as_a_claim_and_a_probe_is_not(address: frames.A
     assert frames.mac_bytes(frames.mac_text(mac)) == mac
 
 
-def test_the_kernels_answer_to_a_duplicate_address_probe_is_a_claim() -> None:
+def test_kernel_answer_to_a_duplicate_address_probe_is_a_claim() -> None:
     """Solicited flag unset, override set, link-layer option: as ndisc_send_na writes it."""
     (frame,) = frames.announcements(V6, MAC)
     without_option = frame[:78]
@@ -80,19 +80,19 @@ def test_the_kernels_answer_to_a_duplicate_address_probe_is_a_claim() -> None:
 
 
 @given(st.binary(max_size=120))
-def test_garbage_is_no_claim_and_no_crash(data: bytes) -> None:
+def test_garbage_is_not_a_claim_and_does_not_crash(data: bytes) -> None:
     frames.claimed(data)
     frames.claimed(MAC + MAC + b"\x08\x06" + data)
     frames.claimed(MAC + MAC + b"\x86\xdd" + data)
 
 
-def test_a_routed_advertisement_is_no_claim() -> None:
+def test_routed_advertisement_is_not_a_claim() -> None:
     (frame,) = frames.announcements(V6, MAC)
     assert frames.claimed(frame[:21] + b"\x40" + frame[22:]) is None
 
 
 @pytest.mark.parametrize("address", [V4, V6], ids=["ipv4", "ipv6"])
-def test_the_filter_passes_claims_to_this_address_only(address: frames.Address) -> None:
+def test_filter_accepts_only_claims_to_this_address(address: frames.Address) -> None:
     program = frames.claims_filter(address)
     for frame in frames.announcements(address, MAC):
         assert run(program, frame)

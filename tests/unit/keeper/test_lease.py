@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""May the address be held? By tables, by invariants over everything hypothesis can think of, and by mutants: copies of
-the decision that are broken on purpose, each of which the invariants must catch."""
+"""The lease decision, tested by tables, by invariants over hypothesis inputs, and by mutants: deliberately broken
+copies of the decision that the invariants must catch.
+"""
 
 from __future__ import annotations
 
@@ -40,8 +41,8 @@ BEAT = Beat(sent_at=NOW - 0.1, server_uuid=ME, term=7, sequence=3)
 FACTS = Facts(now=NOW, seen=SEEN, beat=BEAT)
 CLEAN = Probe(started_at=NOW - 0.07)
 VOUCHED = Vouched(at=NOW - 0.05, server_uuid=ME, revision=9, by=("db2",))
-LATE = dataclasses.replace(FACTS, beat=dataclasses.replace(BEAT, sent_at=NOW - 30), vouched=VOUCHED)
-FREE, HELD = AddressState(probe=CLEAN), AddressState(held=True, rests_on=BEAT.sent_at)
+LATE = dataclasses.replace(FACTS, beat=dataclasses.replace(BEAT, sent_at=NOW - 30), confirmation=VOUCHED)
+FREE, HELD = AddressState(probe=CLEAN), AddressState(held=True, renewed_from=BEAT.sent_at)
 
 
 def seen(**changes: object) -> Facts:
@@ -53,18 +54,18 @@ def beat(**changes: object) -> Facts:
 
 
 def late(beat: dict[str, object] | None = None, **changes: object) -> Facts:
-    """A heartbeat that is overdue for half a minute, and acknowledgers that say that they follow."""
-    facts = dataclasses.replace(LATE, vouched=dataclasses.replace(VOUCHED, **changes))
+    """Return facts with a heartbeat that is half a minute overdue, and replicas that confirm the lease."""
+    facts = dataclasses.replace(LATE, confirmation=dataclasses.replace(VOUCHED, **changes))
     return dataclasses.replace(facts, beat=dataclasses.replace(facts.beat, **(beat or {})))
 
 
 TABLE = [
-    ("the keeper stops", dataclasses.replace(FACTS, stopping=True), "stopping", NOTHING, RELEASE),
-    ("mysqld is gone", dataclasses.replace(FACTS, gone="refused"), "server_gone", NOTHING, RELEASE),
+    ("the keeper is stopping", dataclasses.replace(FACTS, stopping=True), "stopping", NOTHING, RELEASE),
+    ("mysqld is down", dataclasses.replace(FACTS, gone="refused"), "server_gone", NOTHING, RELEASE),
     ("never answered", Facts(now=NOW), "starting", NOTHING, RELEASE),
-    ("silent for longer than the lease", seen(asked_at=NOW - 1.51), "server_silent", NOTHING, RELEASE),
+    ("unreachable for longer than the lease", seen(asked_at=NOW - 1.51), "server_silent", NOTHING, RELEASE),
     ("answered in the future", seen(asked_at=NOW + 0.01), "server_silent", NOTHING, RELEASE),
-    ("no term row", seen(term=None), "no_term", NOTHING, RELEASE),
+    ("no membership record", seen(term=None), "no_term", NOTHING, RELEASE),
     ("the term names another", seen(primary_uuid=OTHER), "not_primary", NOTHING, RELEASE),
     ("read-only", seen(writable=False), "read_only", NOTHING, RELEASE),
     ("no heartbeat yet", dataclasses.replace(FACTS, beat=None), "no_lease", WAIT, RELEASE),
@@ -86,16 +87,28 @@ TABLE = [
         TAKE,
         HOLD,
     ),
-    ("no commit returns, and k follow", LATE, "lease_vouched", WAIT, RENEW),
-    ("they followed longer ago than the lease", late(at=NOW - 1.51), "lease_expired", WAIT, RELEASE),
-    ("they follow in the future", late(at=NOW + 0.01), "lease_expired", WAIT, RELEASE),
-    ("they were counted by another row", late(revision=8), "lease_expired", WAIT, RELEASE),
-    ("they follow another server", late(server_uuid=OTHER), "lease_expired", WAIT, RELEASE),
-    ("they follow, and this term had no heartbeat", late(beat={"term": 6}), "no_lease", WAIT, RELEASE),
-    ("they follow, and semi-sync was off", late(beat={"source_active": False}), "not_acknowledged", WAIT, RELEASE),
-    ("they follow, and mysqld is gone", dataclasses.replace(LATE, gone="refused"), "server_gone", NOTHING, RELEASE),
+    ("no commit returns, and k replicas confirm", LATE, "lease_vouched", WAIT, RENEW),
+    ("the replicas confirmed longer ago than the lease", late(at=NOW - 1.51), "lease_expired", WAIT, RELEASE),
+    ("the replicas confirm in the future", late(at=NOW + 0.01), "lease_expired", WAIT, RELEASE),
+    ("the replicas were counted under another record", late(revision=8), "lease_expired", WAIT, RELEASE),
+    ("the replicas have another source", late(server_uuid=OTHER), "lease_expired", WAIT, RELEASE),
+    ("the replicas confirm, and this term had no heartbeat", late(beat={"term": 6}), "no_lease", WAIT, RELEASE),
     (
-        "they follow, and the server is silent",
+        "the replicas confirm, and semi-sync was off",
+        late(beat={"source_active": False}),
+        "not_acknowledged",
+        WAIT,
+        RELEASE,
+    ),
+    (
+        "the replicas confirm, and mysqld is down",
+        dataclasses.replace(LATE, gone="refused"),
+        "server_gone",
+        NOTHING,
+        RELEASE,
+    ),
+    (
+        "the replicas confirm, and the server is unreachable",
         dataclasses.replace(LATE, seen=dataclasses.replace(SEEN, asked_at=NOW - 1.51)),
         "server_silent",
         NOTHING,
@@ -107,7 +120,7 @@ TABLE = [
 @pytest.mark.parametrize(("facts", "code", "free", "held"), [row[1:] for row in TABLE], ids=[row[0] for row in TABLE])
 def test_decision_table(facts: Facts, code: str, free: str, held: str) -> None:
     without, with_it = decide(facts, FREE, TIMING), decide(facts, HELD, TIMING)
-    # What k acknowledgers say is good enough to keep the address, and not to take it.
+    # Confirmation by k semi-sync replicas is enough to keep the VIP, but not to take it.
     why = "lease_overdue" if code == "lease_vouched" else code
     assert (without.code, without.action, with_it.code, with_it.action) == (why, free, code, held)
     assert without.text and with_it.text
@@ -121,15 +134,15 @@ def test_decision_table(facts: Facts, code: str, free: str, held: str) -> None:
         (AddressState(probe=Probe(NOW - 0.061)), TAKE, "lease_young"),
         (AddressState(probe=Probe(NOW - 0.17)), PROBE, "lease_young"),
         (AddressState(probe=Probe(NOW + 5.0)), PROBE, "lease_young"),
-        (AddressState(probe=Probe(NOW - 0.02, "02:00"), strange_since=NOW), WAIT, "lease_young"),
-        (AddressState(probe=Probe(NOW - 0.061, "02:00"), strange_since=NOW - 0.1), PROBE, "stranger"),
-        (AddressState(probe=Probe(NOW - 0.061, "02:00"), strange_since=NOW - 3.6), WAIT, "stranger_stays"),
-        (AddressState(probe=Probe(NOW - 0.51, "02:00"), strange_since=NOW - 3.6), PROBE, "stranger_stays"),
-        (AddressState(held=True, rests_on=NOW - 0.6), RENEW, "lease_young"),
-        (AddressState(held=True, rests_on=BEAT.sent_at, rival_at=NOW), HOLD, "lease_young"),
+        (AddressState(probe=Probe(NOW - 0.02, "02:00"), conflict_since=NOW), WAIT, "lease_young"),
+        (AddressState(probe=Probe(NOW - 0.061, "02:00"), conflict_since=NOW - 0.1), PROBE, "stranger"),
+        (AddressState(probe=Probe(NOW - 0.061, "02:00"), conflict_since=NOW - 3.6), WAIT, "stranger_stays"),
+        (AddressState(probe=Probe(NOW - 0.51, "02:00"), conflict_since=NOW - 3.6), PROBE, "stranger_stays"),
+        (AddressState(held=True, renewed_from=NOW - 0.6), RENEW, "lease_young"),
+        (AddressState(held=True, renewed_from=BEAT.sent_at, rival_at=NOW), HOLD, "lease_young"),
     ],
 )
-def test_entitled(address: AddressState, action: str, code: str) -> None:
+def test_action_with_a_valid_lease(address: AddressState, action: str, code: str) -> None:
     decision = decide(FACTS, address, TIMING)
     assert (decision.action, decision.code) == (action, code)
 
@@ -141,24 +154,24 @@ def test_entitled(address: AddressState, action: str, code: str) -> None:
         (NOW, NOW - 0.9, HOLD),
         (NOW - 1.3, NOW - 1.2, HOLD),
     ],
-    ids=["our heartbeat is overdue", "it is not overdue", "it was acknowledged after the rival spoke"],
+    ids=["our heartbeat is overdue", "it is not overdue", "it was acknowledged after the rival's announcement"],
 )
-def test_a_rival_wins_against_a_lease_in_doubt_only(rival_at: float, sent_at: float, action: str) -> None:
-    address = AddressState(held=True, rests_on=sent_at, rival_at=rival_at, rival="02:00")
+def test_rival_wins_only_against_an_overdue_lease(rival_at: float, sent_at: float, action: str) -> None:
+    address = AddressState(held=True, renewed_from=sent_at, rival_at=rival_at, rival="02:00")
     facts = beat(sent_at=sent_at)
     assert decide(facts, address, TIMING).action == action
     free = dataclasses.replace(address, held=False, probe=CLEAN)
     assert action == HOLD or decide(facts, free, TIMING).action == WAIT, "nor is it taken back"
 
 
-def test_an_overdue_lease_is_good_enough_to_keep_and_not_to_take() -> None:
+def test_overdue_lease_keeps_the_vip_but_does_not_take_it() -> None:
     facts = beat(sent_at=NOW - 1.4)
     assert decide(facts, HELD, TIMING).action == HOLD
     decision = decide(facts, FREE, TIMING)
     assert (decision.action, decision.code) == (WAIT, "lease_overdue")
 
 
-def test_a_candidate_probes_once_while_its_heartbeat_is_under_way() -> None:
+def test_candidate_probes_once_while_its_heartbeat_is_in_flight() -> None:
     facts = dataclasses.replace(FACTS, beat=None)
     assert decide(facts, AddressState(), TIMING).action == PROBE
     assert decide(facts, AddressState(probe=Probe(NOW - 100)), TIMING).action == WAIT
@@ -177,7 +190,7 @@ def test_a_candidate_probes_once_while_its_heartbeat_is_under_way() -> None:
         (dataclasses.replace(LATE, gone="refused"), False),
     ],
 )
-def test_the_acknowledgers_are_asked_while_a_heartbeat_is_late(facts: Facts, asks: bool) -> None:
+def test_semi_sync_replicas_are_polled_while_a_heartbeat_is_late(facts: Facts, asks: bool) -> None:
     assert lease.ask_witnesses(facts, TIMING) is asks
 
 
@@ -190,7 +203,7 @@ def test_only_the_primary_writes_heartbeats(facts: Facts, term: int | None) -> N
 
 
 @given(age=st.floats(-10, 1.5), lease_s=st.floats(0.2, 30))
-def test_the_kernel_never_ends_before_the_lease_and_at_most_a_second_after_it(age: float, lease_s: float) -> None:
+def test_kernel_lifetime_ends_within_a_second_after_the_lease(age: float, lease_s: float) -> None:
     timing = Timing(lease=lease_s)
     seconds = lease.kernel_lifetime(NOW, NOW - age, timing)
     assert seconds >= 1
@@ -211,13 +224,13 @@ def test_the_kernel_never_ends_before_the_lease_and_at_most_a_second_after_it(ag
         ({"probe_wait": 1.1}, "probe_wait"),
     ],
 )
-def test_durations_that_do_not_fit_are_refused(changes: dict[str, float], word: str) -> None:
+def test_inconsistent_timing_is_refused(changes: dict[str, float], word: str) -> None:
     found = lease.problems(dataclasses.replace(TIMING, **changes))
     assert found
     assert any(word in problem for problem in found)
 
 
-def test_the_defaults_fit() -> None:
+def test_default_timing_is_consistent() -> None:
     assert lease.problems(TIMING) == ()
     assert (TIMING.bound, TIMING.kernel_bound) == (1.52, 3.5)
 
@@ -257,11 +270,11 @@ all_facts = st.builds(
     beat=st.one_of(st.none(), all_beats),
     gone=st.sampled_from(["", "", "refused"]),
     stopping=st.booleans(),
-    vouched=all_vouched,
+    confirmation=all_vouched,
 )
-# Half of them nearly right: broken decisions hide where everything but one thing is in order.
+# Half of the cases are nearly valid, because broken decisions show when all but one condition hold.
 nearly = st.builds(
-    lambda s, b, stopping, gone, vouched: Facts(NOW, s, b, gone, stopping, vouched),
+    lambda s, b, stopping, gone, confirmation: Facts(NOW, s, b, gone, stopping, confirmation),
     st.builds(
         lambda at, uuid, writable, term, primary, k: Seen(at, uuid, writable, term, 1, primary, k),
         st.one_of(st.just(NOW), times),
@@ -287,22 +300,22 @@ probes = st.one_of(st.none(), st.builds(Probe, st.one_of(st.floats(NOW - 0.3, NO
 addresses = st.builds(
     AddressState,
     held=st.booleans(),
-    rests_on=times,
+    renewed_from=times,
     probe=probes,
     rival_at=st.one_of(st.none(), times),
     rival=macs,
-    strange_since=st.one_of(st.none(), times),
+    conflict_since=st.one_of(st.none(), times),
 )
 cases = st.tuples(st.one_of(nearly, all_facts), addresses)
 
 
 def violated(facts: Facts, address: AddressState, decision: Decision) -> str:
-    """Which promise the decision breaks. Written anew from the promises, not from the code."""
+    """Return the guarantee that the decision violates. Written from the guarantees, not from the code."""
     action, s, b, now = decision.action, facts.seen, facts.beat, facts.now
     if action in (TAKE, HOLD, RENEW):
         if facts.stopping or facts.gone or s is None or b is None:
             return "held without an answer or a heartbeat"
-        v = facts.vouched
+        v = facts.confirmation
         said = v is not None and (v.server_uuid, v.revision) == (s.server_uuid, s.revision)
         followed = said and 0 <= now - v.at <= TIMING.lease
         if not (0 <= now - b.sent_at <= TIMING.lease or followed):
@@ -316,15 +329,15 @@ def violated(facts: Facts, address: AddressState, decision: Decision) -> str:
         if not s.writable:
             return "held while not writable"
         if s.k and not (b.source_active and b.wait_count >= s.k):
-            return "held though nobody acknowledged"
+            return "held without an acknowledgement"
     if action == TAKE and b is not None:
         probe = address.probe
-        if address.held or probe is None or probe.stranger:
-            return "taken without asking, or from a stranger"
+        if address.held or probe is None or probe.other_mac:
+            return "taken without a probe, or from another host"
         if not TIMING.probe_wait - 1e-9 <= now - probe.started_at <= TIMING.probe_wait + PROBE_COUNTS_FOR:
             return "taken on a probe that is not over, or too old"
         if not 0 <= now - b.sent_at <= TIMING.doubt_after:
-            return "taken on a lease that is overdue, or on what others say"
+            return "taken on a lease that is overdue, or on a replica confirmation"
     if address.held and action not in (HOLD, RENEW, RELEASE):
         return "forgot that it holds the address"
     if not address.held and action in (HOLD, RENEW, RELEASE):
@@ -341,7 +354,7 @@ Decide = Callable[[Facts, AddressState, Timing], Decision]
 @given(cases)
 @example((FACTS, HELD))
 @example((FACTS, FREE))
-def test_no_decision_breaks_a_promise(case: tuple[Facts, AddressState]) -> None:
+def test_no_decision_violates_a_guarantee(case: tuple[Facts, AddressState]) -> None:
     facts, address = case
     assert violated(facts, address, decide(facts, address, TIMING)) == ""
 
@@ -359,14 +372,16 @@ def _beat(facts: Facts, **changes: object) -> Facts:
 
 
 def _vouched(facts: Facts, **changes: object) -> Facts:
-    return dataclasses.replace(facts, vouched=facts.vouched and dataclasses.replace(facts.vouched, **changes))
+    return dataclasses.replace(
+        facts, confirmation=facts.confirmation and dataclasses.replace(facts.confirmation, **changes)
+    )
 
 
 def _seen(facts: Facts, **changes: object) -> Facts:
     return dataclasses.replace(facts, seen=facts.seen and dataclasses.replace(facts.seen, **changes))
 
 
-# Everything in order, and everything but one thing in order: that is where a broken decision shows.
+# The valid case, and cases with one condition violated, which is where a broken decision shows.
 ONE_WRONG = [FACTS, beat(sent_at=NOW - 2.5), *(row[1] for row in TABLE)]
 ADDRESSES = [
     FREE,
@@ -382,32 +397,34 @@ MUTANTS: dict[str, Decide] = {
     "the lease is counted from the commit's return": _with_facts(
         lambda f: _beat(f, sent_at=min(f.beat.sent_at + 1, f.now) if f.beat else 0)
     ),
-    "a lease from the future is young": _with_facts(
+    "a lease from the future is valid": _with_facts(
         lambda f: _beat(f, sent_at=min(f.beat.sent_at, f.now) if f.beat else 0)
     ),
     "an old answer is as good as a new one": _with_facts(lambda f: _seen(f, asked_at=f.now)),
-    "the heartbeat's term is not looked at": _with_facts(
+    "the heartbeat's term is ignored": _with_facts(
         lambda f: _beat(f, term=f.seen.term) if f.seen and f.seen.term else f
     ),
-    "the heartbeat's server is not looked at": _with_facts(
+    "the heartbeat's server is ignored": _with_facts(
         lambda f: _beat(f, server_uuid=f.seen.server_uuid) if f.seen else f
     ),
-    "who the term names is not looked at": _with_facts(
+    "the primary of the term is ignored": _with_facts(
         lambda f: _seen(f, primary_uuid=f.seen.server_uuid) if f.seen else f
     ),
-    "writability is not looked at": _with_facts(lambda f: _seen(f, writable=True)),
-    "semi-sync is not looked at": _with_facts(lambda f: _beat(f, source_active=True)),
-    "the count of acknowledgements is not looked at": _with_facts(lambda f: _beat(f, wait_count=9)),
+    "writability is ignored": _with_facts(lambda f: _seen(f, writable=True)),
+    "semi-sync is ignored": _with_facts(lambda f: _beat(f, source_active=True)),
+    "the count of acknowledgements is ignored": _with_facts(lambda f: _beat(f, wait_count=9)),
     "a dead mysqld is not noticed": _with_facts(lambda f: dataclasses.replace(f, gone="")),
     "a stop is not noticed": _with_facts(lambda f: dataclasses.replace(f, stopping=False)),
-    "what the acknowledgers said is true for ever": _with_facts(lambda f: _vouched(f, at=f.now)),
-    "another row is as good to count by": _with_facts(lambda f: _vouched(f, revision=f.seen.revision) if f.seen else f),
-    "whom the acknowledgers follow is not looked at": _with_facts(
+    "a replica confirmation never expires": _with_facts(lambda f: _vouched(f, at=f.now)),
+    "the record revision is ignored": _with_facts(lambda f: _vouched(f, revision=f.seen.revision) if f.seen else f),
+    "the replicas' source is ignored": _with_facts(
         lambda f: _vouched(f, server_uuid=f.seen.server_uuid) if f.seen else f
     ),
-    "what they say is a heartbeat": _with_facts(lambda f: _beat(f, sent_at=f.vouched.at) if f.vouched else f),
-    "strangers are fought": _with_address(
-        lambda a: dataclasses.replace(a, probe=a.probe and dataclasses.replace(a.probe, stranger=""))
+    "a replica confirmation counts as a heartbeat": _with_facts(
+        lambda f: _beat(f, sent_at=f.confirmation.at) if f.confirmation else f
+    ),
+    "another host's answer is ignored": _with_address(
+        lambda a: dataclasses.replace(a, probe=a.probe and dataclasses.replace(a.probe, other_mac=""))
     ),
     "a probe is always over": _with_address(
         lambda a: dataclasses.replace(a, probe=a.probe and dataclasses.replace(a.probe, started_at=NOW - 0.07))
@@ -418,22 +435,22 @@ MUTANTS: dict[str, Decide] = {
 
 
 @pytest.mark.parametrize("mutant", MUTANTS.values(), ids=MUTANTS.keys())
-def test_the_invariants_catch_a_broken_decision(mutant: Decide) -> None:
+def test_invariants_catch_a_broken_decision(mutant: Decide) -> None:
     caught = {
         violated(facts, address, mutant(facts, address, TIMING)) for facts in ONE_WRONG for address in ADDRESSES
     } - {""}
     assert caught, "the invariants do not notice this mutant"
 
 
-def test_the_right_decision_is_not_caught() -> None:
+def test_invariants_accept_the_real_decision() -> None:
     for facts in ONE_WRONG:
         for address in ADDRESSES:
             assert violated(facts, address, decide(facts, address, TIMING)) == ""
 
 
 @given(st.lists(st.floats(-5, 5), max_size=30), st.floats(0, 3))
-def test_a_clock_that_jumps_never_prolongs_a_lease(jumps: list[float], start: float) -> None:
-    """Whatever the clock does, what is held rests on a heartbeat that is young by that very clock."""
+def test_clock_jump_never_extends_a_lease(jumps: list[float], start: float) -> None:
+    """Whatever the clock does, a held VIP is covered by a heartbeat that is recent on that same clock."""
     now, address = NOW + start, HELD
     for jump in jumps:
         now += jump

@@ -53,7 +53,7 @@ def keeper(vips=(), *, port=True):
     firewall = Firewall(host)
     lease = PortLease(firewall, Timing(), lambda: host.now, lambda _priority, text: host.journal.append(text))
     routing = Routing(write_port=lease if port else None)
-    host.loop = Loop(vips, Timing(), host.notes, host.loop._world, host.orders, host.circle, routing)
+    host.loop = Loop(vips, Timing(), host.local_state, host.loop._env, host.fencing_state, host.quorum, routing)
     host.loop.begin()
     return host, firewall
 

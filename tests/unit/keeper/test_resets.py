@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Resets against RFC 9293, byte by byte, and what must never be answered."""
+"""TCP resets checked byte by byte against RFC 9293, and the segments that must never be answered."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def frame(to: frames.Address, client: frames.Address, segment: bytes, *, protoco
 
 
 def answered(reply: bytes, address: frames.Address, client: frames.Address) -> tuple[int, int, int, int, int]:
-    """Ports, sequence, acknowledgement and flags, after everything around them was checked."""
+    """Check the surrounding headers, then return the ports, sequence number, acknowledgement number and flags."""
     assert reply[:12] == CLIENT + HERE
     if isinstance(address, ipaddress.IPv4Address):
         assert (reply[12:14], reply[26:34]) == (b"\x08\x00", address.packed + client.packed)
@@ -54,14 +54,16 @@ def answered(reply: bytes, address: frames.Address, client: frames.Address) -> t
 
 
 @FAMILIES
-def test_an_attempt_to_connect_is_refused_as_by_a_closed_port(address: frames.Address, client: frames.Address) -> None:
+def test_syn_is_refused_as_by_a_closed_port(address: frames.Address, client: frames.Address) -> None:
     reply = resets.reset_for(frame(address, client, tcp(SYN, options=bytes(20))), address)
     assert reply is not None
     assert answered(reply, address, client) == (3306, 40000, 0, 1001, RST | ACK)
 
 
 @FAMILIES
-def test_a_connection_from_before_is_reset_where_it_stands(address: frames.Address, client: frames.Address) -> None:
+def test_established_connection_is_reset_at_its_sequence_number(
+    address: frames.Address, client: frames.Address
+) -> None:
     segment = tcp(ACK | PUSH, acknowledged=77, data=b"COMMIT")
     reply = resets.reset_for(frame(address, client, segment), address)
     assert reply is not None
@@ -69,7 +71,7 @@ def test_a_connection_from_before_is_reset_where_it_stands(address: frames.Addre
 
 
 @FAMILIES
-def test_data_that_was_cut_off_counts_as_if_it_were_there(address: frames.Address, client: frames.Address) -> None:
+def test_truncated_data_counts_with_its_full_length(address: frames.Address, client: frames.Address) -> None:
     whole = frame(address, client, tcp(FIN, sequence=2**32 - 2, data=bytes(3000)))
     reply = resets.reset_for(whole[:2048], address)
     assert reply is not None
@@ -78,19 +80,19 @@ def test_data_that_was_cut_off_counts_as_if_it_were_there(address: frames.Addres
 
 @FAMILIES
 @pytest.mark.parametrize("flags", [RST, RST | ACK, RST | SYN])
-def test_a_reset_is_never_answered(address: frames.Address, client: frames.Address, flags: int) -> None:
+def test_reset_is_never_answered(address: frames.Address, client: frames.Address, flags: int) -> None:
     assert resets.reset_for(frame(address, client, tcp(flags)), address) is None
 
 
 @FAMILIES
-def test_what_is_for_another_address_or_no_tcp_is_left_alone(address: frames.Address, client: frames.Address) -> None:
+def test_other_addresses_and_protocols_are_ignored(address: frames.Address, client: frames.Address) -> None:
     assert resets.reset_for(frame(address + 1, client, tcp(SYN)), address) is None
     assert resets.reset_for(frame(address, client, tcp(SYN), protocol=17), address) is None
     assert resets.reset_for(frame(address, client, tcp(SYN)[:19]), address) is None
 
 
 @pytest.mark.parametrize("fragment", [0x2000, 0x0001, 0x1FFF])
-def test_fragments_are_left_alone(fragment: int) -> None:
+def test_fragments_are_ignored(fragment: int) -> None:
     assert resets.reset_for(frame(V4, FROM4, tcp(SYN), fragment=fragment), V4) is None
     assert resets.reset_for(frame(V4, FROM4, tcp(SYN), fragment=0x4000), V4) is not None, (
         "do not fragment is no fragment"
@@ -98,7 +100,7 @@ def test_fragments_are_left_alone(fragment: int) -> None:
 
 
 @given(st.binary(max_size=120))
-def test_garbage_is_no_crash(data: bytes) -> None:
+def test_garbage_does_not_crash(data: bytes) -> None:
     for address in (V4, V6):
         resets.reset_for(data, address)
         for begin in (frame(address, FROM4 if address == V4 else FROM6, b"")[:34], b"\x45" * 14):
@@ -106,7 +108,7 @@ def test_garbage_is_no_crash(data: bytes) -> None:
 
 
 @FAMILIES
-def test_the_filter_wakes_for_tcp_to_this_address_only(address: frames.Address, client: frames.Address) -> None:
+def test_filter_accepts_only_tcp_to_this_address(address: frames.Address, client: frames.Address) -> None:
     program = resets.segments_filter(address)
     assert run(program, frame(address, client, tcp(SYN)))
     assert not run(program, frame(address + 1, client, tcp(SYN)))
@@ -114,7 +116,7 @@ def test_the_filter_wakes_for_tcp_to_this_address_only(address: frames.Address, 
     assert not run(program, b"")
 
 
-def test_an_address_is_here_when_it_can_be_bound() -> None:
+def test_address_is_local_if_it_can_be_bound() -> None:
     assert resets.is_here(ipaddress.ip_address("127.0.0.1"))
     assert not resets.is_here(ipaddress.ip_address("192.0.2.1"))
     assert not resets.is_here(ipaddress.ip_address("2001:db8::1"))

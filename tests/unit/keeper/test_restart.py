@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A deposed server is restarted once, late enough, and only where the gate would undo what only it has."""
+"""A demoted primary is restarted once, after a delay, and only if its unit has the pre-start check."""
 
 from __future__ import annotations
 
@@ -27,13 +27,13 @@ class Systemd:
 
 
 def watched(systemd: Systemd, unit: str = "mysql") -> tuple[Restart, list[str]]:
-    said: list[str] = []
-    return Restart(unit, said.append, systemd), said
+    logged: list[str] = []
+    return Restart(unit, logged.append, systemd), logged
 
 
-def test_it_is_restarted_once_for_each_deposition() -> None:
+def test_mysqld_is_restarted_once_for_each_demotion() -> None:
     systemd = Systemd()
-    restart, said = watched(systemd)
+    restart, logged = watched(systemd)
     for row, begin in (((3, 1), 100.0), ((5, 2), 500.0)):
         systemd.asked.clear()
         for seconds in (0.0, 2.0, AFTER - 0.1):
@@ -42,22 +42,22 @@ def test_it_is_restarted_once_for_each_deposition() -> None:
         for seconds in (AFTER, AFTER + 2, AFTER + 100):
             restart.fenced(row, begin + seconds)
         assert systemd.asked == [("show", "-P", "ExecStartPre", "mysql"), RESTARTED]
-    assert len(said) == 2 and "restarting mysql" in said[0]
+    assert len(logged) == 2 and "restarting mysql" in logged[0]
 
 
 @pytest.mark.parametrize(
     ("start_pre", "unit"), [("", "mysql"), ("{ path=/usr/bin/mysqld_pre ; }", "mysql"), (GATED, "")]
 )
-def test_without_a_gate_or_against_the_settings_it_is_left_alone(start_pre: str, unit: str) -> None:
+def test_mysqld_is_not_restarted_without_the_pre_start_check_or_a_unit(start_pre: str, unit: str) -> None:
     systemd = Systemd(start_pre)
-    restart, said = watched(systemd, unit)
+    restart, logged = watched(systemd, unit)
     for now in (0.0, AFTER, 2 * AFTER):
         restart.fenced((3, 1), now)
-    assert RESTARTED not in systemd.asked and said == []
+    assert RESTARTED not in systemd.asked and logged == []
 
 
 @pytest.mark.parametrize("busy", [1, 2, 5])
-def test_a_systemd_that_does_not_answer_is_asked_again(busy: int) -> None:
+def test_failed_systemctl_is_retried(busy: int) -> None:
     systemd = Systemd()
     restart, _said = watched(systemd)
     restart.fenced((3, 1), 0.0)
@@ -67,6 +67,6 @@ def test_a_systemd_that_does_not_answer_is_asked_again(busy: int) -> None:
     assert systemd.asked.count(RESTARTED) == 1
 
 
-def test_a_host_without_systemd_says_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_systemctl_returns_none_without_systemd(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PATH", "/nowhere")
     assert systemctl(("show", "-P", "ExecStartPre", "mysql")) is None

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What acknowledgers vouch for: by tables, by a promotion that is carried out against them, and by broken copies."""
+"""Lease confirmation by semi-sync replicas, tested by tables, against a simulated promotion, and with mutants."""
 
 from __future__ import annotations
 
@@ -15,8 +15,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.witness i
     Own,
     Row,
     after,
+    confirmation,
     moment,
-    vouched,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Heartbeat
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.durability import freeze_required
@@ -36,22 +36,22 @@ def answer(**changes: Any) -> Answer:
 
 
 MOMENTS = [
-    ("it heard of us a moment ago", {}, NOW - 0.25),
+    ("it received a heartbeat just now", {}, NOW - 0.25),
     ("its clock was set back since", {"heard_at": THERE + 9}, NOW),
-    ("it has heard nothing for long", {"heard_at": THERE - 3}, NOW - 3),
-    ("it never heard of us", {"heard_at": 0.0}, None),
+    ("it has received nothing for long", {"heard_at": THERE - 3}, NOW - 3),
+    ("it never received anything", {"heard_at": 0.0}, None),
     ("its receiver is stopped", {"receiver": "OFF"}, None),
-    ("its receiver seeks its source", {"receiver": "CONNECTING"}, None),
-    ("it follows another", {"source_uuid": OTHER}, None),
+    ("its receiver is connecting", {"receiver": "CONNECTING"}, None),
+    ("it has another source", {"source_uuid": OTHER}, None),
     ("it does not acknowledge", {"acknowledges": False}, None),
     ("a large transaction is coming in", {"heard_at": THERE - 60, "queueing_since": THERE - 59}, NOW),
     (
-        "it has been coming in for ever",
+        "it has been queueing for too long",
         {"heard_at": THERE - 2 * PATIENCE, "queueing_since": THERE - 2 * PATIENCE},
         NOW - 2 * PATIENCE,
     ),
     (
-        "for ever, and the relay log grows",
+        "queueing for long, and the relay log grows",
         {"heard_at": THERE - 999, "queueing_since": THERE - 999, "grown_at": NOW - 1},
         NOW,
     ),
@@ -59,18 +59,18 @@ MOMENTS = [
 
 
 @pytest.mark.parametrize(("changes", "at"), [row[1:] for row in MOMENTS], ids=[row[0] for row in MOMENTS])
-def test_the_moment_for_which_an_acknowledger_vouches(changes: dict[str, Any], at: float | None) -> None:
+def test_time_confirmed_by_a_replica_answer(changes: dict[str, Any], at: float | None) -> None:
     assert moment(answer(**changes), OWN) == (None if at is None else pytest.approx(at))
 
 
-def test_who_is_being_sent_an_event_has_heard_of_us() -> None:
-    """A source reads an event of a gigabyte as a whole before it sends the first byte of it."""
-    silent = answer(heard_at=THERE - 5)
-    assert moment(silent, dataclasses.replace(OWN, sending=frozenset({"a"}))) == NOW
-    assert moment(silent, dataclasses.replace(OWN, sending=frozenset({"b"}))) == NOW - 5
+def test_replica_that_is_being_sent_an_event_counts_as_connected() -> None:
+    """A source reads a whole 1 GB event before it sends the first byte."""
+    unreachable = answer(heard_at=THERE - 5)
+    assert moment(unreachable, dataclasses.replace(OWN, sending=frozenset({"a"}))) == NOW
+    assert moment(unreachable, dataclasses.replace(OWN, sending=frozenset({"b"}))) == NOW - 5
 
 
-def test_since_when_the_relay_log_has_not_grown() -> None:
+def test_last_relay_log_growth_is_tracked() -> None:
     seen = None
     for at, written, grown_at in ((1.0, 5, 1.0), (2.0, 9, 1.0), (3.0, 9, 1.0), (4.0, 9, 1.0), (5.0, 10, 4.0)):
         seen = after(seen, answer(asked_at=at, relay_bytes=written))
@@ -78,10 +78,10 @@ def test_since_when_the_relay_log_has_not_grown() -> None:
 
 
 NOTHING = [
-    ("nobody answered", ROW, OWN, ()),
-    ("only a stranger did", ROW, OWN, (answer(server_uuid="c"),)),
+    ("no replica answered", ROW, OWN, ()),
+    ("only an unregistered server answered", ROW, OWN, (answer(server_uuid="c"),)),
     ("one is too few", dataclasses.replace(ROW, k=2), OWN, (A,)),
-    ("the own server was not asked", ROW, None, (A,)),
+    ("the local server was not queried", ROW, None, (A,)),
     ("another server answered here", ROW, Own(NOW, dataclasses.replace(SAID, server_uuid=OTHER)), (A,)),
     ("semi-sync was switched off", ROW, Own(NOW, dataclasses.replace(SAID, source_active=False)), (A,)),
     ("it waits for fewer", ROW, Own(NOW, dataclasses.replace(SAID, wait_count=0)), (A,)),
@@ -95,23 +95,23 @@ NOTHING = [
 
 
 @pytest.mark.parametrize(("row", "own", "answers"), [row[1:] for row in NOTHING], ids=[row[0] for row in NOTHING])
-def test_answers_that_vouch_for_nothing(row: Row, own: Own | None, answers: tuple[Answer, ...]) -> None:
-    assert vouched(row, own, answers) is None
+def test_insufficient_answers_confirm_nothing(row: Row, own: Own | None, answers: tuple[Answer, ...]) -> None:
+    assert confirmation(row, own, answers) is None
 
 
-def test_the_k_th_youngest_counts_and_the_own_server_with_it() -> None:
+def test_confirmation_uses_the_kth_most_recent_answer_and_the_local_state() -> None:
     answers = (A, answer(name="db3", server_uuid="b", asked_at=NOW - 0.5))
-    one = vouched(ROW, OWN, answers)
-    two = vouched(dataclasses.replace(ROW, k=2), Own(NOW, dataclasses.replace(SAID, wait_count=2)), answers)
+    one = confirmation(ROW, OWN, answers)
+    two = confirmation(dataclasses.replace(ROW, k=2), Own(NOW, dataclasses.replace(SAID, wait_count=2)), answers)
     assert one and two
     assert (one.at, one.by) == (NOW - 0.25, ("db2",))
     assert (two.at, two.by) == (NOW - 0.75, ("db2", "db3"))
-    late = vouched(ROW, dataclasses.replace(OWN, asked_at=NOW - 1), answers)
+    late = confirmation(ROW, dataclasses.replace(OWN, asked_at=NOW - 1), answers)
     assert late and late.at == NOW - 1
 
 
-def test_a_newer_row_that_still_names_us_is_no_deposition() -> None:
-    assert vouched(ROW, OWN, (answer(revision=10),))
+def test_newer_record_that_still_names_this_server_is_not_a_demotion() -> None:
+    assert confirmation(ROW, OWN, (answer(revision=10),))
 
 
 def cases() -> list[tuple[int, int]]:
@@ -119,9 +119,10 @@ def cases() -> list[tuple[int, int]]:
 
 
 @pytest.mark.parametrize(("n", "k"), cases())
-def test_once_a_promotion_has_frozen_enough_nobody_vouches_for_a_later_moment(n: int, k: int) -> None:
-    """The argument, for every set that a promotion may freeze, whether the frozen ones are still stopped or follow the
-    new primary; and with one fewer frozen the others do vouch, so the number is the right one."""
+def test_no_later_time_is_confirmed_once_a_promotion_stopped_enough_receivers(n: int, k: int) -> None:
+    """Check the safety argument for every set of receivers that a promotion may stop, whether they stay stopped or
+    replicate from the new primary. With one fewer stopped, the others do confirm, so the bound is tight.
+    """
     names = [str(number) for number in range(n)]
     row = Row(ME, 7, 9, k, frozenset(names))
     own = Own(NOW, dataclasses.replace(SAID, wait_count=k))
@@ -130,7 +131,7 @@ def test_once_a_promotion_has_frozen_enough_nobody_vouches_for_a_later_moment(n:
         for size in (required - 1, required):
             for frozen in itertools.combinations(names, size):
                 answers = [answer(name=u, server_uuid=u, **(changes if u in frozen else {})) for u in names]
-                assert (vouched(row, own, answers) is None) == (size == required)
+                assert (confirmation(row, own, answers) is None) == (size == required)
 
 
 @given(
@@ -139,10 +140,10 @@ def test_once_a_promotion_has_frozen_enough_nobody_vouches_for_a_later_moment(n:
     st.lists(st.floats(0, 10), min_size=4, max_size=4),
     st.floats(0, 10),
 )
-def test_no_answer_counts_for_a_moment_after_the_promotion(
+def test_no_answer_confirms_a_time_after_the_promotion(
     size: tuple[int, int], asked: list[float], order: list[float], gap: float
 ) -> None:
-    """Each server is frozen at a time of its own, and asked at a time of its own: it follows if it was asked before."""
+    """Each replica is stopped and polled at its own times, and counts as connected if it was polled first."""
     n, k = size
     names = [str(number) for number in range(n)]
     frozen_at = dict(zip(names, order, strict=False))
@@ -152,9 +153,9 @@ def test_no_answer_counts_for_a_moment_after_the_promotion(
     ]
     complete = sorted(frozen_at.values())[freeze_required(n, k) - 1]
     row = Row(ME, 7, 9, k, frozenset(names))
-    found = vouched(row, Own(99.0, dataclasses.replace(SAID, wait_count=k)), answers)
+    found = confirmation(row, Own(99.0, dataclasses.replace(SAID, wait_count=k)), answers)
     assert found is None or found.at <= complete
 
 
-def test_how_long_one_event_may_take_covers_the_largest() -> None:
+def test_queueing_timeout_covers_the_largest_event() -> None:
     assert witness.PATIENCE >= 2**30 / 2e6
