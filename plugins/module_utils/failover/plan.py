@@ -142,7 +142,7 @@ def may_start(request: Request, observation: Observation, diagnosis: Diagnosis) 
             make_reason(
                 "unknown_primary",
                 f"{request.primary!r} is not a member of this cluster",
-                "Set primary (mysql_ha_primary in a playbook) to the name of a member, or to auto.",
+                "Name one of the members in primary (mysql_ha_primary in a playbook), or use auto.",
                 members=names,
             )
         )

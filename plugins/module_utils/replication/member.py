@@ -110,7 +110,7 @@ def _common_problems(
         yield _reason(
             "unknown_member",
             f"there is no member {request.member!r}",
-            "Name one of the members.",
+            "Name a member of the cluster.",
             members=sorted(desired.names),
         )
     if situation.term is None and situation.observation.states:
