@@ -1,5 +1,5 @@
 ---
-# Prometheus rules for the manager's /metrics, scraped as the job mysql_ha. Each has its line in docs/runbook.md.
+# Prometheus rules for the manager's /metrics, scraped as the job mysql_ha. docs/runbook.md lists each alert.
 groups:
   - name: mysql_ha
     rules:
@@ -7,118 +7,118 @@ groups:
         expr: mysql_ha_cluster_needs_person == 1
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.cluster }}: nobody can write, or not safely, and that does not end by itself"
-          runbook: "mysql-ha status says why, and what to run."
+          summary: "{{ $labels.cluster }}: writes are unavailable or unsafe and will not recover automatically"
+          runbook: "Run mysql-ha status for the cause and the next step."
       - alert: ManagerDown
         expr: mysql_ha_manager_up == 0 or up{job="mysql_ha"} == 0 or absent(mysql_ha_manager_up)
         for: 2m
         labels: {severity: page}
         annotations:
-          summary: "a manager does not answer in time; without another one nobody fails over"
-          runbook: "systemctl status lossless-mysql-ha-manager. Until it runs, fail over by the playbook failover."
+          summary: "A manager is down or delayed; there is no automatic failover unless another manager is running"
+          runbook: "Run systemctl status lossless-mysql-ha-manager. Until it is back, use the failover playbook."
       - alert: ClusterCannotFailOver
         expr: mysql_ha_cluster_failover_possible == 0
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.cluster }}: the next fault would stop writes"
-          runbook: "mysql-ha explain CLUSTER names each obstacle."
+          summary: "{{ $labels.cluster }}: failover is not possible; the next failure would stop writes"
+          runbook: "Run mysql-ha explain CLUSTER to list the failover blockers."
       - alert: ClusterNeedsAttention
         expr: mysql_ha_cluster_needs_attention == 1
         for: 1h
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.cluster }}: something is not as it should be"
-          runbook: "mysql-ha status."
+          summary: "{{ $labels.cluster }}: the status has been WARNING or CRITICAL for an hour"
+          runbook: "Run mysql-ha status."
       - alert: RecoveryUnacknowledged
         expr: mysql_ha_last_recovery_unacknowledged == 1
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.cluster }}: nobody has read of its last recovery"
-          runbook: "mysql-ha history, then mysql-ha ack ID: that ends the cooldown."
+          summary: "{{ $labels.cluster }}: the last automatic failover or attempt has not been acknowledged"
+          runbook: "Review it with mysql-ha history, then run mysql-ha ack ID, which ends the cooldown."
       - alert: ClusterPausedForLong
         expr: mysql_ha_cluster_paused == 1
         for: 1d
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.cluster }}: automatic failover has been paused for a day"
-          runbook: "Ask who paused it (mysql-ha status); mysql-ha resume CLUSTER."
+          runbook: "Ask the operator who paused it (see mysql-ha status), then run mysql-ha resume CLUSTER."
       - alert: MemberOutForLong
         expr: mysql_ha_member_out_of_service == 1
         for: 1d
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.cluster }}: {{ $labels.member }} has been out of service for a day"
-          runbook: "mysql-ha member bring-back CLUSTER MEMBER."
+          runbook: "Run mysql-ha member bring-back CLUSTER MEMBER."
       - alert: MemberBehind
         expr: mysql_ha_member_lag_seconds > 300
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.cluster }}: {{ $labels.member }} is more than five minutes behind"
-          runbook: "Look for a lock, a long transaction or a full disk there. A failover would wait for it."
+          summary: "{{ $labels.cluster }}: replication lag on {{ $labels.member }} exceeds five minutes"
+          runbook: "Check the replica for a lock, a long transaction or a full disk. A failover would wait for it."
       - alert: BackupStreamBehind
         expr: mysql_ha_backup_behind_seconds > 300
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.cluster }}: what is written now cannot be restored"
-          runbook: "journalctl -u lossless-mysql-ha-stream on the backup host. Purge no binary log meanwhile."
+          summary: "{{ $labels.cluster }}: binlog archiving lags by over five minutes; new writes cannot be restored"
+          runbook: "Run journalctl -u lossless-mysql-ha-stream on the backup host. Do not purge binlogs meanwhile."
       - alert: BackupGap
         expr: delta(mysql_ha_backup_missing_seconds[10m]) > 0
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.cluster }}: seconds are missing in the backups"
-          runbook: "Take a full backup now: what comes after a gap needs one."
+          summary: "{{ $labels.cluster }}: a gap in point-in-time recovery (PITR) coverage has appeared or grown"
+          runbook: "Take a full backup now: PITR to a time after the gap needs one."
       - alert: BackupPromiseBroken
         expr: mysql_ha_backup_promise{state="broken"} == 1
         for: 1h
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.cluster }}: not every promised second can be restored"
-          runbook: "mysql-ha backups says which, and until when."
+          summary: "{{ $labels.cluster }}: the PITR window is not fully covered"
+          runbook: "Run mysql-ha backups to see the gaps and when the window will be covered again."
       - alert: BackupFailed
         expr: mysql_ha_backup_failed_schedules > 0
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.cluster }}: a full backup failed"
-          runbook: "mysql-ha backups says why."
+          runbook: "Run mysql-ha backups for the cause."
       - alert: BackupOld
         expr: time() - mysql_ha_backup_last_full_time_seconds > 2 * 86400
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.cluster }}: the newest full backup is two days old"
-          runbook: "systemctl list-timers 'lossless-*' on the backup host."
+          summary: "{{ $labels.cluster }}: the newest full backup is more than two days old"
+          runbook: "Run systemctl list-timers 'lossless-*' on the backup host."
       - alert: BackupNotRestored
         expr: >-
           time() - mysql_ha_backup_last_restored_time_seconds > 8 * 86400
           or mysql_ha_backup_promise{state="young"} == 0 unless on (cluster) mysql_ha_backup_last_restored_time_seconds
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.cluster }}: no backup was restored for a week"
-          runbook: "Run the playbook restore_verification."
+          summary: "{{ $labels.cluster }}: no backup has passed restore verification for a week"
+          runbook: "Run the restore_verification playbook."
       - alert: BackupRestoreFailed
         expr: mysql_ha_backup_failed_restores > 0
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.cluster }}: a backup could not be restored"
-          runbook: "mysql-ha backups says why. Take another, and verify it."
+          summary: "{{ $labels.cluster }}: a backup failed restore verification"
+          runbook: "Run mysql-ha backups for the cause. Take a new full backup and verify it."
       - alert: BackupDamaged
         expr: mysql_ha_backup_damaged_parts > 0
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.cluster }}: a part of the backups cannot be read"
-          runbook: "Get it from off-site, or take a full backup."
+          summary: "{{ $labels.cluster }}: part of the backup repository is unreadable"
+          runbook: "Download it from the off-site copy, or take a full backup."
       - alert: BackupNotOffsite
         expr: time() - mysql_ha_backup_offsite_whole_time_seconds > 86400
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.cluster }}: the copy off-site is a day behind"
-          runbook: "journalctl -u lossless-mysql-ha-offsite on the backup host."
+          summary: "{{ $labels.cluster }}: the off-site copy is more than a day behind"
+          runbook: "Run journalctl -u lossless-mysql-ha-offsite on the backup host."
       - alert: BackupHostSilent
         expr: mysql_ha_backup_host_up == 0 or time() - mysql_ha_backup_known_time_seconds > 600
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.cluster }}: nobody knows how the backups are"
-          runbook: "systemctl status lossless-mysql-ha-catalogue on the backup host."
+          summary: "{{ $labels.cluster }}: the backup host is unreachable; the backup status is unknown"
+          runbook: "Run systemctl status lossless-mysql-ha-catalogue on the backup host."

@@ -1,8 +1,8 @@
 ---
-# Starts the job templates of extensions/awx/configure.yml by signed events (docs/events.md).
-- name: Events of MySQL clusters
+# Starts the job templates of extensions/awx/configure.yml on signed events (docs/events.md).
+- name: Handle MySQL cluster events
   hosts: all
-  # One cluster does not wait for the jobs of another.
+  # Jobs of one cluster must not delay those of another.
   execution_strategy: parallel
   sources:
     - name: hook
@@ -11,9 +11,9 @@
         port: "{{ hook_port | default(5000) }}"
         hmac_secret: "{{ hook_secret }}"
   rules:
-    - name: After a failover the old primary is brought back, and all are compared
+    - name: Rejoin the old primary and check consistency after a failover
       condition: event.payload.outcome == "promoted" and event.payload.trigger == "automatic"
-      # A hook that is tried again may arrive twice.
+      # A retried hook can be delivered twice.
       throttle:
         once_within: 1 hour
         group_by_attributes: [event.payload.id]
@@ -24,14 +24,14 @@
             job_args:
               extra_vars:
                 mysql_ha_returning: "{{ event.payload.old_primary }}"
-            # Its host may take a while.
+            # The old primary's host may take a while to come back.
             retries: 5
             delay: 120
         - run_job_template:
             name: "{{ event.payload.cluster }}: consistency"
             organization: "{{ awx_organization | default('Default') }}"
 
-    - name: A pipeline asks for a drill
+    - name: Run a failover drill when a pipeline requests one
       condition: event.payload.ask == "drill"
       action:
         run_job_template:
