@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Asks the backup hosts what they hold, every half minute, in threads of its own: nothing here ever delays a failover.
+"""Polls the backup hosts for their catalogues every 30 seconds, in worker threads that never delay a failover.
 
-One that does not answer is told as that, with what it said last and when.
+An unreachable backup host is reported as such, together with its last catalogue and when that was received.
 """
 
 from __future__ import annotations
@@ -23,9 +23,9 @@ from .config import BackupHost, ClusterConfig
 
 EVERY = 30.0
 WITHIN = 5.0
-"""Seconds for a whole answer."""
+"""Timeout for a complete response, in seconds."""
 LIMIT = 2 << 20
-"""Bytes of an answer."""
+"""Maximum size of a response, in bytes."""
 THREADS = 4
 PATH = "/catalogue"
 
@@ -34,20 +34,21 @@ Ask = Callable[[BackupHost], Mapping[str, Any]]
 
 @dataclasses.dataclass(frozen=True)
 class Known:
-    """Of one cluster. ``said``: the newest catalogue, ``at``: when it came; ``trouble``: why the last try had none."""
+    """A cluster's newest catalogue, when it was received (``at``) and why the last request failed (``trouble``)."""
 
-    said: Optional[Mapping[str, Any]] = None
+    catalogue: Optional[Mapping[str, Any]] = None
     at: Optional[float] = None
     asked_at: Optional[float] = None
     trouble: str = ""
 
     def as_json(self) -> dict[str, Any]:
-        return {"asked_at": self.asked_at, "known_at": self.at, "trouble": self.trouble, "catalogue": self.said}
+        return {"asked_at": self.asked_at, "known_at": self.at, "trouble": self.trouble, "catalogue": self.catalogue}
 
 
 def by_http(host: BackupHost) -> Mapping[str, Any]:
-    """
-    :raises HaError: ``backup_host_silent``, ``backup_host_refuses``.
+    """Fetch the catalogue from a backup host.
+
+    :raises HaError: ``backup_host_silent`` (unreachable), ``backup_host_refuses``.
     """
     until = time.monotonic() + WITHIN
     try:
@@ -58,20 +59,23 @@ def by_http(host: BackupHost) -> Mapping[str, Any]:
             response = connection.getresponse()
             text = _read(response, until)
     except (OSError, ValueError, http.client.HTTPException) as error:
-        why = "no answer in time" if isinstance(error, socket.timeout) else str(error) or type(error).__name__
-        raise HaError("backup_host_silent", f"{host.name} does not answer: {why}", next_step=_LOOK) from error
+        why = "timed out" if isinstance(error, socket.timeout) else str(error) or type(error).__name__
+        raise HaError("backup_host_silent", f"{host.name} is unreachable: {why}", next_step=_NEXT_STEP) from error
     try:
-        said = json.loads(text)
+        catalogue = json.loads(text)
     except (ValueError, RecursionError):
-        said = None
-    if response.status != 200 or not isinstance(said, dict) or "promise" not in said:
-        why = str(said.get("message"))[:200] if isinstance(said, dict) else "what answers is no catalogue"
-        raise HaError("backup_host_refuses", f"{host.name}: status {response.status}: {why}", next_step=_LOOK)
-    return said
+        catalogue = None
+    if response.status != 200 or not isinstance(catalogue, dict) or "promise" not in catalogue:
+        why = str(catalogue.get("message"))[:200] if isinstance(catalogue, dict) else "the response is not a catalogue"
+        raise HaError("backup_host_refuses", f"{host.name}: status {response.status}: {why}", next_step=_NEXT_STEP)
+    return catalogue
 
 
 def _connection(host: BackupHost) -> http.client.HTTPConnection:
-    """:raises OSError: the file of the authority cannot be read."""
+    """Create the connection to a backup host.
+
+    :raises OSError: the CA file cannot be read.
+    """
     parts = urllib.parse.urlsplit(host.url)
     if parts.scheme != "https":
         return http.client.HTTPConnection(parts.hostname or "", parts.port, timeout=WITHIN)
@@ -79,13 +83,15 @@ def _connection(host: BackupHost) -> http.client.HTTPConnection:
     return http.client.HTTPSConnection(parts.hostname or "", parts.port, timeout=WITHIN, context=context)
 
 
-_LOOK = "Does the catalogue's service run on the backup host, and has the manager its token?"
+_NEXT_STEP = (
+    "Run systemctl status lossless-mysql-ha-catalogue on the backup host, and check the manager's backups token."
+)
 
 
 def _read(response: http.client.HTTPResponse, until: float) -> bytes:
-    """All of it, however slowly the bytes come, until that moment.
+    """Read the whole response, with ``until`` as the overall deadline however slowly the bytes arrive.
 
-    :raises OSError: too late, or too much.
+    :raises OSError: the deadline passed, or the response is too large.
     """
     found = bytearray()
     while True:
@@ -96,12 +102,12 @@ def _read(response: http.client.HTTPResponse, until: float) -> bytes:
         if time.monotonic() > until:
             raise socket.timeout
         if len(found) > LIMIT:
-            raise OSError("the answer is too long")
+            raise OSError("the response is too large")
 
 
 @dataclasses.dataclass
 class _Entry:
-    """``due`` by the monotonic clock."""
+    """The polling state of one cluster. ``due`` is on the monotonic clock."""
 
     host: BackupHost
     due: float
@@ -110,7 +116,7 @@ class _Entry:
 
 
 class Backups:
-    """What is known of each cluster's backups. ``tick`` is called by the loop, which it never holds up."""
+    """The backup status of each cluster. The main loop calls ``tick``, which never blocks."""
 
     def __init__(
         self,
@@ -121,7 +127,7 @@ class Backups:
         wall: Callable[[], float] = time.time,
         chance: Callable[[], float] = random.random,
     ) -> None:
-        self._trouble = trouble
+        self._log_error = trouble
         self._ask = ask
         self._clock = clock
         self._wall = wall
@@ -130,12 +136,12 @@ class Backups:
         self._workers = concurrent.futures.ThreadPoolExecutor(THREADS, "backups")
 
     def of(self, cluster: str) -> Optional[Known]:
-        """None: nobody said where its backups are."""
+        """Return the cluster's catalogue state, or None if it has no backup host configured."""
         entry = self._entries.get(cluster)
         return entry.known if entry else None
 
     def tick(self, config: ClusterConfig) -> None:
-        """Have its backup host asked if that is due."""
+        """Start a request to the cluster's backup host if one is due."""
         host, entry = config.backups, self._entries.get(config.name)
         if host is None:
             self._entries.pop(config.name, None)
@@ -144,33 +150,33 @@ class Backups:
             entry = self._entries[config.name] = _Entry(host, self._clock())
         if not entry.busy and entry.due <= self._clock():
             entry.busy = True
-            self._workers.submit(self._look, config.name, entry).add_done_callback(self._ended)
+            self._workers.submit(self._poll, config.name, entry).add_done_callback(self._on_done)
 
-    def _look(self, name: str, entry: _Entry) -> None:
+    def _poll(self, name: str, entry: _Entry) -> None:
         before = entry.known
         try:
-            said = self._ask(entry.host)
-            if said.get("cluster") != name:
+            catalogue = self._ask(entry.host)
+            if catalogue.get("cluster") != name:
                 raise HaError(
                     "backup_host_foreign",
-                    f"{entry.host.name} has the backups of {str(said.get('cluster'))[:100]}, not of {name}",
+                    f"{entry.host.name} has the backups of {str(catalogue.get('cluster'))[:100]}, not of {name}",
                     next_step="Correct backups.url of this cluster.",
                 )
             now = self._wall()
-            entry.known = Known(said, now, now)
+            entry.known = Known(catalogue, now, now)
         except HaError as error:
             entry.known = dataclasses.replace(before, asked_at=self._wall(), trouble=error.message)
             if not before.trouble:
-                self._trouble(name, str(error))
+                self._log_error(name, str(error))
         finally:
-            # By chance, so that hundreds of them come apart.
+            # Jitter spreads the requests of hundreds of clusters.
             entry.due = self._clock() + EVERY * (0.9 + self._chance() / 5)
             entry.busy = False
 
-    def _ended(self, done: concurrent.futures.Future[None]) -> None:
+    def _on_done(self, done: concurrent.futures.Future[None]) -> None:
         error = None if done.cancelled() else done.exception()
         if error is not None:
-            self._trouble("", f"{type(error).__name__}: {error}")
+            self._log_error("", f"{type(error).__name__}: {error}")
 
     def forget(self, cluster: str) -> None:
         self._entries.pop(cluster, None)

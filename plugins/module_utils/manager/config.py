@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The manager's configuration: one private JSON file, checked as a whole before any of it is used.
+"""The manager's configuration: one private JSON file, validated completely before any of it is used.
 
-``docs/manager.md`` lists every key. Passwords stand in the file, or in private files that it names.
+``docs/manager.md`` lists every key. Passwords are in the file itself, or in private files that it names.
 """
 
 from __future__ import annotations
@@ -26,14 +26,17 @@ PATH = "/etc/lossless-mysql-ha/manager.json"
 STATE_DIRECTORY = "/var/lib/lossless-mysql-ha/manager"
 JOURNAL_DIRECTORY = "/var/lib/lossless-mysql-ha/journal"
 
-_NEXT_STEP = "Correct the variables of the role manager and run it again; a manager that runs keeps its old settings."
-_WRITES = "Run the role manager: it writes this file."
+_NEXT_STEP = "Correct the variables of the manager role and run it again. A running manager keeps its old settings."
+_CREATE_HINT = "Run the manager role, which writes this file."
 
 
 @dataclasses.dataclass(frozen=True)
 class Hook:
-    """What is told of a recovery, or asked before it. Either ``run`` (a program and its arguments, no shell) or ``url``
-    (receives JSON by POST, or mail). ``docs/events.md`` says what the other values mean."""
+    """A hook that runs before or after a recovery.
+
+    It has either ``run`` (a program and its arguments, no shell) or ``url`` (JSON by POST, or mail). ``docs/events.md``
+    describes the other values.
+    """
 
     name: str
     run: tuple[str, ...] = ()
@@ -50,7 +53,7 @@ class Hook:
 
 @dataclasses.dataclass(frozen=True)
 class BackupHost:
-    """Where a cluster's backups are told of. ``ca``: by which https is verified; None: by the system's authorities."""
+    """The catalogue service of a cluster's backup host. ``ca``: the CA file for HTTPS; None: the system's CAs."""
 
     url: str
     token: str = dataclasses.field(repr=False)
@@ -58,16 +61,17 @@ class BackupHost:
 
     @property
     def name(self) -> str:
-        """For people."""
+        """Return the host and port, for messages."""
         return urllib.parse.urlsplit(self.url).netloc
 
 
 @dataclasses.dataclass(frozen=True)
 class ClusterConfig:
-    """One cluster. ``never``: members that are never promoted. ``preferred_zone``: elected first.
+    """The configuration of one cluster.
 
-    ``wake_after``: for how many seconds nobody can write before a person is woken. ``survey_every``: seconds between
-    two full looks (``survey.py``); 0: none.
+    ``never``: members that are never promoted. ``preferred_zone``: the zone whose members are elected first.
+    ``wake_after``: seconds of write outage before the status becomes CRITICAL. ``survey_every``: seconds between two
+    full checks (``full_check.py``); 0 disables them.
     """
 
     name: str
@@ -93,7 +97,7 @@ class ClusterConfig:
 
     @property
     def candidates(self) -> tuple[Member, ...]:
-        """The members with the preferred zone in their priorities."""
+        """Return the members, with raised priorities for those in the preferred zone."""
         if not self.preferred_zone:
             return self.members
         above = max(m.priority for m in self.members) - min(m.priority for m in self.members) + 1
@@ -105,8 +109,11 @@ class ClusterConfig:
 
 @dataclasses.dataclass(frozen=True)
 class Config:
-    """``token``: whoever has it may change things over HTTP; empty: nobody may. ``listen_socket``: the path of a Unix
-    socket, or empty."""
+    """The whole configuration.
+
+    ``token``: authorizes changes over HTTP; if empty, TCP is read-only. ``listen_socket``: the path of a Unix socket,
+    or empty.
+    """
 
     clusters: tuple[ClusterConfig, ...]
     listen_address: str = "127.0.0.1"
@@ -194,19 +201,19 @@ _DAYS = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
 
 
 def load(path: str) -> Config:
-    """Read and check the file, and the password files that it names.
+    """Read and validate the configuration file and the password files that it names.
 
-    :raises HaError: ``config_unreadable``, ``config_not_private``, ``config_invalid`` with the line.
+    :raises HaError: ``config_unreadable``, ``config_not_private``, or ``config_invalid`` with the line number.
     """
-    return parse(read_private(path, _WRITES), path)
+    return parse(read_private(path, _CREATE_HINT), path)
 
 
 def parse(text: str, path: str = PATH) -> Config:
-    """The configuration in a text. Errors as ``load``; none of them quotes a secret."""
+    """Parse the configuration text. Raises the same errors as ``load``; none of them quotes a secret."""
     document = Document(text, path, _NEXT_STEP)
     top = document.fields(document.data, (), _TOP_REQUIRED, _TOP_OPTIONAL)
     if not top["clusters"]:
-        raise document.invalid(("clusters",), "clusters is empty: there is nothing to watch")
+        raise document.invalid(("clusters",), "clusters is empty: there is nothing to monitor")
     if not 1 <= top["listen_port"] <= 65535:
         raise document.invalid(("listen_port",), "listen_port must be between 1 and 65535")
     if top["recoveries_at_once"] < 1:
@@ -216,7 +223,7 @@ def parse(text: str, path: str = PATH) -> Config:
         place = ("clusters", number)
         cluster = _cluster(document, place, entry, top)
         if cluster.name in [other.name for other in clusters]:
-            raise document.invalid((*place, "name"), f"the cluster {cluster.name!r} is there twice")
+            raise document.invalid((*place, "name"), f"the cluster {cluster.name!r} is listed twice")
         clusters.append(cluster)
     return Config(
         clusters=tuple(clusters),
@@ -307,85 +314,89 @@ def _one_of(document: Document, place: Place, values: Mapping[str, Any], key: st
 
 
 def _secret(document: Document, place: Place, values: Mapping[str, Any], key: str = "password") -> str:
-    """The value, or the only line of the private file that is named instead of it."""
+    """Return a secret, given either inline or as the only line of a private file."""
     path = values[f"{key}_file"]
     if not path:
         return str(values[key])
     if values[key]:
-        raise document.invalid((*place, f"{key}_file"), f"give one of {key} and {key}_file")
-    return read_private(path, _WRITES).rstrip("\n")
+        raise document.invalid((*place, f"{key}_file"), f"set only one of {key} and {key}_file")
+    return read_private(path, _CREATE_HINT).rstrip("\n")
 
 
 def _members(document: Document, place: Place, entries: list[Any]) -> tuple[tuple[Member, ...], tuple[str, ...]]:
-    """The members, and the names of those that are never promoted."""
+    """Return the members, and the names of those that are never promoted."""
     where = (*place, "members")
     if not entries:
         raise document.invalid(where, "members is empty")
     members: list[Member] = []
     never = []
     for number, entry in enumerate(entries):
-        single = (*where, number)
-        values = document.fields(entry, single, MEMBER_REQUIRED, _MEMBER_OPTIONAL)
+        entry_place = (*where, number)
+        values = document.fields(entry, entry_place, MEMBER_REQUIRED, _MEMBER_OPTIONAL)
         if values["name"] in [m.name for m in members]:
-            raise document.invalid((*single, "name"), f"the member {values['name']!r} is there twice")
+            raise document.invalid((*entry_place, "name"), f"the member {values['name']!r} is listed twice")
         for key in ("port", "replication_port"):
             if not 1 <= values[key] <= 65535:
-                raise document.invalid((*single, key), f"{key} must be between 1 and 65535")
+                raise document.invalid((*entry_place, key), f"{key} must be between 1 and 65535")
         if (values["host"], values["port"]) in [(m.host, m.port) for m in members]:
-            raise document.invalid((*single, "host"), "two members have one address")
+            raise document.invalid((*entry_place, "host"), "two members have the same host and port")
         if values.pop("never"):
             never.append(values["name"])
         members.append(Member(**values))
     if all(m.name in never or m.never_promote for m in members):
-        raise document.invalid(where, "every member is never to be promoted: set automatic to false instead")
+        raise document.invalid(where, "all members are excluded from promotion: set automatic to false instead")
     return tuple(members), tuple(never)
 
 
 def _hooks(document: Document, place: Place, entries: list[Any]) -> tuple[Hook, ...]:
     found = []
     for number, entry in enumerate(entries):
-        single = (*place, number)
-        values = document.fields(entry, single, _HOOK_REQUIRED, _HOOK_OPTIONAL)
+        entry_place = (*place, number)
+        values = document.fields(entry, entry_place, _HOOK_REQUIRED, _HOOK_OPTIONAL)
         if bool(values["run"]) == bool(values["url"]):
-            raise document.invalid(single, "a hook has one of run and url")
+            raise document.invalid(entry_place, "a hook needs exactly one of run and url")
         for part, argument in enumerate(values["run"]):
-            document.require_kind(argument, (*single, "run", part), str)
+            document.require_kind(argument, (*entry_place, "run", part), str)
         if values["run"] and not values["run"][0].startswith("/"):
-            raise document.invalid((*single, "run"), "run begins with the absolute path of a program")
+            raise document.invalid((*entry_place, "run"), "run must begin with the absolute path of a program")
         if values["url"] and not re.match(r"(http|smtp)s?://[^\s]+$", values["url"]):
             raise document.invalid(
-                (*single, "url"), "url must begin with http:// or https://, or for mail with smtp:// or smtps://"
+                (*entry_place, "url"), "url must begin with http:// or https://, or for mail with smtp:// or smtps://"
             )
         if values["timeout"] <= 0:
-            raise document.invalid((*single, "timeout"), "timeout must be greater than 0")
-        _delivery(document, single, values)
+            raise document.invalid((*entry_place, "timeout"), "timeout must be greater than 0")
+        _validate_delivery(document, entry_place, values)
         values.update(run=tuple(values["run"]), outcomes=tuple(values["outcomes"]), timeout=float(values["timeout"]))
         found.append(Hook(**values))
     return tuple(found)
 
 
-def _delivery(document: Document, place: Place, hook: Mapping[str, Any]) -> None:
-    """What would otherwise be found out at the first failover."""
+def _validate_delivery(document: Document, place: Place, hook: Mapping[str, Any]) -> None:
+    """Validate a hook's delivery settings, whose errors would otherwise appear only at the first failover."""
     outcomes = (PROMOTED, REFUSED, FAILED)
     lines = (
         isinstance(value, str) and re.fullmatch(r"[\w-]+: [ -~]*", f"{name}: {value}", re.ASCII)
         for name, value in hook["headers"].items()
     )
-    nobody = hook["url"].startswith("smtp") and {"From", "To"} - set(hook["headers"])
+    missing_headers = hook["url"].startswith("smtp") and {"From", "To"} - set(hook["headers"])
     for key, wrong, message in (
-        ("headers", not all(lines), "each header is one line of ASCII"),
-        ("url", nobody, "mail needs the headers From and To"),
+        ("headers", not all(lines), "each header must be one line of ASCII"),
+        ("url", missing_headers, "mail needs the headers From and To"),
         (
             "run",
             hook["run"] and (hook["headers"] or hook["body"] or hook["secret"]),
-            "a program has no headers, body or secret",
+            "a hook with run cannot have headers, body or secret",
         ),
-        ("outcomes", any(each not in outcomes for each in hook["outcomes"]), f"outcomes are {', '.join(outcomes)}"),
+        (
+            "outcomes",
+            any(each not in outcomes for each in hook["outcomes"]),
+            f"valid outcomes are {', '.join(outcomes)}",
+        ),
         ("attempts", not 1 <= hook["attempts"] <= 20, "attempts must be between 1 and 20"),
         (
             "name",
             place[-2] == "before" and (hook["attempts"] > 1 or hook["outcomes"]),
-            "attempts and outcomes are for hooks after a recovery",
+            "attempts and outcomes apply only to hooks that run after a recovery",
         ),
     ):
         if wrong:
@@ -393,7 +404,9 @@ def _delivery(document: Document, place: Place, hook: Mapping[str, Any]) -> None
     try:
         hook_text.filled(hook["body"], dict.fromkeys(hook_text.NAMES))
     except KeyError as name:
-        raise document.invalid((*place, "body"), f"body names {name}; known are {', '.join(hook_text.NAMES)}") from None
+        raise document.invalid(
+            (*place, "body"), f"body uses the unknown placeholder {name}; valid are {', '.join(hook_text.NAMES)}"
+        ) from None
 
 
 def _backups(document: Document, place: Place, entry: Mapping[str, Any]) -> Optional[BackupHost]:
@@ -402,7 +415,7 @@ def _backups(document: Document, place: Place, entry: Mapping[str, Any]) -> Opti
     values = document.fields(entry, place, _BACKUPS_REQUIRED, _BACKUPS_OPTIONAL)
     parts = urllib.parse.urlsplit(values["url"])
     if not re.match(r"https?://[^\s/:?#]+(:[0-9]{1,5})?(/[^\s?#]*)?$", values["url"]) or parts.username is not None:
-        raise document.invalid((*place, "url"), "url must be like http://backup1.example:8307")
+        raise document.invalid((*place, "url"), "url must have the form http://backup1.example:8307")
     token = _secret(document, place, values, "token")
     if not token:
         raise document.invalid(place, "backups needs the token of the backup host: token or token_file")
@@ -412,31 +425,31 @@ def _backups(document: Document, place: Place, entry: Mapping[str, Any]) -> Opti
 def _windows(document: Document, place: Place, entries: list[Any]) -> tuple[Window, ...]:
     found = []
     for number, entry in enumerate(entries):
-        single = (*place, number)
-        values = document.fields(entry, single, _WINDOW_REQUIRED, _WINDOW_OPTIONAL)
+        entry_place = (*place, number)
+        values = document.fields(entry, entry_place, _WINDOW_REQUIRED, _WINDOW_OPTIONAL)
         if not all(day in _DAYS for day in values["days"]):
-            raise document.invalid((*single, "days"), f"days are {', '.join(_DAYS)}")
+            raise document.invalid((*entry_place, "days"), f"valid days are {', '.join(_DAYS)}")
         weekly = bool(values["days"])
         times = []
         for key in ("from", "until"):
-            at = _of_day(values[key]) if weekly else _moment(values[key])
+            at = _parse_time_of_day(values[key]) if weekly else _parse_timestamp(values[key])
             if at is None:
                 form = "a time of day such as 22:00" if weekly else "a time in UTC such as 2026-11-21T22:00:00Z"
-                raise document.invalid((*single, key), f"{key} must be {form}")
+                raise document.invalid((*entry_place, key), f"{key} must be {form}")
             times.append(at)
         if not weekly and times[1] <= times[0]:
-            raise document.invalid((*single, "until"), "until must be after from")
+            raise document.invalid((*entry_place, "until"), "until must be after from")
         days = tuple(sorted({_DAYS.index(day) for day in values["days"]}))
         found.append(Window(values["reason"], times[0], times[1], days))
     return tuple(found)
 
 
-def _of_day(text: str) -> Optional[float]:
+def _parse_time_of_day(text: str) -> Optional[float]:
     match = re.match(r"([01]\d|2[0-3]):([0-5]\d)$", text)
     return float(match.group(1)) * 3600 + float(match.group(2)) * 60 if match else None
 
 
-def _moment(text: str) -> Optional[float]:
+def _parse_timestamp(text: str) -> Optional[float]:
     try:
         read = datetime.datetime.strptime(text, "%Y-%m-%dT%H:%M:%SZ")
     except ValueError:

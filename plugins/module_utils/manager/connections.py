@@ -1,16 +1,16 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The connections to all members of all clusters, asked and listened to by one thread.
+"""Non-blocking connections to all members of all clusters, polled from one thread.
 
-A connection is made in steps of which none can hold up the others: the TCP connection and the wait for the server's
-greeting are events of the loop, so a host that is gone, or hangs, costs no thread; only names are looked up, and
-logins done, in a few workers. From then on the socket is this file's: a tick is one write, and one answer read when it
-is there.
+No step of connecting can block other connections. The TCP connect and the wait for the server greeting are events of
+the loop, so a host that is down or hangs costs no thread; only DNS lookups and logins run in a few worker threads.
+After login this module owns the socket: a poll is one write, and one response that is read when it arrives.
 
-* Who has not answered by the deadline is ``timed_out`` in this tick. Its answer may still come: it is dropped, and only
-  then the member is asked again, so that no answer is ever taken for that of a later question.
-* A deadline passes only after everything that had come by then was read: a process that was frozen finds the answers.
-* A connection that breaks wakes the loop, at once and once more when it is known what a new attempt meets. That is how
-  the end of a mysqld is seen within milliseconds.
+* A member that misses the deadline is ``timed_out`` for this tick. A late response is discarded, and only then is the
+  member queried again, so a response is never attributed to a later query.
+* A deadline expires only after all data received by then has been read, so a process that was suspended still finds the
+  responses.
+* A broken connection wakes the loop immediately, and again when the result of the reconnect is known. This detects a
+  mysqld exit within milliseconds.
 """
 
 from __future__ import annotations
@@ -38,26 +38,26 @@ from . import probe, protocol
 from .sample import Sample, Silence
 
 REACH_SECONDS = 1.0
-"""For TCP, and then for the server's greeting: a host that is well needs a few milliseconds."""
+"""Timeout for the TCP connect, and again for the server greeting. A healthy host needs a few milliseconds."""
 
 LOGIN_SECONDS = 3.0
-"""For TLS and the login, in a worker: a server under load, or a full password hash, may take its time."""
+"""Timeout for TLS and login in a worker. A loaded server or a full password hash can be slow."""
 
 RETRY_SECONDS = 1.0
-"""Between two attempts at a member, by the start of the first one."""
+"""Interval between the starts of two connection attempts to a member."""
 
 RETRY_REFUSED_LOGIN_SECONDS = 10.0
-"""After a login, a certificate or a version was not accepted: that does not mend itself, and servers lock accounts."""
+"""Retry interval after a login, certificate or version error: these persist, and servers lock accounts."""
 
 STUCK_SECONDS = 3.0
-"""For an answer that is late; then the connection is given up."""
+"""Time to wait for a late response before the connection is closed."""
 
 RESOLVE_AGAIN_SECONDS = 60.0
-"""For the addresses of a name. Old ones are used while new ones are looked up."""
+"""Lifetime of a cached DNS result. The old addresses stay in use during the new lookup."""
 
 WORKERS = 8
 
-# What a session of ours may do to a server is bounded there, too.
+# Server-side limits on the load that a manager session can cause.
 SETTINGS = {"wait_timeout": 30, "lock_wait_timeout": 1, "max_execution_time": 2000}
 
 _UNKNOWN_VARIABLE = 1193
@@ -72,7 +72,7 @@ _SEMI_SYNC = (
 
 @dataclasses.dataclass(frozen=True)
 class Target:
-    """Where a member is asked, and as whom."""
+    """A member to poll, and the login to use."""
 
     member: Member
     login: Login
@@ -80,7 +80,7 @@ class Target:
 
 @dataclasses.dataclass(frozen=True)
 class Opened:
-    """A connection that is ready: its socket, and what to send in each tick."""
+    """An established connection: its socket and the query packet to send in each tick."""
 
     sock: socket.socket
     question: bytes
@@ -91,9 +91,9 @@ LogIn = Callable[[Target, socket.socket], Opened]
 
 @functools.lru_cache(maxsize=100)
 def _context(ca: str, cert: str, key: str, _changed: float) -> ssl.SSLContext:
-    """One for all connections with the same files: each would hold the certificates once more."""
+    """Return an SSL context shared by all connections with the same files, so certificates are loaded only once."""
     context = ssl.create_default_context(cafile=ca)
-    # The certificates that MySQL makes by itself are not strict enough for Python 3.13.
+    # The certificates that MySQL generates fail the strict verification of Python 3.13.
     context.verify_flags &= ~getattr(ssl, "VERIFY_X509_STRICT", 0)
     if cert:
         context.load_cert_chain(cert, key or None)
@@ -101,7 +101,7 @@ def _context(ca: str, cert: str, key: str, _changed: float) -> ssl.SSLContext:
 
 
 def log_in(target: Target, sock: socket.socket) -> Opened:
-    """TLS, login, and what this server calls things. Runs in a worker.
+    """Negotiate TLS, log in and build the poll query for this server's version. Runs in a worker.
 
     :raises HaError: ``ConnectFailed`` with its kind, or ``StatementFailed``.
     """
@@ -131,10 +131,10 @@ def log_in(target: Target, sock: socket.socket) -> Opened:
     return Opened(taken, asked)
 
 
-# --- what comes out --------------------------------------------------------------------------------------------------
+# --- events ----------------------------------------------------------------------------------------------------------
 @dataclasses.dataclass(frozen=True)
 class Round:
-    """One tick of one cluster, ended."""
+    """The results of one completed poll of one cluster."""
 
     cluster: str
     asked_at: float
@@ -144,7 +144,7 @@ class Round:
 
 @dataclasses.dataclass(frozen=True)
 class Woken:
-    """Something happened to a connection of this cluster: look now."""
+    """A connection of this cluster changed state: poll the cluster now."""
 
     cluster: str
     member: str
@@ -154,12 +154,12 @@ class Woken:
 Event = Union[Round, Woken]
 
 
-# --- inside ----------------------------------------------------------------------------------------------------------
-_RESTING, _RESOLVING, _REACHING, _GREETING, _LOGGING_IN, _READY = range(6)
+# --- connection state ------------------------------------------------------------------------------------------------
+_IDLE, _RESOLVING, _CONNECTING, _GREETING, _LOGGING_IN, _READY = range(6)
 
 
-class _Open:
-    """A round that is under way."""
+class _OpenRound:
+    """A polling round in progress."""
 
     def __init__(self, cluster: str, asked_at: float) -> None:
         self.cluster = cluster
@@ -169,21 +169,21 @@ class _Open:
 
 
 class _Link:
-    """One member's connection. ``token`` makes timers and workers of an earlier attempt void."""
+    """One member's connection. ``token`` invalidates the timers and workers of earlier attempts."""
 
     def __init__(self, cluster: str, target: Target) -> None:
         self.cluster = cluster
         self.target = target
         self.name = target.member.name
-        self.state = _RESTING
+        self.state = _IDLE
         self.token = 0
         self.sock: Optional[socket.socket] = None
         self.question = b""
         self.parser = protocol.AnswerParser()
         self.reader = probe.Reader(self.name)
-        self.asked: Optional[_Open] = None
+        self.asked: Optional[_OpenRound] = None
         self.asked_at = 0.0
-        self.owes = False
+        self.pending = False
         self.failure = (TIMED_OUT, f"{self.name}: connecting", 0)
         self.broke = False
         self.attempt_at = 0.0
@@ -191,7 +191,7 @@ class _Link:
 
 
 class Links:
-    """All connections. For one thread, but for ``wake``. ``log_in`` is an argument for tests."""
+    """All connections. Single-threaded, except for ``wake``. Tests can replace ``log_in``."""
 
     def __init__(self, *, log_in: LogIn = log_in, clock: Callable[[], float] = time.monotonic) -> None:
         self._log_in = log_in
@@ -199,29 +199,29 @@ class Links:
         self._selector = selectors.DefaultSelector()
         self._workers = concurrent.futures.ThreadPoolExecutor(WORKERS, thread_name_prefix="login")
         self._done: collections.deque[tuple[_Link, int, concurrent.futures.Future[Any]]] = collections.deque()
-        self._bell, self._ring = socket.socketpair()
-        for end in (self._bell, self._ring):
+        self._wakeup_reader, self._wakeup_writer = socket.socketpair()
+        for end in (self._wakeup_reader, self._wakeup_writer):
             end.setblocking(False)
-        self._selector.register(self._bell, selectors.EVENT_READ, None)
+        self._selector.register(self._wakeup_reader, selectors.EVENT_READ, None)
         self._clusters: dict[str, list[_Link]] = {}
-        self._open: dict[str, _Open] = {}
-        self._timers: list[tuple[float, int, Union[_Link, _Open], int]] = []
+        self._open: dict[str, _OpenRound] = {}
+        self._timers: list[tuple[float, int, Union[_Link, _OpenRound], int]] = []
         self._count = itertools.count()
         self._events: list[Event] = []
         self._addresses: dict[str, tuple[float, list[Any]]] = {}
 
-    # --- for the owner -----------------------------------------------------------------------------------------------
+    # --- public methods ----------------------------------------------------------------------------------------------
     def set(self, cluster: str, targets: Sequence[Target]) -> None:
-        """Watch these members of a cluster from now on; connections to unchanged ones stay."""
-        kept = {link.target: link for link in self._clusters.get(cluster, [])}
+        """Set the members to poll for a cluster, keeping the connections to unchanged ones."""
+        existing = {link.target: link for link in self._clusters.get(cluster, [])}
         links = []
         for target in targets:
-            link = kept.pop(target, None)
+            link = existing.pop(target, None)
             if link is None:
                 link = _Link(cluster, target)
                 self._attempt(link)
             links.append(link)
-        for link in kept.values():
+        for link in existing.values():
             self._drop(link)
         self._forget_round(cluster)
         if links:
@@ -230,37 +230,39 @@ class Links:
             self._clusters.pop(cluster, None)
 
     def _forget_round(self, cluster: str) -> None:
-        """What is still to come of it is late."""
+        """Abandon the cluster's current round; its outstanding responses count as late."""
         if self._open.pop(cluster, None) is not None:
             for link in self._clusters.get(cluster, []):
                 link.asked = None
 
     def ask(self, cluster: str, deadline: float) -> bool:
-        """Begin a round. False when one is under way.
+        """Start a polling round. Return False if one is already in progress.
 
-        :param deadline: seconds for its answers.
+        :param deadline: seconds to wait for the responses.
         """
         if cluster in self._open:
             return False
         now = self._clock()
-        opened = _Open(cluster, now)
+        opened = _OpenRound(cluster, now)
         self._open[cluster] = opened
         for link in self._clusters.get(cluster, ()):
-            if link.state == _READY and not link.owes and self._send(link):
-                link.asked, link.asked_at, link.owes = opened, now, True
+            if link.state == _READY and not link.pending and self._send(link):
+                link.asked, link.asked_at, link.pending = opened, now, True
                 opened.waiting += 1
-            elif link.state == _READY and link.owes:
-                self._silence(opened, link, TIMED_OUT, f"{link.name}: still owes an answer", 0, now)
+            elif link.state == _READY and link.pending:
+                self._record_failure(
+                    opened, link, TIMED_OUT, f"{link.name}: the previous query is still pending", 0, now
+                )
             else:
-                self._silence(opened, link, *link.failure, now)
+                self._record_failure(opened, link, *link.failure, now)
         if opened.waiting:
-            self._at(now + deadline, opened, 0)
+            self._schedule(now + deadline, opened, 0)
         else:
             self._finish(opened, now)
         return True
 
     def poll(self, until: float) -> list[Event]:
-        """Wait for something to happen, at most until then, and deal with it. Returns what the owner has to know."""
+        """Wait for I/O or a timer, at most until ``until``, handle it and return the resulting events."""
         now = self._clock()
         if not self._events:
             first = self._timers[0][0] if self._timers else until
@@ -269,15 +271,15 @@ class Links:
             ready = self._selector.select(0)
         for key, _mask in ready:
             if key.data is None:
-                self._quiet()
+                self._drain_wakeups()
             else:
                 self._on_ready(key.data)
         while self._done:
             self._on_done(*self._done.popleft())
-        # Only what was due before the sockets were read: whatever had come by then has been taken into account.
+        # Fire only timers that were due before the sockets were read, so all data received by then has been seen.
         while self._timers and self._timers[0][0] <= now:
             _when, _number, what, token = heapq.heappop(self._timers)
-            if isinstance(what, _Open):
+            if isinstance(what, _OpenRound):
                 self._expire(what)
             elif what.token == token:
                 self._on_timer(what)
@@ -285,11 +287,11 @@ class Links:
         return events
 
     def wake(self) -> None:
-        """Make ``poll`` return. From any thread, and from a signal."""
+        """Make ``poll`` return. Safe to call from any thread and from a signal handler."""
         try:
-            self._ring.send(b"\0")
+            self._wakeup_writer.send(b"\0")
         except OSError:
-            return  # it rings already, or nobody listens any more
+            return  # a wake-up is already pending, or the loop has ended
 
     def close(self) -> None:
         for links in self._clusters.values():
@@ -298,38 +300,40 @@ class Links:
         self._clusters.clear()
         self._workers.shutdown(wait=False)
         self._selector.close()
-        self._bell.close()
-        self._ring.close()
+        self._wakeup_reader.close()
+        self._wakeup_writer.close()
 
     # --- rounds ------------------------------------------------------------------------------------------------------
-    def _silence(self, opened: _Open, link: _Link, kind: str, message: str, number: int, now: float) -> None:
+    def _record_failure(
+        self, opened: _OpenRound, link: _Link, kind: str, message: str, number: int, now: float
+    ) -> None:
         opened.answers[link.name] = Silence(link.name, opened.asked_at, now, kind, message, number)
 
-    def _expire(self, opened: _Open) -> None:
+    def _expire(self, opened: _OpenRound) -> None:
         if self._open.get(opened.cluster) is not opened:
             return
         now = self._clock()
         for link in self._clusters.get(opened.cluster, ()):
             if link.asked is opened:
                 link.asked = None
-                self._silence(opened, link, TIMED_OUT, f"{link.name}: no answer in time", 0, now)
+                self._record_failure(opened, link, TIMED_OUT, f"{link.name}: query timed out", 0, now)
         self._finish(opened, now)
 
-    def _finish(self, opened: _Open, now: float) -> None:
+    def _finish(self, opened: _OpenRound, now: float) -> None:
         del self._open[opened.cluster]
         self._events.append(Round(opened.cluster, opened.asked_at, now, opened.answers))
 
     def _answered(self, link: _Link, answer: Union[Sample, Silence], now: float) -> None:
         opened, link.asked = link.asked, None
         if opened is None:
-            return  # late: dropped
+            return  # late response: discard it
         opened.answers[link.name] = answer
         opened.waiting -= 1
         if not opened.waiting:
             self._finish(opened, now)
 
     def _send(self, link: _Link) -> bool:
-        """Whether the question is on its way. It fits: nothing else is under way on this connection."""
+        """Send the poll query and return whether that worked. It fits the buffer: nothing else is in flight."""
         sock = link.sock
         if sock is None:
             return False
@@ -339,7 +343,7 @@ class Links:
             self._broken(link, str(error))
             return False
         if sent < len(link.question):
-            self._broken(link, "the question did not fit into the socket")
+            self._broken(link, "the query did not fit into the socket buffer")
             return False
         return True
 
@@ -370,27 +374,30 @@ class Links:
                 return
 
     def _on_answer(self, link: _Link, answer: protocol.Answer, now: float) -> None:
-        """:raises ValueError: nobody asked, or it is no sample."""
-        if not link.owes:
-            raise ValueError(answer.message if isinstance(answer, protocol.Failed) else "an answer to no question")
-        link.owes = False
+        """Handle a complete response.
+
+        :raises ValueError: no query was pending, or the response is not a sample.
+        """
+        if not link.pending:
+            raise ValueError(answer.message if isinstance(answer, protocol.Failed) else "unsolicited response")
+        link.pending = False
         if isinstance(answer, protocol.Failed):
             silence = Silence(link.name, link.asked_at, now, FAILED, f"{link.name}: {answer.message}", answer.errno)
             self._answered(link, silence, now)
             if answer.errno == _UNKNOWN_VARIABLE:
-                raise ValueError("its plugins have changed")
+                raise ValueError("the server's plugins have changed")
             return
         self._answered(link, link.reader.read(answer, link.asked_at, now), now)
 
     # --- connections -------------------------------------------------------------------------------------------------
-    def _at(self, when: float, what: Union[_Link, _Open], token: int) -> None:
+    def _schedule(self, when: float, what: Union[_Link, _OpenRound], token: int) -> None:
         heapq.heappush(self._timers, (when, next(self._count), what, token))
 
-    def _next(self, link: _Link, state: int, within: Optional[float] = None) -> None:
+    def _set_state(self, link: _Link, state: int, within: Optional[float] = None) -> None:
         link.state = state
         link.token += 1
         if within is not None:
-            self._at(self._clock() + within, link, link.token)
+            self._schedule(self._clock() + within, link, link.token)
 
     def _close(self, link: _Link) -> None:
         sock, link.sock = link.sock, None
@@ -398,7 +405,7 @@ class Links:
             self._unregister(sock)
             sock.close()
         link.parser = protocol.AnswerParser()
-        link.owes = False
+        link.pending = False
 
     def _unregister(self, sock: socket.socket) -> None:
         if sock in self._selector.get_map():
@@ -406,12 +413,12 @@ class Links:
 
     def _drop(self, link: _Link) -> None:
         self._close(link)
-        self._next(link, _RESTING)
+        self._set_state(link, _IDLE)
 
     def _broken(self, link: _Link, why: str) -> None:
-        """A connection that was ready is gone: say so, and see at once what is there now."""
+        """Report the loss of an established connection and reconnect as soon as possible."""
         self._close(link)
-        link.failure = (TIMED_OUT, f"{link.name}: the connection broke ({why}); connecting", 0)
+        link.failure = (TIMED_OUT, f"{link.name}: connection lost ({why}); reconnecting", 0)
         link.broke = True
         now = self._clock()
         if link.asked is not None:
@@ -420,28 +427,28 @@ class Links:
         if now - link.attempt_at >= RETRY_SECONDS:
             self._attempt(link)
         else:
-            self._next(link, _RESTING, RETRY_SECONDS - (now - link.attempt_at))
+            self._set_state(link, _IDLE, RETRY_SECONDS - (now - link.attempt_at))
 
     def _failed(self, link: _Link, kind: str, message: str, number: int = 0) -> None:
-        """An attempt has failed."""
+        """Record a failed connection attempt and schedule the next one."""
         self._close(link)
         link.failure = (kind, message, number)
         if link.broke:
             link.broke = False
             self._events.append(Woken(link.cluster, link.name, message))
-        patient = kind in (LOGIN_FAILED, TLS_FAILED, NOT_SUPPORTED)
-        pause = RETRY_REFUSED_LOGIN_SECONDS if patient else RETRY_SECONDS
-        self._next(link, _RESTING, max(link.attempt_at + pause - self._clock(), RETRY_SECONDS / 10))
+        persistent = kind in (LOGIN_FAILED, TLS_FAILED, NOT_SUPPORTED)
+        pause = RETRY_REFUSED_LOGIN_SECONDS if persistent else RETRY_SECONDS
+        self._set_state(link, _IDLE, max(link.attempt_at + pause - self._clock(), RETRY_SECONDS / 10))
 
     def _attempt(self, link: _Link) -> None:
         link.attempt_at = self._clock()
         host = link.target.member.host
         found = self._addresses_of(host, link.target.member.port)
         if found:
-            self._reach(link, found[link.turn % len(found)])
+            self._connect(link, found[link.turn % len(found)])
         else:
-            self._next(link, _RESOLVING)
-            self._work(link, functools.partial(self._resolve, host, link.target.member.port))
+            self._set_state(link, _RESOLVING)
+            self._submit(link, functools.partial(self._resolve, host, link.target.member.port))
 
     def _addresses_of(self, host: str, port: int) -> list[Any]:
         try:
@@ -455,14 +462,14 @@ class Links:
         return [(family, (host, port))]
 
     def _resolve(self, host: str, port: int) -> None:
-        """Runs in a worker.
+        """Resolve a host name. Runs in a worker.
 
-        :raises OSError: the name is not known.
+        :raises OSError: the name does not resolve.
         """
         found = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
         self._addresses[host] = (self._clock(), [(entry[0], entry[4]) for entry in found])
 
-    def _reach(self, link: _Link, place: Any) -> None:
+    def _connect(self, link: _Link, place: Any) -> None:
         family, address = place
         try:
             sock = socket.socket(family, socket.SOCK_STREAM)
@@ -475,12 +482,12 @@ class Links:
             return
         link.sock = sock
         if number not in _IN_PROGRESS:
-            self._not_reached(link, number)
+            self._on_connect_error(link, number)
             return
         self._selector.register(sock, selectors.EVENT_WRITE, link)
-        self._next(link, _REACHING, REACH_SECONDS)
+        self._set_state(link, _CONNECTING, REACH_SECONDS)
 
-    def _not_reached(self, link: _Link, number: int) -> None:
+    def _on_connect_error(self, link: _Link, number: int) -> None:
         link.turn += 1
         kind = REFUSED if number in _REFUSED else TIMED_OUT if number == errno.ETIMEDOUT else UNREACHABLE
         member = link.target.member
@@ -489,47 +496,47 @@ class Links:
     def _on_ready(self, link: _Link) -> None:
         sock = link.sock
         if sock is None:
-            return  # closed by what was dealt with just before
+            return  # closed while handling an earlier event
         if link.state == _READY:
             self._read(link)
-        elif link.state == _REACHING:
+        elif link.state == _CONNECTING:
             number = sock.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)
             if number:
-                self._not_reached(link, number)
+                self._on_connect_error(link, number)
                 return
             self._selector.modify(sock, selectors.EVENT_READ, link)
-            self._next(link, _GREETING, REACH_SECONDS)
+            self._set_state(link, _GREETING, REACH_SECONDS)
         elif link.state == _GREETING:
             self._selector.unregister(sock)
             link.sock = None
-            self._next(link, _LOGGING_IN)
-            self._work(link, functools.partial(self._log_in, link.target, sock))
+            self._set_state(link, _LOGGING_IN)
+            self._submit(link, functools.partial(self._log_in, link.target, sock))
 
     def _on_timer(self, link: _Link) -> None:
-        if link.state == _RESTING:
+        if link.state == _IDLE:
             self._attempt(link)
-        elif link.state in (_REACHING, _GREETING):
+        elif link.state in (_CONNECTING, _GREETING):
             link.turn += 1
-            what = "no connection" if link.state == _REACHING else "no greeting"
+            what = "no connection" if link.state == _CONNECTING else "no greeting"
             member = link.target.member
             message = f"{link.name} ({member.host}:{member.port}): {what} within {REACH_SECONDS:g} s"
             self._failed(link, TIMED_OUT, message)
         elif link.state == _READY:
-            if link.owes and self._clock() - link.asked_at >= STUCK_SECONDS:
-                self._broken(link, f"no answer within {STUCK_SECONDS:g} s")
+            if link.pending and self._clock() - link.asked_at >= STUCK_SECONDS:
+                self._broken(link, f"no response within {STUCK_SECONDS:g} s")
             else:
-                self._next(link, _READY, STUCK_SECONDS)
+                self._set_state(link, _READY, STUCK_SECONDS)
 
     # --- workers -----------------------------------------------------------------------------------------------------
-    def _work(self, link: _Link, work: Callable[[], Any]) -> None:
+    def _submit(self, link: _Link, work: Callable[[], Any]) -> None:
         token = link.token
         future = self._workers.submit(work)
 
-        def hand_over(done: concurrent.futures.Future[Any]) -> None:
+        def on_done(done: concurrent.futures.Future[Any]) -> None:
             self._done.append((link, token, done))
             self.wake()
 
-        future.add_done_callback(hand_over)
+        future.add_done_callback(on_done)
 
     def _on_done(self, link: _Link, token: int, done: concurrent.futures.Future[Any]) -> None:
         error = done.exception()
@@ -538,34 +545,34 @@ class Links:
                 done.result().sock.close()
             return
         if error is not None:
-            self._failed(link, *_what(link, error))
+            self._failed(link, *_describe_failure(link, error))
         elif link.state == _RESOLVING:
             found = self._addresses_of(link.target.member.host, link.target.member.port)
-            self._reach(link, found[link.turn % len(found)])
+            self._connect(link, found[link.turn % len(found)])
         else:
-            self._is_open(link, done.result())
+            self._on_logged_in(link, done.result())
 
-    def _is_open(self, link: _Link, opened: Opened) -> None:
+    def _on_logged_in(self, link: _Link, opened: Opened) -> None:
         sock = opened.sock
         sock.setblocking(False)
         link.sock, link.question = sock, opened.question
         link.parser = protocol.AnswerParser()
-        link.failure = (TIMED_OUT, f"{link.name}: not asked yet", 0)
+        link.failure = (TIMED_OUT, f"{link.name}: not polled yet", 0)
         self._selector.register(sock, selectors.EVENT_READ, link)
-        self._next(link, _READY, STUCK_SECONDS)
+        self._set_state(link, _READY, STUCK_SECONDS)
         self._events.append(Woken(link.cluster, link.name, "connected"))
         link.broke = False
 
-    def _quiet(self) -> None:
+    def _drain_wakeups(self) -> None:
         try:
-            while self._bell.recv(4096):
+            while self._wakeup_reader.recv(4096):
                 continue
         except BlockingIOError:
             return
 
 
-def _what(link: _Link, error: BaseException) -> tuple[str, str, int]:
-    """What a failed attempt says of a member. An error that nobody foresaw is said, too, and ends nothing else."""
+def _describe_failure(link: _Link, error: BaseException) -> tuple[str, str, int]:
+    """Return the kind, message and errno of a failed attempt. Unexpected errors are reported, never raised."""
     if isinstance(error, ConnectFailed):
         return error.kind, error.message, error.errno
     if isinstance(error, HaError):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Watches InnoDB Clusters, each from a thread of its own. They elect by themselves: nothing here changes a server."""
+"""Monitors InnoDB Clusters, one thread each. They elect their own primary, so this never changes a server."""
 
 from __future__ import annotations
 
@@ -22,32 +22,32 @@ Entry = Mapping[str, Any]
 
 
 def entry(config: ClusterConfig, snapshot: Snapshot, before: Entry, now: float) -> dict[str, Any]:
-    """A cluster as in ``api.status()``. Pure.
+    """Build a cluster's entry of ``api.status()``. Pure.
 
-    :param before: the last one, for since when things are as they are.
+    :param before: the previous entry, which gives the start times of unchanged states.
     """
     found = status.judge(snapshot)
     if found.state == status.SPLIT_BRAIN:
-        said, writes = verdict.DEGRADED, readiness.UNSAFE
+        state, writes = verdict.DEGRADED, readiness.UNSAFE
     elif found.state == UNREACHABLE:
-        said, writes = verdict.UNKNOWN, readiness.UNKNOWN
+        state, writes = verdict.UNKNOWN, readiness.UNKNOWN
     elif found.state not in status.SERVING:
-        said, writes = verdict.DEAD, readiness.CLOSED
+        state, writes = verdict.DEAD, readiness.CLOSED
     else:
-        said = verdict.DEGRADED if found.reasons else verdict.HEALTHY
+        state = verdict.DEGRADED if found.reasons else verdict.HEALTHY
         unseen = found.primary is not None and found.primary.node is None
         serves = any(each.mode == "R/W" for each in found.rows)
         writes = readiness.OPEN if serves else readiness.UNKNOWN if unseen else readiness.CLOSED
     since = before["writes"]["since"] if before and before["writes"]["state"] == writes else now
-    # From here a power cut of all members looks like that.
-    felt = writes in (readiness.CLOSED, readiness.UNSAFE) or found.state == UNREACHABLE
+    # A power failure of all members appears to the manager as UNREACHABLE.
+    impacted = writes in (readiness.CLOSED, readiness.UNSAFE) or found.state == UNREACHABLE
     return {
-        "verdict": said,
+        "verdict": state,
         "reasons": found.reasons,
-        "since": before["since"] if before.get("verdict") == said else now,
+        "since": before["since"] if before.get("verdict") == state else now,
         "action": "none",
         "primary": found.primary.name if found.primary else None,
-        "writes": {"state": writes, "since": since, "wake_at": since + config.wake_after if felt else None},
+        "writes": {"state": writes, "since": since, "wake_at": since + config.wake_after if impacted else None},
         "failover": {"possible": found.tolerates > 0},
         "members": {each.name: _member(each, snapshot) for each in found.rows},
         "group": {"status": found.state, "tolerates": found.tolerates, "shell": status.as_shell(found)},
@@ -72,21 +72,23 @@ def _member(row: status.Row, snapshot: Snapshot) -> dict[str, Any]:
 
 
 def explained(name: str, known: Entry) -> dict[str, Any]:
-    """``api.explain()``. Pure."""
+    """Build the result of ``api.explain()``. Pure."""
     elects = known["group"].get("tolerates")
     would = (
-        "the group would elect another primary by itself" if elects else "no majority would be left to elect another"
+        "the group would elect a new primary automatically"
+        if elects
+        else "the group would lose quorum and could not elect a new primary"
     )
     nothing: dict[str, list[str]] = {"plan": [], "obstacles": [], "durability": []}
     return {"cluster": name, "verdict": known["verdict"], "reasons": known["reasons"], "would": would, **nothing}
 
 
-class _Watch:
-    def __init__(self, config: ClusterConfig, say: Callable[[str], None]) -> None:
+class _Monitor:
+    def __init__(self, config: ClusterConfig, log: Callable[[str], None]) -> None:
         self.config = config
         self.entry: Entry = {}
         self.end = threading.Event()
-        self._say = say
+        self._log = log
         threading.Thread(target=self._run, name=f"group-{config.name}", daemon=True).start()
 
     def _run(self) -> None:
@@ -99,25 +101,25 @@ class _Watch:
                     silent = {each.name: NoAnswer(each.name, FAILED, error.message) for each in config.members}
                     snapshot = Snapshot(config.name, config.members, {}, silent)
                 self.entry = entry(config, snapshot, self.entry, time.time())
-                said = f"{config.name}: {self.entry['group']['status']}, primary {self.entry['primary'] or 'nobody'}"
-                if said != last:
-                    self._say(last := said)
+                state = f"{config.name}: {self.entry['group']['status']}, primary {self.entry['primary'] or 'none'}"
+                if state != last:
+                    self._log(last := state)
                 self.end.wait(EVERY)
 
 
 class Groups:
-    """``take_over`` is for one thread; what it holds is replaced as a whole, so any other may ask."""
+    """The monitored InnoDB Clusters. One thread reconfigures them, atomically; any thread may read the status."""
 
-    def __init__(self, say: Callable[[str], None]) -> None:
-        self._say = say
-        self._watches: dict[str, _Watch] = {}
+    def __init__(self, log: Callable[[str], None]) -> None:
+        self._log = log
+        self._watches: dict[str, _Monitor] = {}
 
-    def take_over(self, configs: Sequence[ClusterConfig]) -> None:
-        kept = {name: each for name, each in self._watches.items() if each.config in configs}
-        for name in self._watches.keys() - kept.keys():
+    def configure(self, configs: Sequence[ClusterConfig]) -> None:
+        unchanged = {name: each for name, each in self._watches.items() if each.config in configs}
+        for name in self._watches.keys() - unchanged.keys():
             self._watches[name].end.set()
-        self._watches = {each.name: kept.get(each.name) or _Watch(each, self._say) for each in configs}
+        self._watches = {each.name: unchanged.get(each.name) or _Monitor(each, self._log) for each in configs}
 
     def status(self) -> dict[str, Entry]:
-        not_yet = {"verdict": verdict.UNKNOWN, "reasons": ["not looked yet"], "members": {}, "group": {}}
+        not_yet = {"verdict": verdict.UNKNOWN, "reasons": ["not polled yet"], "members": {}, "group": {}}
         return {name: each.entry or not_yet for name, each in self._watches.items()}

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What was done, and what people said, on disk before anything rests on it.
+"""The durable history of recoveries and operator actions, written before anything depends on it.
 
-One file of JSON lines, only ever appended to, each line on disk (fsync) before the call returns: recoveries begin,
-change and end, people acknowledge, pause and resume. A line that a crash cut off never happened. A manager that cannot
-write does not act: ``unwritable`` says why, until a write succeeds again.
+It is one append-only file of JSON lines, each fsynced before the call returns: the start, updates and end of
+recoveries, and acknowledgements, pauses and resumes. A line truncated by a crash is ignored. A manager that cannot
+write its history does not act: ``unwritable`` gives the cause until a write succeeds again.
 """
 
 from __future__ import annotations
@@ -23,17 +23,18 @@ from .policy import FAILED, INTERRUPTED, MAINTENANCE, RUNNING, Attempt, Pause
 FILE = "history.jsonl"
 
 KEEP = 1000
-"""Recoveries that are kept; older ones are left out when the file is written anew: at a start, and at twice as many."""
+"""Number of recoveries to retain. The file is compacted at startup, and when it holds twice as many."""
 
 PROBE_EVERY = 10.0
-"""Seconds between two attempts to write, while the last one failed."""
+"""Seconds between two test writes after a write has failed."""
 
 
 class History:
-    """For several threads. ``clock``: wall time, an argument for tests."""
+    """The history file. Thread-safe. Tests can replace ``clock``, the wall clock."""
 
     def __init__(self, directory: str, *, clock: Callable[[], float] = time.time) -> None:
-        """
+        """Lock, read and compact the history in a directory.
+
         :raises HaError: ``history_unwritable``, ``history_damaged``, ``manager_runs_already``.
         """
         self.path = os.path.join(directory, FILE)
@@ -45,24 +46,24 @@ class History:
         self._of_cluster: dict[str, list[dict[str, Any]]] = {}
         self._pauses: dict[str, Pause] = {}
         self._file: Optional[DurableFile] = None
-        self._guard = -1
+        self._lock_fd = -1
         try:
             durable_file.make_directory(directory)
-            self._guard = durable_file.lock_file(os.path.join(directory, "lock"))
+            self._lock_fd = durable_file.lock_file(os.path.join(directory, "lock"))
         except BlockingIOError as error:
             self.close()
             raise HaError(
                 "manager_runs_already",
                 f"another manager on this host uses {directory}",
                 evidence={"path": directory},
-                next_step="Stop that one first; a second manager belongs on another host.",
+                next_step="Stop the other manager first. Run a second manager on another host.",
             ) from error
         except OSError as error:
             self.close()
             raise _unwritable(directory, error) from error
         try:
             self._read()
-            self._write_anew()
+            self._compact()
         except HaError:
             self.close()
             raise
@@ -77,10 +78,10 @@ class History:
                 except (ValueError, KeyError, TypeError) as error:
                     raise HaError(
                         "history_damaged",
-                        f"line {number} of {self.path} is no record",
+                        f"cannot read the history: line {number} of {self.path} is not a valid record",
                         evidence={"path": self.path, "line": number},
-                        next_step="Move the file away and start again: only the past is in it. Pauses have to be"
-                        " given again.",
+                        next_step="Move the file away and restart the manager. It holds only past events and pauses:"
+                        " repeat any mysql-ha pause that is still needed.",
                     ) from error
         except FileNotFoundError:
             return
@@ -90,7 +91,7 @@ class History:
     def _apply(self, record: Mapping[str, Any]) -> None:
         what = record["what"]
         if what in ("recovery", "change"):
-            self._enter(record["values"])
+            self._upsert(record["values"])
         elif what == "pause":
             self._pauses[record["cluster"]] = Pause(record["by"], record["reason"], record["at"], record["until"])
         elif what == "resume":
@@ -99,7 +100,7 @@ class History:
             else:
                 self._pauses.clear()
 
-    def _enter(self, values: Mapping[str, Any]) -> None:
+    def _upsert(self, values: Mapping[str, Any]) -> None:
         known = self._entries.get(values["id"])
         if known is not None:
             known.update(values)
@@ -107,13 +108,13 @@ class History:
         entry = self._entries[values["id"]] = dict(values)
         self._of_cluster.setdefault(entry["cluster"], []).append(entry)
 
-    def _write_anew(self) -> None:
-        """A file of what still counts, in the place of the old one."""
-        kept = list(self._entries.values())[-KEEP:]
+    def _compact(self) -> None:
+        """Replace the file with one that holds only the retained recoveries and the pauses."""
+        retained = list(self._entries.values())[-KEEP:]
         self._entries.clear()
         self._of_cluster.clear()
-        for entry in kept:
-            self._enter(entry)
+        for entry in retained:
+            self._upsert(entry)
         lines = [{"what": "recovery", "values": entry} for entry in self._entries.values()]
         lines += [_pause_record(cluster, pause) for cluster, pause in self._pauses.items()]
         try:
@@ -126,11 +127,12 @@ class History:
 
     # --- writing -----------------------------------------------------------------------------------------------------
     def _append(self, record: Mapping[str, Any]) -> None:
-        """
+        """Append a record durably, then apply it in memory.
+
         :raises HaError: ``history_unwritable``; nothing was changed.
         """
         if self._file is None:
-            raise defect("a history that was closed is written to")
+            raise defect("write to a closed history")
         try:
             self._file.append(_line(record))
         except OSError as error:
@@ -139,10 +141,10 @@ class History:
         self.unwritable = ""
         self._apply(record)
         if len(self._entries) > 2 * KEEP:
-            self._write_anew()
+            self._compact()
 
     def writable(self) -> bool:
-        """Whether the last write succeeded; while it did not, it is tried again from time to time."""
+        """Return whether the last write succeeded. After a failure, retry with a test write periodically."""
         with self._lock:
             if self.unwritable and abs(time.monotonic() - self._probed_at) >= PROBE_EVERY:
                 self._probed_at = time.monotonic()
@@ -153,23 +155,26 @@ class History:
             return not self.unwritable
 
     def begin(self, entry: Mapping[str, Any]) -> None:
-        """A recovery begins (or is only said). ``entry`` as in ``api.recoveries()``, with an ``id``."""
+        """Record the start of a recovery or dry run. ``entry`` is as in ``api.recoveries()``, with an ``id``."""
         with self._lock:
             self._append({"what": "recovery", "values": dict(entry)})
 
     def change(self, recovery: str, **values: Any) -> None:
-        """Something about a recovery has become known, or it has ended."""
+        """Record an update to a recovery, or its end."""
         with self._lock:
             self._append({"what": "change", "values": {"id": recovery, **values}})
 
     def note(self, recovery: str, **values: Any) -> None:
-        """``change``, about something that is done already, so whoever did it goes on also when this cannot be
-        written: ``unwritable`` says so, and keeps the next recovery from being begun."""
+        """Like ``change``, but ignore a write failure, because the recorded action has already happened.
+
+        ``unwritable`` reports the failure and prevents the next recovery from starting.
+        """
         with contextlib.suppress(HaError):
             self.change(recovery, **values)
 
     def acknowledge(self, recovery: str, by: str) -> Mapping[str, Any]:
-        """
+        """Record an operator's acknowledgement of a recovery.
+
         :raises HaError: ``unknown_recovery``.
         """
         with self._lock:
@@ -178,7 +183,7 @@ class History:
                 raise HaError(
                     "unknown_recovery",
                     f"there is no recovery {recovery!r}",
-                    next_step="mysql-ha history lists them with their ids.",
+                    next_step="Run mysql-ha history to list the recovery IDs.",
                 )
             self.change(recovery, acknowledged={"by": by, "at": self._clock()})
             return dict(self._entries[recovery])
@@ -189,12 +194,12 @@ class History:
                 self._append(_pause_record(cluster, Pause(by, reason, self._clock(), until)))
 
     def resume(self, cluster: str, by: str) -> None:
-        """An empty name: all clusters."""
+        """Record that a cluster is resumed. An empty name means all clusters."""
         with self._lock:
             self._append({"what": "resume", "cluster": cluster, "by": by, "at": self._clock()})
 
     def close_interrupted(self) -> list[Mapping[str, Any]]:
-        """The recoveries that were running when an earlier manager ended: closed here, and returned, oldest first."""
+        """Fail the recoveries that were running when the previous manager exited, and return them oldest first."""
         with self._lock:
             found = [entry for entry in self._entries.values() if entry.get("outcome") == RUNNING]
             for entry in found:
@@ -203,22 +208,22 @@ class History:
                     outcome=FAILED,
                     ended_at=self._clock(),
                     codes=[INTERRUPTED],
-                    refusal=["the manager ended while it ran"],
-                    next_step="Ask for it again: it goes on from what is there."
+                    refusal=["the manager exited during this operation"],
+                    next_step="Run the operation again: it continues from the current state."
                     if entry["trigger"] == MAINTENANCE
-                    else "The journal is taken up by the next run.",
+                    else "The next run resumes from the failover journal.",
                 )
             return [dict(entry) for entry in found]
 
-    # --- asking ------------------------------------------------------------------------------------------------------
+    # --- queries -----------------------------------------------------------------------------------------------------
     def entries(self, cluster: str = "", limit: int = 100) -> list[dict[str, Any]]:
-        """Newest first."""
+        """Return the entries, newest first."""
         with self._lock:
             found = self._of_cluster.get(cluster, []) if cluster else list(self._entries.values())
             return [dict(e) for e in found[::-1][: max(limit, 0)]]
 
     def last(self, cluster: str) -> Optional[dict[str, Any]]:
-        """The newest recovery or switchover; an operation on a member only while it runs."""
+        """Return the newest recovery or switchover, or a member operation that is still running."""
         with self._lock:
             for entry in reversed(self._of_cluster.get(cluster, [])):
                 if entry["trigger"] != MAINTENANCE or entry["outcome"] == RUNNING:
@@ -226,7 +231,7 @@ class History:
         return None
 
     def attempts(self, cluster: str) -> tuple[Attempt, ...]:
-        """What the policy looks at, oldest first."""
+        """Return the cluster's entries as input for the policy, oldest first."""
         with self._lock:
             return tuple(
                 Attempt(
@@ -243,7 +248,7 @@ class History:
             )
 
     def pause_of(self, cluster: str) -> Optional[Pause]:
-        """The pause of a cluster that still holds, or None."""
+        """Return the cluster's active pause, or None."""
         with self._lock:
             found = self._pauses.get(cluster)
         return found if found is not None and found.holds(self._clock()) else None
@@ -252,9 +257,9 @@ class History:
         with self._lock:
             if self._file is not None:
                 self._file.close()
-            if self._guard >= 0:
-                os.close(self._guard)
-            self._file, self._guard = None, -1
+            if self._lock_fd >= 0:
+                os.close(self._lock_fd)
+            self._file, self._lock_fd = None, -1
 
 
 def _pause_record(cluster: str, pause: Pause) -> dict[str, Any]:
@@ -275,7 +280,7 @@ def _line(record: Mapping[str, Any]) -> str:
 def _unwritable(path: str, error: OSError) -> HaError:
     return HaError(
         "history_unwritable",
-        f"{path}: {error.strerror}",
+        f"cannot write the history: {path}: {error.strerror}",
         evidence={"path": path, "errno": error.errno},
-        next_step="Make room, or mend its permissions: a manager that cannot write does not act.",
+        next_step="Free disk space or fix the permissions. The manager does not act until it can write its history.",
     )

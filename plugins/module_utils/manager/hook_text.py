@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What a hook is told, and how that goes into its body. Pure.
+"""The values passed to a hook, and their substitution into its body. Pure.
 
-A body is JSON with ``${name}`` in its texts. Values are put in before it is written, so none can change its shape.
+A body is JSON with ``${name}`` placeholders in its strings. Values are substituted before serialization, so they cannot
+change its structure.
 """
 
 from __future__ import annotations
@@ -9,33 +10,33 @@ from __future__ import annotations
 import re
 from typing import Any, Mapping
 
-_OF_THE_ENTRY = (
+_ENTRY_KEYS = (
     *("id", "cluster", "at", "trigger", "verdict", "reasons", "outcome", "old_primary", "new_primary"),
     *("term", "zero_loss", "run_id", "refusal", "codes", "next_step", "journal"),
 )
-NAMES = ("when", "summary", *_OF_THE_ENTRY)
-_PLACE = re.compile(r"\$\{(\w*)\}")
+NAMES = ("when", "summary", *_ENTRY_KEYS)
+_PLACEHOLDER = re.compile(r"\$\{(\w*)\}")
 
 
 def facts(entry: Mapping[str, Any], when: str) -> dict[str, Any]:
-    """:param entry: of the history."""
+    """Return the values for a hook from a history entry."""
     if entry["new_primary"]:
         what = f"{entry['new_primary']} is primary instead of {entry['old_primary']}; zero loss {entry['zero_loss']}"
     else:
         what = f"replacing {entry['old_primary']}: {line([entry['outcome'], *entry['refusal']])}"
-    return {"when": when, "summary": f"{entry['cluster']}: {what}", **{name: entry[name] for name in _OF_THE_ENTRY}}
+    return {"when": when, "summary": f"{entry['cluster']}: {what}", **{name: entry[name] for name in _ENTRY_KEYS}}
 
 
 def line(value: Any) -> str:
-    """Any value as one line of text."""
+    """Format any value as one line of text."""
     text = "; ".join(map(str, value)) if isinstance(value, (list, tuple)) else "" if value is None else str(value)
     return " ".join(text.split())
 
 
 def filled(body: Any, values: Mapping[str, Any]) -> Any:
-    """A text that is one name and nothing else becomes that value as it is: a number, a list, null.
+    """Substitute the placeholders. A string that is only a placeholder keeps the value's type: number, list, null.
 
-    :raises KeyError: a name that is not among the values.
+    :raises KeyError: an unknown placeholder.
     """
     if isinstance(body, dict):
         return {key: filled(each, values) for key, each in body.items()}
@@ -43,5 +44,5 @@ def filled(body: Any, values: Mapping[str, Any]) -> Any:
         return [filled(each, values) for each in body]
     if not isinstance(body, str):
         return body
-    alone = _PLACE.fullmatch(body)
-    return values[alone[1]] if alone else _PLACE.sub(lambda found: line(values[found[1]]), body)
+    alone = _PLACEHOLDER.fullmatch(body)
+    return values[alone[1]] if alone else _PLACEHOLDER.sub(lambda found: line(values[found[1]]), body)

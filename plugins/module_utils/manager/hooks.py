@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Telling somebody of a recovery: a program, an HTTP address, or mail. One attempt; ``recover.py`` says when."""
+"""Delivers one hook, once: a program, an HTTP POST or mail. ``recover.py`` decides when, and retries."""
 
 from __future__ import annotations
 
@@ -27,16 +27,16 @@ from .hook_text import filled, line
 
 SIGNATURE, DELIVERY = "X-Hub-Signature-256", "X-Lossless-Delivery"
 _OUTPUT = 500
-"""Characters of a hook's output that are kept."""
-_LATER = (408, 429)
-_LAST_WORDS = 0.5
-"""Seconds that the output of a program that failed is waited for."""
+"""Number of characters of a hook's output to keep."""
+_RETRYABLE = (408, 429)
+_OUTPUT_TIMEOUT = 0.5
+"""Seconds to wait for the remaining output of a failed program."""
 
 
 class Told(NamedTuple):
-    """``trouble``: what went wrong, or the empty text. ``final``: another attempt would end the same way."""
+    """The result of a delivery. ``trouble``: the error, or empty. ``final``: a retry would not help."""
 
-    trouble: str = ""
+    error: str = ""
     final: bool = False
 
 
@@ -46,46 +46,51 @@ def tell(hook: Hook, facts: Mapping[str, Any]) -> Told:
     try:
         if hook.url.startswith("smtp"):
             refused = _mail(hook, facts)
-            # The others have it, and would get it again.
-            return Told(_not_for(refused), final=bool(refused))
+            # A retry would send a duplicate to the recipients that were accepted.
+            return Told(_refused_text(refused), final=bool(refused))
         _post(hook, facts)
     except urllib.error.HTTPError as error:
         if error.code == http.client.SEE_OTHER:
-            # It was carried out; only its result is elsewhere.
+            # 303 means that the request was processed; only its result is at another URL.
             return Told()
-        hint = ", a redirection: give the address that it leads to" if 300 <= error.code < 400 else ""
-        return Told(f"answered {error.code}{hint}", final=error.code < 500 and error.code not in _LATER)
+        hint = ", a redirect: set url to its target" if 300 <= error.code < 400 else ""
+        return Told(f"returned status {error.code}{hint}", final=error.code < 500 and error.code not in _RETRYABLE)
     except smtplib.SMTPRecipientsRefused as error:
-        return Told(_not_for(error.recipients), final=all(code >= 500 for code, _said in error.recipients.values()))
+        return Told(
+            _refused_text(error.recipients), final=all(code >= 500 for code, _reply in error.recipients.values())
+        )
     except smtplib.SMTPResponseException as error:
-        return Told(f"answered {error.smtp_code}", final=error.smtp_code >= 500)
+        return Told(f"returned status {error.smtp_code}", final=error.smtp_code >= 500)
     except (OSError, ValueError, http.client.HTTPException) as error:
-        # The reason of a URLError may be a text; address and headers may hold a secret and are not quoted.
+        # The reason of a URLError can be a string. The URL and headers may contain secrets, so they are not quoted.
         return Told(f"{type(error).__name__}: {getattr(error, 'strerror', None) or getattr(error, 'reason', '')}")
     return Told()
 
 
 def tell_in_time(hook: Hook, facts: Mapping[str, Any]) -> Told:
-    """For whoever waits. A socket's timeout holds for each of its steps, and not at all for looking up a name."""
+    """Deliver a hook within an overall timeout. A socket timeout applies to each operation, and not to DNS lookups."""
     if hook.run:
         return tell(hook, facts)
-    told = [Told(_too_long(hook))]
-    telling = threading.Thread(target=lambda: told.append(tell(hook, facts)), name="hook", daemon=True)
-    telling.start()
-    telling.join(hook.timeout)
-    return told[-1]
+    results = [Told(_timeout_text(hook))]
+    thread = threading.Thread(target=lambda: results.append(tell(hook, facts)), name="hook", daemon=True)
+    thread.start()
+    thread.join(hook.timeout)
+    return results[-1]
 
 
-def _too_long(hook: Hook) -> str:
-    return f"did not end within {hook.timeout:g} s"
+def _timeout_text(hook: Hook) -> str:
+    return f"timed out after {hook.timeout:g} s"
 
 
-def _not_for(refused: Mapping[str, tuple[int, bytes]]) -> str:
-    return "; ".join(f"answered {code} for {whom}" for whom, (code, _said) in refused.items())
+def _refused_text(refused: Mapping[str, tuple[int, bytes]]) -> str:
+    return "; ".join(f"returned status {code} for {whom}" for whom, (code, _reply) in refused.items())
 
 
 def environment(facts: Mapping[str, Any]) -> dict[str, str]:
-    """``LOSSLESS_MYSQL_HA_CLUSTER`` and so on; lists one a line; what is not known is empty. Nothing of our own."""
+    """Build a hook's environment: ``LOSSLESS_MYSQL_HA_CLUSTER`` and so on, with nothing inherited from the manager.
+
+    Lists have one item per line; unknown values are empty.
+    """
     found = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C.UTF-8"}
     for name, value in facts.items():
         text = "\n".join(map(str, value)) if isinstance(value, (list, tuple)) else "" if value is None else str(value)
@@ -95,7 +100,7 @@ def environment(facts: Mapping[str, Any]) -> dict[str, str]:
 
 def _run_program(hook: Hook, facts: Mapping[str, Any]) -> str:
     try:
-        # A session of its own, so that whatever it started ends with it when it takes too long.
+        # Start a new session, so that a timeout also kills the hook's child processes.
         process = subprocess.Popen(
             hook.run,
             bufsize=0,
@@ -107,9 +112,9 @@ def _run_program(hook: Hook, facts: Mapping[str, Any]) -> str:
         )
     except OSError as error:
         return f"{hook.run[0]}: {error.strerror}"
-    # The program's end is waited for, not that of its output: what it left in the background keeps that open.
+    # Wait for the process to exit, not for EOF: a background child can keep the pipe open.
     output = bytearray()
-    reading = threading.Thread(target=_keep_end, args=(process.stdout, output), name="hook", daemon=True)
+    reading = threading.Thread(target=_keep_tail, args=(process.stdout, output), name="hook", daemon=True)
     reading.start()
     try:
         if process.wait(hook.timeout) == 0:
@@ -118,20 +123,20 @@ def _run_program(hook: Hook, facts: Mapping[str, Any]) -> str:
         with contextlib.suppress(ProcessLookupError):
             os.killpg(process.pid, signal.SIGKILL)
         process.wait()
-        return _too_long(hook)
-    reading.join(min(_LAST_WORDS, hook.timeout))
-    said = bytes(output).decode("utf-8", "replace").strip()[-_OUTPUT:]
-    return f"ended with {process.returncode}" + (f": {said}" if said else "")
+        return _timeout_text(hook)
+    reading.join(min(_OUTPUT_TIMEOUT, hook.timeout))
+    content = bytes(output).decode("utf-8", "replace").strip()[-_OUTPUT:]
+    return f"exited with status {process.returncode}" + (f": {content}" if content else "")
 
 
-def _keep_end(pipe: IO[bytes], kept: bytearray) -> None:
+def _keep_tail(pipe: IO[bytes], tail: bytearray) -> None:
     with pipe:
         for piece in iter(lambda: pipe.read(65536), b""):
-            kept[:] = (kept + piece)[-8 * _OUTPUT :]
+            tail[:] = (tail + piece)[-8 * _OUTPUT :]
 
 
 class _NoRedirection(urllib.request.HTTPRedirectHandler):
-    """It would be followed by a GET without the body, and a good answer to that would pass for delivery."""
+    """Rejects redirects: urllib would follow with a GET without the body, and its success would look like delivery."""
 
     def redirect_request(self, *_arguments: Any, **_named: Any) -> None:
         return None
@@ -142,7 +147,7 @@ def _post(hook: Hook, facts: Mapping[str, Any]) -> None:
     headers = {"Content-Type": "application/json", "User-Agent": "lossless.mysql_ha"}
     where = urllib.parse.urlsplit(hook.url)
     if where.username is not None:
-        # urllib would take them for a part of the host's name, and ask the name server for it.
+        # urllib would treat the credentials as part of the host name and send them to the DNS server.
         login = urllib.parse.unquote_to_bytes(f"{where.username}:{where.password or ''}")
         headers["Authorization"] = f"Basic {base64.b64encode(login).decode()}"
     headers.update({DELIVERY: f"{facts['id']}-{facts['when']}", **hook.headers})
@@ -156,17 +161,17 @@ def _post(hook: Hook, facts: Mapping[str, Any]) -> None:
 
 
 def _mail(hook: Hook, facts: Mapping[str, Any]) -> Mapping[str, tuple[int, bytes]]:
-    """A password goes through verified TLS only. Returns the recipients that were refused while others were not."""
+    """Send the mail and return the refused recipients if others were accepted. A password requires verified TLS."""
     where = urllib.parse.urlsplit(hook.url)
-    said = filled({"subject": "${summary}", "text": "${summary}\n\n${next_step}", **hook.body}, facts)
+    content = filled({"subject": "${summary}", "text": "${summary}\n\n${next_step}", **hook.body}, facts)
     message = email.message.EmailMessage()
     # Some providers bounce mail without a Message-ID, and not every relay adds one.
     domain = email.utils.parseaddr(hook.headers["From"])[1].rpartition("@")[2] or "localhost"
-    own = {"Subject": line(said["subject"]), "Date": email.utils.formatdate()}
+    own = {"Subject": line(content["subject"]), "Date": email.utils.formatdate()}
     for name, value in {**own, "Message-ID": email.utils.make_msgid(domain=domain), **hook.headers}.items():
         del message[name]
         message[name] = value
-    message.set_content(str(said["text"]))
+    message.set_content(str(content["text"]))
     context = ssl.create_default_context(cafile=hook.ca or None)
     host, port = where.hostname or "", where.port or 0
     with (

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Operations on one member: done by the plans of ``replication/member.py``, in the history as a recovery is.
+"""Operations on one member, run by the plans of ``replication/member.py`` and recorded in the history.
 
-A person asks for them. Some the manager begins by itself (``returning.py``): a deposed server that came back is
-registered again, a receiver that has ended is started, and a primary that was restarted takes writes again.
+Operators request them. The manager starts some automatically (``auto_repair.py``): it registers an old primary that has
+rejoined, restarts a failed receiver, and makes a restarted primary writable.
 """
 
 from __future__ import annotations
@@ -26,14 +26,15 @@ from .recover import Cause, entry, failure
 STATEMENT_SECONDS = 5.0
 CONNECT_SECONDS = 10.0
 RECEIVE_SECONDS = 30.0
-"""A failover of the cluster has to wait for an operation that is under way, so none of its waits is long: who has not
-caught up by then goes on by itself, and is brought back by asking again."""
+"""Timeouts. They are short because a failover must wait for a running operation. A replica that has not caught up by
+then keeps replicating; repeating the operation brings it back.
+"""
 
 Maintain = Callable[[ClusterConfig, Request], Report]
 
 
 def by_plan(config: ClusterConfig, request: Request, *, check_only: bool = False) -> Report:
-    """The operation itself; with ``check_only`` what it would do."""
+    """Run a member operation, or with ``check_only`` only plan it."""
     login = config.replication
     return maintain(
         config.members,
@@ -60,13 +61,13 @@ def by_plan(config: ClusterConfig, request: Request, *, check_only: bool = False
 
 
 def is_due(config: ClusterConfig, request: Request) -> str:
-    """Why an operation that nobody asked for is not to be begun now; empty when it is.
+    """Return why an automatic operation must not start now, or an empty string if it can.
 
     :raises HaError: the refusal, with all its reasons.
     """
     report = by_plan(config, request, check_only=True)
     if any(step["step"] == WaitVerified.__name__ for step in report.steps):
-        return "it was rewound, and is still being compared with the primary"
+        return "its consistency check against the primary after the rewind is still running"
     return "" if report.changed else "nothing is left to do"
 
 
@@ -75,7 +76,7 @@ IsDue = Callable[[ClusterConfig, Request], str]
 
 @dataclasses.dataclass(frozen=True)
 class Asked:
-    """What a person asked for. ``operation``: see ``replication.member.OPERATIONS``."""
+    """A requested operation (see ``replication.member.OPERATIONS``). The field names are keys in the history."""
 
     member: str
     operation: str
@@ -84,7 +85,7 @@ class Asked:
 
     @property
     def request(self) -> Request:
-        """Who asked for it stands in the term row, too."""
+        """Return the replication request. Its reason names the requester and goes into the membership record."""
         return Request(self.operation, self.member, f"{self.reason or 'maintenance'} ({self.by})")
 
 
@@ -105,10 +106,10 @@ class Maintenance:
         self._wall = wall
 
     def run(self, asked: Asked, cause: Cause) -> Mapping[str, Any]:
-        """Do it, and write down what came of it.
+        """Run the operation and record its result in the history.
 
-        :param cause: how the cluster is.
-        :raises HaError: its refusal or failure, which is in the history as well; ``history_unwritable``: not begun.
+        :param cause: the cluster's current state.
+        :raises HaError: the refusal or failure, which is also recorded; ``history_unwritable``: it was not started.
         """
         begun = {
             **entry(self._config, cause, MAINTENANCE, RUNNING, self._wall()),
@@ -122,18 +123,18 @@ class Maintenance:
         try:
             report = self._do(self._config, asked.request)
         except HaError as error:
-            # A refusal that was met on the way left something begun.
+            # A refusal after some steps have run counts as a failure: the operation is partly done.
             refused = "reasons" in error.evidence and not error.evidence.get("steps")
             self._end(begun, failure(error, REFUSED if refused else FAILED))
             raise
-        told = survives(report)
+        tolerance = survives(report)
         done = {
             "outcome": DONE,
             "changed": report.changed,
             "term": report.after.term.term if report.after.term else None,
             "plan": [step["sentence"] for step in report.steps],
-            "survives": told,
-            "notes": [warning for warning in report.warnings if warning not in told],
+            "survives": tolerance,
+            "notes": [warning for warning in report.warnings if warning not in tolerance],
         }
         return self._end(begun, done)
 

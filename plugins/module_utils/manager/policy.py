@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What is done about a verdict: nothing, act, wait (for a time), or hold (for a person). Pure.
+"""Decides the response to a verdict: do nothing, act, wait (for a time) or hold (for an operator). Pure.
 
-A cooldown keeps a site from being moved to and fro by a network that flaps. It never stands between a death and the
-failover that a proven one before it has made possible: a cluster whose last failover was proven is as sound as one that
-never had any.
+The cooldown stops a flapping network from moving the primary back and forth. It never blocks the failover of a dead
+primary after a proven failover: a cluster whose last failover was proven lossless is as sound as one that never failed
+over.
 """
 
 from __future__ import annotations
@@ -15,34 +15,34 @@ from . import verdict as verdicts
 from .verdict import Verdict
 
 NONE, WAITING, ACTING, HELD = "none", "waiting", "acting", "held"
-"""The words of ``api.status()`` for what is done."""
+"""The values of ``action`` in ``api.status()``."""
 
 RUNNING, PROMOTED, REFUSED, FAILED, WOULD_ACT = "running", "promoted", "refused", "failed", "would_act"
 YIELDED = "yielded"
-"""Another run holds the cluster's lock: that one acts."""
+"""Another run holds the cluster lock and handles the incident."""
 SUPERSEDED = "superseded"
-"""Another run had ended what was taken up: nothing was left to do."""
-"""How a recovery ended, or that it has not."""
+"""Another run had already completed the resumed failover."""
+"""The outcomes of a recovery, including ``running``."""
 
 DONE = "done"
-"""How an operation on a member ended well."""
+"""The outcome of a successful member operation."""
 
 AUTOMATIC, SWITCHOVER, MAINTENANCE = "automatic", "switchover", "maintenance"
-"""Only what the manager begins by itself is counted against what it does next."""
+"""The triggers of history entries. Only automatic recoveries restrict the manager's next action."""
 
 PROVEN = "proven"
 
 RETRY_FIRST, RETRY_LONGEST = 2.0, 30.0
-"""Seconds until a refused or failed attempt at the same incident is made again; doubled each time up to the longest."""
+"""Seconds before a refused or failed attempt at the same incident is retried; doubles up to the maximum."""
 
 ATTEMPTS = 5
-"""Failed (not refused) attempts at one incident before a person is asked."""
+"""Number of failed (not refused) attempts at one incident before an operator is required."""
 
 OTHERS_LOCK = 3.0
-"""Seconds to leave a cluster to whoever holds its lock; long enough for a failover, and for its result to be seen."""
+"""Seconds to leave a cluster to the holder of its lock: enough for a failover and for its result to be visible."""
 
 INTERRUPTED = "interrupted"
-"""The code of a recovery that was running when its manager ended. It says nothing about the cluster."""
+"""The code of a recovery that was running when its manager exited. It implies nothing about the cluster."""
 
 OTHERS = frozenset({"locked", "locked_here"})
 """The codes of a recovery that was left to another run."""
@@ -50,8 +50,11 @@ OTHERS = frozenset({"locked", "locked_here"})
 
 @dataclasses.dataclass(frozen=True)
 class Window:
-    """A time of maintenance, in UTC. Either ``start`` and ``end`` (epoch seconds), or ``days`` (0 is Monday) with
-    ``start`` and ``end`` in seconds since midnight; an ``end`` that is not after ``start`` is on the next day."""
+    """A maintenance window, in UTC.
+
+    It has either ``start`` and ``end`` in epoch seconds, or ``days`` (0 is Monday) with ``start`` and ``end`` in
+    seconds since midnight; an ``end`` that is not after ``start`` is on the next day.
+    """
 
     reason: str
     start: float
@@ -59,7 +62,7 @@ class Window:
     days: tuple[int, ...] = ()
 
     def until(self, now: float) -> Optional[float]:
-        """The end of this window, if ``now`` is inside of it."""
+        """Return the end of this window if ``now`` is inside it."""
         if not self.days:
             return self.end if self.start <= now < self.end else None
         today = int(now // _DAY)
@@ -72,7 +75,7 @@ class Window:
         return None
 
     def began(self, until: float) -> float:
-        """When the window that ends then began."""
+        """Return the start of the window that ends at ``until``."""
         if not self.days:
             return self.start
         length = self.end - self.start
@@ -84,8 +87,10 @@ _DAY = 86400
 
 @dataclasses.dataclass(frozen=True)
 class Rules:
-    """What a cluster's configuration says about acting. ``cooldown`` in seconds. ``rejoin``: whether a deposed server
-    that came back by itself is registered again."""
+    """A cluster's settings for automatic actions.
+
+    ``cooldown`` is in seconds. ``rejoin``: whether to register an old primary again after it has rejoined.
+    """
 
     automatic: bool = True
     cooldown: float = 600.0
@@ -97,9 +102,9 @@ class Rules:
 
 @dataclasses.dataclass(frozen=True)
 class Attempt:
-    """A recovery, as far as the policy looks at it. Times in epoch seconds; ``codes``: why it was refused or failed.
+    """A past recovery as input for the policy. Times are epoch seconds; ``codes``: why it was refused or failed.
 
-    ``old_primary_uuid`` and ``term``: whom it was to replace, in which term: the incident.
+    ``old_primary_uuid`` and ``term`` identify the incident: the primary to replace, and its term.
     """
 
     trigger: str
@@ -125,9 +130,9 @@ class Pause:
 
 @dataclasses.dataclass(frozen=True)
 class Situation:
-    """What else is known. ``attempts``: oldest first. ``unwritable``: why nothing can be written down, or empty.
+    """The policy's other inputs. ``attempts``: oldest first. ``unwritable``: why history writes fail, or empty.
 
-    ``busy``: as many recoveries run as may run at once. ``term``: the one in force.
+    ``busy``: the limit of concurrent recoveries is reached. ``term``: the current term.
     """
 
     attempts: Sequence[Attempt] = ()
@@ -140,16 +145,16 @@ class Situation:
 
 @dataclasses.dataclass(frozen=True)
 class Act:
-    """Do it, or with ``only_say`` write down that it would be done."""
+    """Decision: fail over, or with ``dry_run`` only record that it would."""
 
     reasons: tuple[str, ...]
-    only_say: bool = False
+    dry_run: bool = False
     action = ACTING
 
 
 @dataclasses.dataclass(frozen=True)
 class Wait:
-    """Not now. ``until``: epoch seconds, None for until something changes."""
+    """Decision: wait until ``until`` (epoch seconds), or with None until something changes."""
 
     reasons: tuple[str, ...]
     until: Optional[float] = None
@@ -158,7 +163,7 @@ class Wait:
 
 @dataclasses.dataclass(frozen=True)
 class Hold:
-    """Not before a person, or the end of a window, allows it."""
+    """Decision: do not act until an operator allows it or a maintenance window ends."""
 
     reasons: tuple[str, ...]
     action = HELD
@@ -166,7 +171,7 @@ class Hold:
 
 @dataclasses.dataclass(frozen=True)
 class Rest:
-    """There is nothing to be done by this process."""
+    """Decision: this process has nothing to do."""
 
     reasons: tuple[str, ...] = ()
     action = NONE
@@ -174,7 +179,7 @@ class Rest:
 
 @dataclasses.dataclass(frozen=True)
 class Doing:
-    """It is being done."""
+    """Decision: a recovery is already running."""
 
     reasons: tuple[str, ...] = ("a recovery is running",)
     action = ACTING
@@ -186,33 +191,33 @@ _DEATHS = (verdicts.DEAD, verdicts.DEAD_OR_ISOLATED)
 
 
 def decide(verdict: Verdict, rules: Rules, situation: Situation, now: float) -> Decision:
-    """What to do about this verdict now. ``now`` in epoch seconds."""
+    """Decide the response to a verdict. ``now`` is in epoch seconds."""
     if situation.running:
         return Doing()
     if verdict.verdict == verdicts.UNKNOWN and verdict.suspected:
         return Wait(verdict.reasons)
-    if verdict.verdict not in (*_DEATHS, *verdicts.ANSWERS) and not _left_half_done(verdict, situation):
+    if verdict.verdict not in (*_DEATHS, *verdicts.ANSWERS) and not _failover_unfinished(verdict, situation):
         return Rest()
-    held = list(_held(verdict, rules, situation, now))
+    held = list(_hold_reasons(verdict, rules, situation, now))
     if held:
         return Hold(tuple(held))
     same = [a for a in situation.attempts if _same_incident(a, verdict, situation)]
-    later = _later(same, now)
+    later = _retry_delay(same, now)
     if later is not None:
         return later
     if rules.dry_run:
-        said = any(a.outcome == WOULD_ACT for a in same)
-        return Rest(("dry run: it was said what would be done",)) if said else Act(("dry run",), only_say=True)
+        recorded = any(a.outcome == WOULD_ACT for a in same)
+        return Rest(("dry run: the failover was already recorded",)) if recorded else Act(("dry run",), dry_run=True)
     if situation.busy:
-        return Wait(("as many recoveries as may run at once are running",))
+        return Wait(("the limit of concurrent recoveries (recoveries_at_once) is reached",))
     return Act(verdict.reasons)
 
 
 def told_not_to(rules: Rules, situation: Situation, now: float) -> list[str]:
-    """Why nothing at all is done by itself, whatever there is to be done."""
+    """Return the reasons that block every automatic action."""
     found = []
     if situation.unwritable:
-        found.append(f"nothing can be written down, so nothing is done: {situation.unwritable}")
+        found.append(f"no action is taken because the history cannot be written: {situation.unwritable}")
     if not rules.automatic:
         found.append("automatic failover is off for this cluster")
     pause = situation.pause
@@ -222,26 +227,26 @@ def told_not_to(rules: Rules, situation: Situation, now: float) -> list[str]:
     return found
 
 
-def _held(verdict: Verdict, rules: Rules, situation: Situation, now: float) -> Sequence[str]:
-    """Every reason not to act; a person mends them in one go."""
+def _hold_reasons(verdict: Verdict, rules: Rules, situation: Situation, now: float) -> Sequence[str]:
+    """Return all reasons not to act, so that an operator can fix them in one pass."""
     found = told_not_to(rules, situation, now)
     if verdict.verdict in verdicts.ANSWERS and not rules.act_on_cut:
-        found.append(f"{verdict.verdict} only alarms here (replication_cut.act)")
+        found.append(f"{verdict.verdict} only raises an alert for this cluster (replication_cut.act is false)")
     cooling = cooldown(rules, situation.attempts)
-    # A cut that comes and goes would move the primary to and fro; a death and a full disk do not.
+    # An intermittent partition would move the primary back and forth; a dead primary or a full disk would not.
     if cooling is not None and now < cooling and verdict.verdict not in (*_DEATHS, verdicts.DISK_FULL):
-        found.append("cooldown: the last failover is not long ago, and this primary is alive")
+        found.append("cooldown: the last failover was recent, and this primary is alive")
     last = _last_automatic(situation.attempts)
     if last is not None and not last.acknowledged and not _same_incident(last, verdict, situation):
         if last.outcome == PROMOTED and last.zero_loss != PROVEN:
-            found.append("the last failover was not proven: a person has to acknowledge it first")
+            found.append("the last failover was not proven lossless: acknowledge it first with mysql-ha ack")
         if last.outcome == FAILED and INTERRUPTED not in last.codes:
-            found.append("the last failover failed: a person has to acknowledge it first")
+            found.append("the last failover failed: acknowledge it first with mysql-ha ack")
     return found
 
 
 def cooldown(rules: Rules, attempts: Sequence[Attempt]) -> Optional[float]:
-    """Until when the cooldown of the last failover lasts, None without one."""
+    """Return when the cooldown of the last failover ends, or None if there is none."""
     last = next((a for a in reversed(attempts) if a.trigger == AUTOMATIC and a.outcome == PROMOTED), None)
     return None if last is None or last.acknowledged else last.ended_at + rules.cooldown
 
@@ -260,9 +265,12 @@ def _same_incident(attempt: Attempt, verdict: Verdict, situation: Situation) -> 
     )
 
 
-def _left_half_done(verdict: Verdict, situation: Situation) -> bool:
-    """Whether a failover from this primary was begun and has not ended, and that one answers and serves nobody: closed
-    by that failover, or back after its death. It is no longer dead or cut off, and only going on helps."""
+def _failover_unfinished(verdict: Verdict, situation: Situation) -> bool:
+    """Return whether a failover from this primary is unfinished while the primary is reachable but not writable.
+
+    That failover made it read-only, or it restarted after a crash. It is no longer dead or partitioned, and only
+    completing the failover restores writes.
+    """
     if verdict.verdict != verdicts.DEGRADED or not verdict.closed:
         return False
     last = next((a for a in reversed(situation.attempts) if a.trigger == AUTOMATIC), None)
@@ -270,8 +278,8 @@ def _left_half_done(verdict: Verdict, situation: Situation) -> bool:
     return ours or verdict.turned
 
 
-def _later(same: Sequence[Attempt], now: float) -> Optional[Decision]:
-    """What earlier attempts at this incident say against one now."""
+def _retry_delay(same: Sequence[Attempt], now: float) -> Optional[Decision]:
+    """Return the Wait or Hold that earlier attempts at this incident require, if any."""
     tried = [a for a in same if a.outcome in (REFUSED, FAILED, YIELDED) and INTERRUPTED not in a.codes]
     if not tried:
         return None
@@ -281,14 +289,14 @@ def _later(same: Sequence[Attempt], now: float) -> Optional[Decision]:
         return Wait(("another run holds this cluster's lock",), until) if _before(now, until, OTHERS_LOCK) else None
     failed = [a for a in tried if a.outcome == FAILED and not a.acknowledged]
     if len(failed) >= ATTEMPTS:
-        return Hold((f"{len(failed)} attempts failed: a person has to acknowledge the last one",))
+        return Hold((f"{len(failed)} attempts failed: acknowledge the last one with mysql-ha ack",))
     pause = min(RETRY_FIRST * 2 ** (len(tried) - 1), RETRY_LONGEST)
     until = last.ended_at + pause
     if _before(now, until, pause):
-        return Wait((f"the last attempt was {last.outcome} ({', '.join(last.codes)}); the next one follows",), until)
+        return Wait((f"last attempt: {last.outcome} ({', '.join(last.codes)}); waiting to retry",), until)
     return None
 
 
 def _before(now: float, until: float, longest: float) -> bool:
-    """Whether that time is still to come. A clock that was set back does not make it longer than it is."""
+    """Return whether ``until`` is still ahead. Setting the clock back does not extend the wait beyond ``longest``."""
     return until - longest <= now < until

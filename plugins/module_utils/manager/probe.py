@@ -1,17 +1,16 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The one statement that a member is asked in each tick, and its answer as a value.
+"""The single query that polls a member in each tick, and the parser of its result.
 
-What it costs the server is bounded by what it reads: global variables, the newest row of ``term`` and one row of
-``heartbeat`` (both by primary key, from the buffer pool, so it is answered while the disk hangs), one row of
-``replication_connection_status``, and by its key that receiver's row in ``threads``: while it sleeps because the disk
-is full, everything else calls it ON; and the applier's filters, of which there are none. Two are dearer, and each is
-read only where it says something: ``global_status``, which adds up the counters of all threads, on the primary (where
-the source side of semi-sync is on), and ``file_summary_by_event_name``, which goes through all open files, on
-replicas. What the threads of a primary are at, and whether its error log says that the disk is full, is asked only
-while its heartbeat row is old.
+Its cost is bounded by what it reads: global variables; the newest row of ``term`` and one row of ``heartbeat`` (both by
+primary key from the buffer pool, so it returns even while the disk hangs); one row of
+``replication_connection_status``; the receiver's row in ``threads``, by key (a receiver that waits for disk space shows
+as ON everywhere else); and the applier filters, normally none. Two tables are more expensive, and each is read only
+where it is useful: ``global_status``, which sums the counters of all threads, on the primary (where source-side
+semi-sync is on), and ``file_summary_by_event_name``, which scans all open files, on replicas. A primary's thread
+states, and whether its error log reports a full disk, are read only while its heartbeat row is stale.
 
-Bytes written to the relay log stand for its position, which performance_schema does not have: they grow while a single
-large transaction is being received, when neither the heartbeat count nor the last queued GTID moves.
+Bytes written to the relay log substitute for its position, which performance_schema lacks. They grow while a single
+large transaction is being received, when neither the heartbeat count nor the last queued GTID changes.
 """
 
 from __future__ import annotations
@@ -26,7 +25,7 @@ from ..server.state import TermRow
 from .sample import Sample
 
 Row = Sequence[Optional[bytes]]
-"""The columns of an answer as the server sent them; None for NULL."""
+"""The columns of a result row as the server sent them; None for NULL."""
 
 _STATUS = ("clients", "wait_sessions", "no_tx", "status")
 
@@ -75,7 +74,7 @@ _COLUMNS: tuple[tuple[str, str], ...] = (
 )
 NAMES = tuple(name for name, _expression in _COLUMNS)
 
-# The keeper's statement, and not this one.
+# The pattern matches the keeper's INSERT, but not this query.
 _WAITS = (
     "(SELECT MAX(PROCESSLIST_STATE) FROM performance_schema.threads"
     f" WHERE PROCESSLIST_INFO LIKE 'I%{SCHEMA}.heartbeat%')"
@@ -94,9 +93,9 @@ _FROM = (
 
 
 def statement(names: Dialect, known: AbstractSet[str]) -> str:
-    """The statement for one server, in its words.
+    """Build the poll query with the variable names of one server's version.
 
-    :param known: its variables of semi-sync, in lower case: one that it does not have (a plugin is missing) is NULL.
+    :param known: the server's semi-sync variables, in lower case. A missing one (plugin not loaded) is read as NULL.
     """
 
     def variable(name: str) -> str:
@@ -104,11 +103,11 @@ def statement(names: Dialect, known: AbstractSet[str]) -> str:
         return f"@@GLOBAL.{own}" if own in known else "NULL"
 
     if variable("rpl_semi_sync_source_enabled") != "NULL":
-        wanted = ", ".join(f"'{names.semi_sync_variable(f'Rpl_semi_sync_source_{name}')}'" for name in _STATUS)
-        # A subquery in IF is evaluated only where it is wanted.
+        status_names = ", ".join(f"'{names.semi_sync_variable(f'Rpl_semi_sync_source_{name}')}'" for name in _STATUS)
+        # A subquery in IF is evaluated only when its branch is taken.
         status = (
             f"IF({variable('rpl_semi_sync_source_enabled')}, (SELECT GROUP_CONCAT(VARIABLE_NAME, '=', VARIABLE_VALUE)"
-            f" FROM performance_schema.global_status WHERE VARIABLE_NAME IN ({wanted}, 'Uptime')), NULL)"
+            f" FROM performance_schema.global_status WHERE VARIABLE_NAME IN ({status_names}, 'Uptime')), NULL)"
         )
         old = f"{variable('rpl_semi_sync_source_enabled')} AND {disk_full.OLD_BEAT}"
         waits, sending, log_waits = (f"IF({old}, {asked}, NULL)" for asked in (_WAITS, _SENDING, disk_full.SINCE_BEAT))
@@ -123,13 +122,13 @@ def statement(names: Dialect, known: AbstractSet[str]) -> str:
         "sending": sending,
         "log_waits": log_waits,
     }
-    # Short names, for the server sends them with each answer.
+    # Short aliases, because the server sends them with every result.
     columns = ", ".join(f"{expression} AS c{number}" for number, (_name, expression) in enumerate(_COLUMNS))
     return "SELECT " + columns.format(**values) + _FROM
 
 
 class Reader:
-    """Makes samples of one member's rows. Keeps the last term row: its members are parsed once, not in each tick."""
+    """Converts one member's rows to samples. Caches the membership record, to avoid parsing it in every tick."""
 
     def __init__(self, name: str) -> None:
         self._name = name
@@ -137,8 +136,9 @@ class Reader:
         self._term: Optional[TermRow] = None
 
     def read(self, row: Row, asked_at: float, answered_at: float) -> Sample:
-        """
-        :raises ValueError: a row that ``statement`` does not give.
+        """Convert a result row to a sample.
+
+        :raises ValueError: the row is not a result of ``statement``.
         """
         if len(row) != len(_COLUMNS):
             raise ValueError(f"a row of {len(row)} columns, not {len(_COLUMNS)}")
@@ -184,7 +184,7 @@ class Reader:
             try:
                 self._term = _term(row)
             except (KeyError, TypeError) as error:
-                raise ValueError("a term row that was not understood") from error
+                raise ValueError("cannot parse the membership record") from error
             self._key = key
         return self._term
 
@@ -199,13 +199,13 @@ def _term(row: Row) -> Optional[TermRow]:
             "primary_uuid": _text(row[6]),
             "members": _text(row[7]),
             "k": _text(row[8]),
-            # What a verdict does not need is not asked for in each tick.
-            **_NOT_ASKED,
+            # The poll query omits the columns that a verdict does not need.
+            **_OMITTED_COLUMNS,
         }
     )
 
 
-_NOT_ASKED = {
+_OMITTED_COLUMNS = {
     "wait_point": "",
     "acknowledgement": "",
     "no_tx_base": 0,
@@ -225,7 +225,7 @@ def _number(value: Optional[str]) -> Optional[int]:
 
 
 def _status(value: Optional[bytes]) -> Mapping[str, str]:
-    """``{"clients": "2", "Uptime": "17", ...}`` from ``Rpl_semi_sync_source_clients=2,Uptime=17,...``."""
+    """Parse ``Rpl_semi_sync_source_clients=2,Uptime=17,...`` into ``{"clients": "2", "Uptime": "17", ...}``."""
     found = {}
     for pair in _text(value).split(",") if value else ():
         name, _equals, single = pair.partition("=")

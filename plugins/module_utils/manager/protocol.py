@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The little of MySQL's client protocol that a tick needs: one command out, one row or one error in. Pure.
+"""The subset of the MySQL client protocol that polling needs: send one query, read one row or one error. Pure.
 
-Packets: three bytes of length (little-endian), one of sequence, then the payload. An answer with rows is: the number of
-columns, that many descriptions, EOF, the rows, EOF (the connection is opened without CLIENT_DEPRECATE_EOF).
+A packet is a three-byte length (little-endian), a sequence byte and the payload. A result set is the column count, the
+column definitions, EOF, the rows and EOF (the connection is opened without CLIENT_DEPRECATE_EOF).
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ _LARGEST = 0xFFFFFF
 
 
 class Failed:
-    """The server answered with an error. ``errno`` is MySQL's."""
+    """An error response from the server. ``errno`` is the MySQL error number."""
 
     def __init__(self, errno: int, message: str) -> None:
         self.errno = errno
@@ -26,9 +26,9 @@ Answer = Union[list[Optional[bytes]], Failed]
 
 
 def query(sql: str) -> bytes:
-    """COM_QUERY as it goes over the wire.
+    """Encode a COM_QUERY packet.
 
-    :raises ValueError: too long for one packet.
+    :raises ValueError: the statement is too long for one packet.
     """
     payload = b"\x03" + sql.encode("utf-8")
     if len(payload) >= _LARGEST:
@@ -37,9 +37,9 @@ def query(sql: str) -> bytes:
 
 
 class AnswerParser:
-    """Collects the bytes of one answer after the other, for one connection.
+    """An incremental parser for the successive responses on one connection.
 
-    The descriptions of the columns are the same in every answer, so they are remembered and compared as a whole.
+    The column definitions are the same in every response, so they are cached and compared as one block.
     """
 
     def __init__(self) -> None:
@@ -47,9 +47,9 @@ class AnswerParser:
         self._heading = b""
 
     def feed(self, data: bytes) -> Optional[Answer]:
-        """The answer once it is complete, else None. An answer without a row is an empty list.
+        """Add bytes; return the response once it is complete, else None. A result without rows is an empty list.
 
-        :raises ValueError: this is not what a server sends; the connection is of no use any more.
+        :raises ValueError: protocol violation; the connection is unusable.
         """
         self._buffer += data
         buffer = self._buffer
@@ -79,25 +79,28 @@ class AnswerParser:
         return row or []
 
     def _end(self, at: int) -> None:
-        """:raises ValueError: more came than one answer, though one thing was asked."""
-        surplus = len(self._buffer) - at
+        """Clear the buffer after a complete response.
+
+        :raises ValueError: more data followed the response to the single query.
+        """
+        extra = len(self._buffer) - at
         self._buffer.clear()
-        if surplus:
-            raise ValueError(f"{surplus} bytes that nobody asked for")
+        if extra:
+            raise ValueError(f"{extra} unexpected bytes after the response")
 
     def _skip_heading(self) -> Union[int, Failed, None]:
-        """Where the rows begin; None while it is not all there."""
+        """Return the offset of the first row, or None while the column definitions are incomplete."""
         buffer = self._buffer
         end = _end_of(buffer, 0)
         if end is None:
             return None
         if end == _HEADER:
-            raise ValueError("an empty packet where an answer begins")
+            raise ValueError("the response begins with an empty packet")
         first = buffer[_HEADER]
         if first == _ERR:
             return _failed(buffer, 0, end)
         if first == _OK or first > 0xFA:
-            raise ValueError(f"an answer that begins with {first:#x}")
+            raise ValueError(f"the response begins with the unexpected byte {first:#x}")
         at = end
         for _column in range(first):
             end = _end_of(buffer, at)
@@ -114,12 +117,12 @@ class AnswerParser:
 
 
 def _end_of(buffer: bytearray, at: int) -> Optional[int]:
-    """Where the packet that begins there ends; None while it is not all there."""
+    """Return the end offset of the packet that starts at ``at``, or None while it is incomplete."""
     if len(buffer) < at + _HEADER:
         return None
     length = buffer[at] | buffer[at + 1] << 8 | buffer[at + 2] << 16
     if length == _LARGEST:
-        raise ValueError("a packet of 16 MiB")
+        raise ValueError("unexpected packet of 16 MiB")
     end = at + _HEADER + length
     return end if len(buffer) >= end else None
 
@@ -145,11 +148,11 @@ def _row(buffer: bytearray, at: int, end: int) -> list[Optional[bytes]]:
         if length > _NULL:
             width = {0xFC: 2, 0xFD: 3, 0xFE: 8}.get(length)
             if width is None:
-                raise ValueError("a column of no known length")
+                raise ValueError("invalid column length prefix")
             length = int.from_bytes(data[at : at + width], "little")
             at += width
         if at + length > end:
-            raise ValueError("a column that is longer than its row")
+            raise ValueError("a column is longer than its row")
         columns.append(data[at : at + length])
         at += length
     return columns

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Re-pointing the read replicas that missed a change of primary (``returning.strayed``).
+"""Repoints the read replicas that missed a change of primary (``auto_repair.read_replicas_to_repoint``).
 
-One thread does it for all clusters. Whether there is anything to do is checked without claiming the cluster, so a read
-replica that stays broken never holds up a failover.
+One thread serves all clusters. It checks whether there is work without claiming the cluster, so a read replica that
+stays broken never delays a failover.
 """
 
 from __future__ import annotations
@@ -15,12 +15,12 @@ from typing import Callable, Optional, Sequence
 from . import returning
 
 Follow = Callable[[str], str]
-"""Re-points the member of that name; returns why it did not, or the empty text."""
+"""Repoints the named member; returns why it did not, or an empty string."""
 
 
 @dataclasses.dataclass
-class _Strayed:
-    """Of one member: when it is tried next, how often it was, and the last reason that was logged."""
+class _RetryState:
+    """The retry state of one member: the next attempt, the attempts so far and the last logged reason."""
 
     due: float
     attempts: int = 0
@@ -29,39 +29,39 @@ class _Strayed:
 
 
 class ReadReplicas:
-    """``tick`` is called by the loop, which it never holds up. ``log`` takes a warning."""
+    """Schedules the repointing. The main loop calls ``tick``, which never blocks. ``log`` takes a warning."""
 
     def __init__(self, log: Callable[[str], None], *, clock: Callable[[], float] = time.monotonic) -> None:
         self._log = log
         self._clock = clock
-        self._known: dict[str, dict[str, _Strayed]] = {}
+        self._known: dict[str, dict[str, _RetryState]] = {}
         self._worker = concurrent.futures.ThreadPoolExecutor(1, "read-replicas")
 
     def tick(self, cluster: str, names: Sequence[str], follow: Follow) -> None:
-        """These have strayed now. The run that moved the primary has the first turn."""
+        """Schedule these read replicas for repointing, after a delay that lets the run that moved the primary do it."""
         before, now = self._known.pop(cluster, {}), self._clock()
         if not names:
             return
-        self._known[cluster] = {name: before.get(name) or _Strayed(now + returning.FIRST) for name in names}
-        for name, strayed in self._known[cluster].items():
-            if strayed.due <= now and (strayed.job is None or strayed.job.done()):
-                strayed.job = self._worker.submit(self._attempt, cluster, name, strayed, follow)
-                strayed.job.add_done_callback(self._ended)
+        self._known[cluster] = {name: before.get(name) or _RetryState(now + returning.FIRST) for name in names}
+        for name, retry in self._known[cluster].items():
+            if retry.due <= now and (retry.job is None or retry.job.done()):
+                retry.job = self._worker.submit(self._attempt, cluster, name, retry, follow)
+                retry.job.add_done_callback(self._ended)
 
-    def _attempt(self, cluster: str, name: str, strayed: _Strayed, follow: Follow) -> None:
+    def _attempt(self, cluster: str, name: str, retry: _RetryState, follow: Follow) -> None:
         try:
             why = follow(name)
         finally:
-            strayed.attempts = min(strayed.attempts + 1, 16)
-            strayed.due = self._clock() + returning.pause(strayed.attempts, returning.STRAYED_AGAIN)
-        if why and why != strayed.logged:
-            strayed.logged = why
-            self._log(f"{cluster}: read replica {name} does not follow the primary: {why}")
+            retry.attempts = min(retry.attempts + 1, 16)
+            retry.due = self._clock() + returning.pause(retry.attempts, returning.STRAYED_AGAIN)
+        if why and why != retry.logged:
+            retry.logged = why
+            self._log(f"{cluster}: read replica {name} is not replicating from the primary: {why}")
 
     def _ended(self, done: concurrent.futures.Future[None]) -> None:
         error = None if done.cancelled() else done.exception()
         if error is not None:
-            self._log(f"re-pointing a read replica ended with {type(error).__name__}: {error}")
+            self._log(f"repointing a read replica failed with {type(error).__name__}: {error}")
 
     def close(self) -> None:
         self._worker.shutdown(wait=True, cancel_futures=True)

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The two questions that count: are writes possible, and would the next failover be? Pure.
+"""Determines whether writes are available, and whether the next failover would succeed. Pure.
 
-``note`` remembers from tick to tick what one tick cannot say: since when nobody can write, and who hangs loose since
-when. That writes are possible is never concluded from a flag: the keeper's heartbeat row is a commit like any other, so
-they are possible while it moves. ``obstacles`` says what the ticks know to stand in the way of a failover; what only a
-full look finds is in ``rehearsal.py``.
+``update_write_state`` tracks across ticks what a single tick cannot show: since when writes have been unavailable, and
+since when each replica has been disconnected. Write availability is never inferred from a flag: the keeper's heartbeat
+is an ordinary commit, so writes are available while it advances. ``obstacles`` returns the failover blockers that
+polling can see; ``failover_dry_run.py`` finds those that need a full check.
 """
 
 from __future__ import annotations
@@ -19,49 +19,52 @@ from .sample import Sample
 from .verdict import DEAD, DEAD_OR_ISOLATED, Mark, Timing, Verdict, Watched, acknowledgers
 
 OPEN = "open"
-"""Commits return, acknowledged."""
+"""Commits complete and are acknowledged."""
 UNSAFE = "unsafe"
-"""Commits return, and not enough acknowledgers are waited for: a crash may lose them."""
+"""Commits complete without waiting for enough semi-sync replicas: a crash can lose them."""
 WAITING = "waiting"
-"""The primary takes writes, and commits do not return."""
+"""The primary is writable, but commits are blocked."""
 CLOSED = "closed"
-"""There is no server that takes writes."""
+"""No server is writable."""
 UNKNOWN = "unknown"
-"""Nobody who is reached shows whether commits return."""
+"""No reachable member shows whether commits complete."""
 
 WRITES = (OPEN, UNSAFE, WAITING, CLOSED, UNKNOWN)
 NOBODY = (WAITING, CLOSED)
-"""Nobody can write."""
+"""The states in which writes are unavailable."""
 
 HEARS_WITHIN = 5.0
-"""Seconds. A receiver that hears nothing gives up after four (replica_net_timeout), so one that seems attached and is
-silent for longer is stuck."""
+"""Seconds. A receiver times out after four (replica_net_timeout), so one that appears connected and has received
+nothing for longer than this is stuck.
+"""
 
 APPLIES_WITHIN = 30.0
-"""Seconds for which an applier may be at one transaction before that is said."""
+"""Seconds that an applier may spend on one transaction before it is reported."""
 
 WAKE_AFTER = 30.0
-"""Seconds for which nobody can write, or not safely, before a person is woken: a failover takes less than one, a
-restart of mysqld a few; what lasts longer does not mend itself."""
+"""Seconds of unavailable or unsafe writes before the status becomes CRITICAL. A failover takes less than a second and a
+mysqld restart a few; a longer outage does not resolve by itself.
+"""
 
-NO_SPACE = "no disk space is left for its relay log; a minute after there is room, it goes on by itself"
-"""Nothing ends its sleep before that but KILL, which may damage the relay log."""
+NO_SPACE = "no disk space is left for its relay log; it resumes automatically a minute after space is freed"
+"""Only KILL ends the receiver's sleep earlier, and that can corrupt the relay log."""
 
 COMMITS_WITHIN = 10.0
-"""Seconds. Where the heartbeat stands still, the commits of others show for so long that writes are possible."""
+"""Seconds for which application commits prove that writes are available while the heartbeat is stalled."""
 
 WAKE_AFTER_LARGE = 10
-"""How many times longer while a large transaction is on its way: it ends by itself."""
+"""Factor by which ``wake_after`` is extended while a large transaction is in transit, which ends by itself."""
 
 
 @dataclasses.dataclass(frozen=True)
 class Outlook:
-    """What is remembered of a cluster from tick to tick.
+    """A cluster's write availability, carried from tick to tick.
 
-    ``writes``: one of WRITES; ``since`` (epoch): since when they are possible, or are not. ``beat``: the heartbeat that
-    was last seen when they were not. ``large``: the transaction for which all commits wait while acknowledgers receive
-    it. ``loose``: who answers and is not attached to the primary, and since when. ``queued``, ``committed_at``: while
-    the heartbeat stands still, what the acknowledgers received last, and when that last changed.
+    ``writes``: one of WRITES. ``since`` (epoch): when writes became available or unavailable. ``beat``: the last
+    heartbeat seen while they were unavailable. ``large``: the transaction that blocks all commits while the semi-sync
+    replicas receive it. ``loose``: the reachable members that are not connected to the primary, and since when.
+    ``queued``, ``committed_at``: while the heartbeat is stalled, the last GTIDs that the semi-sync replicas received,
+    and when those last changed.
     """
 
     writes: str = UNKNOWN
@@ -75,32 +78,32 @@ class Outlook:
 
     @property
     def wake_after(self) -> int:
-        """By what the time until somebody is woken is multiplied."""
+        """Return the factor that applies to the configured ``wake_after``."""
         return WAKE_AFTER_LARGE if self.large else 1
 
 
 def note(before: Outlook, watched: Watched, found: Verdict, timing: Timing, now: float) -> Outlook:
-    """Fold a tick, and the verdict on it, into what is remembered. ``now`` in epoch seconds."""
+    """Update the write state with a tick and its verdict. ``now`` is in epoch seconds."""
     if watched.late:
-        return before  # nothing that was measured across it counts
-    loose = _loose(before.loose, watched, found.primary, now)
+        return before  # measurements that span a late tick are invalid
+    loose = _disconnected(before.loose, watched, found.primary, now)
     mark = watched.marks.get(found.primary)
     writes = _writes(watched, found, timing, mark)
     beat = mark.sample.beat if mark is not None and mark.sample is not None else before.beat
     if writes in (OPEN, UNSAFE) and before.writes in NOBODY and beat == before.beat:
-        writes = WAITING  # it may well be, and no commit has shown it yet
+        writes = WAITING  # possibly writable, but no commit has shown it yet
     if writes == UNKNOWN and before.writes in NOBODY:
-        writes = before.writes  # an answer that is missing is no commit
+        writes = before.writes  # a missing response is no evidence of a commit
     queued, committed_at = frozenset[str](), 0.0
     if writes == WAITING:
         queued, committed_at = _committed(before, watched, timing, mark, now)
         writes = OPEN if now - committed_at < COMMITS_WITHIN else WAITING
     if writes == before.writes == OPEN and queued == before.queued:
         return before if loose is before.loose else dataclasses.replace(before, loose=loose)
-    queueing, large = _large(before, watched, timing) if writes == WAITING else (frozenset[str](), "")
+    queueing, large = _large_transaction(before, watched, timing) if writes == WAITING else (frozenset[str](), "")
     good = (OPEN, UNSAFE)
     same = writes == before.writes or (writes not in good and before.writes not in good and before.since > 0)
-    since = before.since if same else now if writes in good or not before.since else now - _still(watched)
+    since = before.since if same else now if writes in good or not before.since else now - _heartbeat_stall(watched)
     return Outlook(writes, since, beat, queueing, large, loose, queued, committed_at)
 
 
@@ -111,8 +114,11 @@ def _writes(watched: Watched, found: Verdict, timing: Timing, mark: Optional[Mar
     if not isinstance(sample, Sample):
         if found.verdict in (DEAD, DEAD_OR_ISOLATED):
             return CLOSED
-        # Cut off from here, it may go on: then its heartbeat arrives at the others.
-        moves = any(isinstance(m.answer, Sample) for m in watched.marks.values()) and _still(watched) < timing.stall
+        # The primary may be working although the manager cannot reach it: then its heartbeat reaches the replicas.
+        moves = (
+            any(isinstance(m.answer, Sample) for m in watched.marks.values())
+            and _heartbeat_stall(watched) < timing.stall
+        )
         return OPEN if moves else UNKNOWN
     if not sample.writable or sample.offline:
         return CLOSED
@@ -126,31 +132,31 @@ def _writes(watched: Watched, found: Verdict, timing: Timing, mark: Optional[Mar
 def _committed(
     before: Outlook, watched: Watched, timing: Timing, mark: Optional[Mark], now: float
 ) -> tuple[frozenset[str], float]:
-    """What k acknowledgers that hear the primary received last, and when that last changed.
+    """Return the last GTIDs queued by at least k receiving semi-sync replicas, and when those last changed.
 
-    A keeper that does not run writes no heartbeat, and applications write all the same.
+    A stopped keeper writes no heartbeat, but applications can still commit.
     """
     k = watched.term.k if watched.term else 0
-    hearing = [
+    receiving = [
         m.answer.last_queued
         for m in acknowledgers(watched).values()
         if isinstance(m.answer, Sample) and m.answer.receiver == ON and quiet(m) < timing.silence
     ]
     sample = mark.answer if mark is not None else None
-    if not isinstance(sample, Sample) or not k or len(hearing) < k or (sample.clients or 0) < k:
+    if not isinstance(sample, Sample) or not k or len(receiving) < k or (sample.clients or 0) < k:
         return frozenset(), 0.0
-    queued = frozenset(hearing)
+    queued = frozenset(receiving)
     return queued, now if before.queued and queued - before.queued else before.committed_at
 
 
-def _still(watched: Watched) -> float:
-    """For how long the primary's heartbeat has moved nowhere, as far as anybody who answers shows it."""
+def _heartbeat_stall(watched: Watched) -> float:
+    """Return for how long the primary's heartbeat has not advanced on any reachable member."""
     seen = [m.answer.asked_at - m.beat_from for m in watched.marks.values() if isinstance(m.answer, Sample)]
     return max(min(seen, default=0.0), 0.0)
 
 
-def _large(before: Outlook, watched: Watched, timing: Timing) -> tuple[frozenset[str], str]:
-    """The transaction that acknowledgers were receiving in the last tick, too, and go on receiving."""
+def _large_transaction(before: Outlook, watched: Watched, timing: Timing) -> tuple[frozenset[str], str]:
+    """Return the transactions being received now, and the one that was already being received in the last tick."""
     receiving = frozenset(
         mark.answer.queueing
         for mark in acknowledgers(watched).values()
@@ -160,7 +166,7 @@ def _large(before: Outlook, watched: Watched, timing: Timing) -> tuple[frozenset
     return receiving, min(both, default="")
 
 
-def _loose(before: Mapping[str, float], watched: Watched, primary: str, now: float) -> Mapping[str, float]:
+def _disconnected(before: Mapping[str, float], watched: Watched, primary: str, now: float) -> Mapping[str, float]:
     if not before and len(watched.attached) >= len(watched.marks) - 1:
         return before
     found = {
@@ -173,18 +179,18 @@ def _loose(before: Mapping[str, float], watched: Watched, primary: str, now: flo
 
 # --- the next failover -----------------------------------------------------------------------------------------------
 def quiet(mark: Mark) -> float:
-    """For how long at least this member has heard nothing of its source."""
+    """Return a lower bound on how long this member has received nothing from its source."""
     return max(mark.answer.asked_at - mark.quiet_from, 0.0)
 
 
 def stuck(mark: Mark) -> str:
-    """Why a receiver that seems attached receives nothing; empty when it does, or is not attached."""
+    """Return why a receiver that appears connected receives nothing; empty if it receives or is not connected."""
     sample = mark.answer
     if not isinstance(sample, Sample) or sample.receiver != ON:
         return ""
     if sample.no_space:
         return NO_SPACE
-    return "its receiver hears nothing" if quiet(mark) > HEARS_WITHIN else ""
+    return "its receiver gets no events or heartbeats" if quiet(mark) > HEARS_WITHIN else ""
 
 
 def answers(watched: Watched, name: str) -> bool:
@@ -193,8 +199,10 @@ def answers(watched: Watched, name: str) -> bool:
 
 
 def stuck_members(watched: Watched, primary: str) -> dict[str, str]:
-    """Who seems attached and receives nothing, and why. While the primary is silent that is true of everybody, and no
-    news of them."""
+    """Return the members that appear connected but receive nothing, with the reasons.
+
+    While the primary is unreachable this is true of every replica and says nothing about them, so none is returned.
+    """
     if not answers(watched, primary):
         return {}
     found = {name: stuck(other) for name, other in watched.marks.items() if name != primary}
@@ -202,9 +210,9 @@ def stuck_members(watched: Watched, primary: str) -> dict[str, str]:
 
 
 def idle_members(watched: Watched, primary: str) -> dict[str, float]:
-    """Who receives and applies nothing, for how many seconds: by the primary's heartbeat row, which goes on.
+    """Return the replicas that receive but do not apply, with the seconds, measured by the primary's heartbeat row.
 
-    A server whose data lie on a full disk is like that: both threads are ON, and no error is shown.
+    A full data disk looks like this: both replication threads are ON, and no error is shown.
     """
     own = watched.marks.get(primary)
     if own is None or not isinstance(own.answer, Sample):
@@ -215,14 +223,16 @@ def idle_members(watched: Watched, primary: str) -> dict[str, float]:
         if name in watched.attached and isinstance(mark.answer, Sample) and mark.answer.beat != own.answer.beat
     }
     moved = own.answer.asked_at - own.beat_from
-    # Who receives nothing has nothing to apply.
-    deaf = stuck_members(watched, primary)
-    idle = {name: still for name, still in found.items() if still - moved > APPLIES_WITHIN and name not in deaf}
+    # A replica that receives nothing has nothing to apply.
+    not_receiving = stuck_members(watched, primary)
+    idle = {
+        name: still for name, still in found.items() if still - moved > APPLIES_WITHIN and name not in not_receiving
+    }
     return {name: still for name, still in idle.items() if not _waits_for_its_delay(watched, name, own.answer)}
 
 
 def delay_of(watched: Watched, name: str) -> int:
-    """The replication delay of a member by the term row; none for the primary."""
+    """Return a member's replication delay from the membership record; 0 for the primary."""
     term = watched.term
     return next((m.replication_delay for m in term.read_replicas if m.name == name), 0) if term else 0
 
@@ -235,30 +245,33 @@ def _waits_for_its_delay(watched: Watched, name: str, primary: Sample) -> bool:
 
 
 def obstacles(watched: Watched, found: Verdict, lower_k: str) -> tuple[str, ...]:
-    """What would keep a failover from succeeding, were the primary to die now, as far as the ticks show it."""
+    """Return what would block a failover if the primary failed now, as far as polling can see."""
     return tuple(_obstacles(watched, watched.term, found.primary, lower_k)) if watched.term is not None else ()
 
 
 def _obstacles(watched: Watched, term: TermRow, primary: str, lower_k: str) -> Iterator[str]:
     if not term.n or not term.k:
-        yield "nobody is registered to acknowledge"
+        yield "no semi-sync replica is registered"
         return
     answering = acknowledgers(watched)
-    ill = {name: why for name, why in stuck_members(watched, primary).items() if name in answering}
+    unhealthy = {name: why for name, why in stuck_members(watched, primary).items() if name in answering}
     idle = idle_members(watched, primary)
-    if answering and all(name in idle or name in ill for name in answering):
-        yield f"{', '.join(sorted(idle)) or 'nobody'} would have to apply what it received, and applies nothing"
+    if answering and all(name in idle or name in unhealthy for name in answering):
+        yield f"no candidate can apply its relay log (stalled appliers: {', '.join(sorted(idle)) or 'none'})"
     required = min(locks_required(term.n, term.k), term.n)
-    asleep = [n for n, m in answering.items() if isinstance(m.answer, Sample) and m.answer.no_space]
-    if len(answering) >= required > len(answering) - len(asleep):
-        yield f"{', '.join(sorted(asleep))} cannot be stopped while it waits for disk space, and {required} have to be"
+    out_of_space = [n for n, m in answering.items() if isinstance(m.answer, Sample) and m.answer.no_space]
+    if len(answering) >= required > len(answering) - len(out_of_space):
+        yield (
+            f"the receiver of {', '.join(sorted(out_of_space))} cannot be stopped while it waits for disk space,"
+            f" and a failover must stop {required} receivers"
+        )
         return
     if len(answering) < required:
         here = {mark.answer.server_uuid for mark in answering.values() if isinstance(mark.answer, Sample)}
         absent = ", ".join(m.name for m in term.acknowledgers if m.server_uuid not in here)
-        yield f"{len(answering)} of {term.n} acknowledgers answer, and {required} have to: {absent} does not"
+        yield f"{len(answering)} of {term.n} semi-sync replicas are reachable, {required} required (missing: {absent})"
         return
-    left = len(answering) - len(ill) - 1
+    left = len(answering) - len(unhealthy) - 1
     if left < (1 if lower_k == TO_REMAINING else term.k):
-        because = "".join(f"; {name}: {why}" for name, why in sorted(ill.items()))
-        yield f"a new primary would have {max(left, 0)} acknowledgers and wait for {term.k}{because}"
+        because = "".join(f"; {name}: {why}" for name, why in sorted(unhealthy.items()))
+        yield f"a new primary would have {max(left, 0)} semi-sync replicas and need {term.k}{because}"

@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Doing a recovery: tell those who are to know before, fail over, tell those who are to know after, write it all down.
+"""Runs a recovery: the before hooks, the failover and the after hooks, all recorded in the history.
 
-The failover is that of the module: the same procedure, journal and lock. Hooks are programs with arguments, without a
-shell, that find the facts in their environment, or addresses that receive them as JSON. They are told facts and never a
-secret.
+The failover is the same as the module's: same procedure, failover journal and lock. A hook is a program with arguments
+(no shell) that gets the event in its environment, or a URL that receives it as JSON. The event never contains a secret.
 """
 
 from __future__ import annotations
@@ -27,13 +26,13 @@ _LONGEST_PAUSE = 60.0
 
 
 class FailOver(Protocol):
-    """``failover.run.fail_over`` as it is called here."""
+    """The signature with which this module calls ``failover.run.fail_over``."""
 
     def __call__(self, config: ClusterConfig, request: Request, journal: str, run_id: str, silent: str) -> Report: ...
 
 
 def by_procedure(config: ClusterConfig, request: Request, journal: str, run_id: str, silent: str) -> Report:
-    """The failover itself."""
+    """Run the failover procedure."""
     return fail_over(
         config.candidates,
         config.login,
@@ -49,9 +48,10 @@ def by_procedure(config: ClusterConfig, request: Request, journal: str, run_id: 
 
 @dataclasses.dataclass(frozen=True)
 class Cause:
-    """Why: the verdict, and whom it is about. ``quiet``: see ``failover.plan.Request``. ``term``: the one in force.
+    """The cause of a recovery: the verdict, and the primary that it concerns.
 
-    ``silent``: the primary gives no answer, so it is not waited for. ``cut``: it answers, and its replication is cut.
+    ``quiet``: see ``failover.plan.Request``. ``term``: the current term. ``silent``: the primary is unreachable, so the
+    failover does not wait for it. ``cut``: it is reachable, but partitioned from its replicas.
     """
 
     verdict: str = ""
@@ -65,7 +65,7 @@ class Cause:
 
 
 def request_for(config: ClusterConfig, cause: Cause) -> Request:
-    """An automatic failover never accepts a loss."""
+    """Build the request for an automatic failover, which never accepts data loss."""
     return Request(
         EMERGENCY,
         lower_k=config.lower_k,
@@ -78,7 +78,7 @@ def request_for(config: ClusterConfig, cause: Cause) -> Request:
 
 
 def entry(config: ClusterConfig, cause: Cause, trigger: str, outcome: str, at: float) -> dict[str, Any]:
-    """A new entry of the history; see ``api.recoveries()``. ``old_term`` is the one that was to be ended."""
+    """Build a new history entry; see ``api.recoveries()``. ``old_term`` is the term that the recovery is to end."""
     run_id = new_run_id()
     return {
         "id": run_id,
@@ -108,14 +108,14 @@ def entry(config: ClusterConfig, cause: Cause, trigger: str, outcome: str, at: f
 
 
 def say(history: History, config: ClusterConfig, cause: Cause, at: float) -> Mapping[str, Any]:
-    """Dry run: write down what would be done."""
-    said = entry(config, cause, AUTOMATIC, WOULD_ACT, at)
-    history.begin(said)
-    return said
+    """Record the failover that a dry run would have started."""
+    recorded = entry(config, cause, AUTOMATIC, WOULD_ACT, at)
+    history.begin(recorded)
+    return recorded
 
 
 class Recovery:
-    """One recovery of one cluster. ``run`` works in a thread of its own."""
+    """One recovery of one cluster. It runs in its own thread."""
 
     def __init__(
         self,
@@ -134,9 +134,9 @@ class Recovery:
         self._entry: dict[str, Any] = {}
 
     def automatic(self, cause: Cause, last_good: Optional[float] = None) -> Mapping[str, Any]:
-        """Fail over. Returns the entry as it ended; a refusal or a failure is in it.
+        """Fail over and return the final history entry, which includes any refusal or failure.
 
-        :param last_good: when (epoch) the primary was last seen well, for ``outage_ms``.
+        :param last_good: when (epoch) the primary was last seen healthy, for ``outage_ms``.
         """
         request = request_for(self._config, cause)
         silent = cause.old_primary if cause.silent else ""
@@ -147,9 +147,9 @@ class Recovery:
         return self._entry
 
     def switchover(self, to: str, by: str, cause: Cause) -> Mapping[str, Any]:
-        """A planned switchover.
+        """Run a planned switchover.
 
-        :raises HaError: the procedure's refusal or failure; it is in the history as well.
+        :raises HaError: the procedure's refusal or failure, which is also recorded in the history.
         """
         request = Request(
             PLANNED,
@@ -160,8 +160,8 @@ class Recovery:
             deadline=self._config.effect_deadline,
             never=self._config.never,
         )
-        wanted = dataclasses.replace(cause, reasons=(f"asked for by {by}",))
-        self._run(entry(self._config, wanted, SWITCHOVER, RUNNING, self._wall()), request, "", None)
+        requested = dataclasses.replace(cause, reasons=(f"requested by {by}",))
+        self._run(entry(self._config, requested, SWITCHOVER, RUNNING, self._wall()), request, "", None)
         return self._entry
 
     def _run(self, begun: dict[str, Any], request: Request, silent: str, last_good: Optional[float]) -> None:
@@ -169,7 +169,7 @@ class Recovery:
         try:
             self._history.begin(begun)
         except HaError as error:
-            # What cannot be written down is not done.
+            # Never start a recovery that cannot be recorded.
             self._entry.update(failure(error, FAILED), ended_at=self._wall())
             raise
         try:
@@ -187,11 +187,13 @@ class Recovery:
         self._entry.update(values)
         self._history.note(self._entry["id"], **values, hooks=self._entry["hooks"])
 
-    def tell(self, ends_within: Callable[[float], bool] = lambda _seconds: True) -> None:
-        """The hooks after a recovery, unless another run did it. Apart, for nothing waits for them: another
-        death may have to be dealt with. Each has its first attempt before any has its second.
+    def run_after_hooks(self, ends_within: Callable[[float], bool] = lambda _seconds: True) -> None:
+        """Run the after hooks, unless another run did the recovery.
 
-        :param ends_within: waits so many seconds, and says whether the manager is ending.
+        This is a separate step so that nothing waits for the hooks: another failure may need handling. Every hook gets
+        its first attempt before any is retried.
+
+        :param ends_within: waits the given seconds and returns whether the manager is shutting down.
         """
         done = self._entry.get("ended_at") is not None and self._entry["outcome"] not in (YIELDED, SUPERSEDED)
         if not done or not self._config.after or self._repeats():
@@ -200,12 +202,14 @@ class Recovery:
         for number in itertools.count(1):
             tried = [(each, self._attempt(AFTER, each, number)) for each in left]
             self._history.note(self._entry["id"], hooks=self._entry["hooks"])
-            left = [each for each, told in tried if told.trouble and not told.final and number < each.attempts]
+            left = [
+                each for each, delivery in tried if delivery.error and not delivery.final and number < each.attempts
+            ]
             if not left or ends_within(min(2.0 ** (number - 1), _LONGEST_PAUSE)):
                 return
 
     def _repeats(self) -> bool:
-        """Whether the same was told already: an attempt that is refused again, for the same reasons."""
+        """Return whether the previous attempt was refused or failed for the same reasons, so the hooks already ran."""
         if self._entry["outcome"] not in (REFUSED, FAILED):
             return False
         same = ("outcome", "codes", "trigger", "old_primary_uuid", "old_term")
@@ -213,36 +217,39 @@ class Recovery:
         return bool(earlier) and all(earlier[0][key] == self._entry[key] for key in same)
 
     def _before(self) -> None:
-        """:raises HaError: ``hook_failed``: one that must succeed did not."""
+        """Run the before hooks.
+
+        :raises HaError: ``hook_failed``: a hook with ``must_succeed`` failed.
+        """
         for hook in self._config.before:
-            told = self._attempt(BEFORE, hook)
-            if told.trouble and hook.must_succeed:
-                raise _hook_failed(hook, told.trouble)
+            delivery = self._attempt(BEFORE, hook)
+            if delivery.error and hook.must_succeed:
+                raise _hook_failed(hook, delivery.error)
 
     def _attempt(self, when: str, hook: Hook, number: int = 1) -> hooks.Told:
-        """The entry keeps the last attempt of each."""
+        """Deliver a hook once. The history entry keeps the last attempt of each hook."""
         began = time.monotonic()
-        told = (hooks.tell_in_time if when == BEFORE else hooks.tell)(hook, hook_text.facts(self._entry, when))
+        delivery = (hooks.tell_in_time if when == BEFORE else hooks.tell)(hook, hook_text.facts(self._entry, when))
         result = {
             "name": hook.name,
             "when": when,
-            "ok": not told.trouble,
-            "message": told.trouble,
+            "ok": not delivery.error,
+            "message": delivery.error,
             "duration_ms": round((time.monotonic() - began) * 1000, 1),
             "attempts": number,
         }
         earlier = (hook.name, when, number - 1)
-        kept = [each for each in self._entry["hooks"] if (each["name"], each["when"], each["attempts"]) != earlier]
-        self._entry["hooks"] = [*kept, result]
-        return told
+        others = [each for each in self._entry["hooks"] if (each["name"], each["when"], each["attempts"]) != earlier]
+        self._entry["hooks"] = [*others, result]
+        return delivery
 
 
 def _hook_failed(hook: Hook, message: str) -> HaError:
     return HaError(
         "hook_failed",
-        f"the hook {hook.name} must succeed before a failover, and did not: {message}",
+        f"cannot fail over: the hook {hook.name} has must_succeed set and failed: {message}",
         evidence={"hook": hook.name},
-        next_step="Mend what the hook looks at, or the hook.",
+        next_step="Fix the hook, or the condition that it checks.",
     )
 
 
@@ -250,8 +257,8 @@ def _success(report: Report, last_good: Optional[float]) -> dict[str, Any]:
     began = last_good if last_good is not None else report.started_at
     return {
         "outcome": SUPERSEDED if report.ended_elsewhere else PROMOTED,
-        # What was ended elsewhere was not begun here, so the report does not say from whom.
-        **({} if report.ended_elsewhere else _from_whom(report)),
+        # The report of a failover that another run completed does not name the old primary.
+        **({} if report.ended_elsewhere else _old_primary_fields(report)),
         "new_primary": report.new_primary,
         "term": report.term,
         "zero_loss": report.zero_loss,
@@ -262,12 +269,12 @@ def _success(report: Report, last_good: Optional[float]) -> dict[str, Any]:
     }
 
 
-def _from_whom(report: Report) -> dict[str, Any]:
+def _old_primary_fields(report: Report) -> dict[str, Any]:
     return {"old_primary": report.old_primary, "old_primary_uuid": report.old_primary_uuid}
 
 
 def failure(error: HaError, outcome: str) -> dict[str, Any]:
-    """What an entry of the history says of an error."""
+    """Return the history fields that describe an error."""
     reasons = error.evidence.get("reasons") or [{"code": error.code, "message": error.message}]
     return {
         "outcome": outcome,

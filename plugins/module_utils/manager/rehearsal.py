@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The next failover, rehearsed: what would come of it, were the primary to die now. Pure.
+"""The failover dry run: what would happen if the primary failed now. Pure.
 
-The procedure's own deciders are asked, one after the other, about a cluster that is as it was observed but for its
-primary: may it start, are enough held, who is elected, is it proven, who acknowledges next. So what is promised here is
-what would be done, and what is refused here would be refused. Whatever they received counts as applied; that takes its
-time, and an applier that cannot is said.
+It runs the failover's own planners in order, on the observed cluster with its primary removed: may the failover start,
+are enough receivers stopped, which replica is elected, is zero loss proven, which replicas are semi-sync in the next
+term. So the prediction matches what a real failover would do or refuse. All received transactions count as applied; in
+reality that takes time, and an applier that cannot proceed is reported.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from .recover import Cause, request_for
 
 @dataclasses.dataclass(frozen=True)
 class Rehearsal:
-    """``elected``: who would be promoted; empty when ``reasons`` say why nobody would be."""
+    """The result of a dry run. ``elected``: the replica that would be promoted; if empty, ``reasons`` says why."""
 
     elected: str = ""
     reasons: tuple[Reason, ...] = ()
@@ -35,7 +35,7 @@ class Rehearsal:
 
 
 def without_primary(observation: Observation, primary: str, primary_uuid: str) -> Observation:
-    """The same cluster, had its primary just died: nothing listens there, and the receivers have fallen from it."""
+    """Return the observation as if the primary had just died: connections refused, and its replicas reconnecting."""
     answers: dict[str, Any] = {}
     for name, answer in observation.answers.items():
         receiver = getattr(answer, "receiver", None)
@@ -43,37 +43,39 @@ def without_primary(observation: Observation, primary: str, primary_uuid: str) -
             answer = dataclasses.replace(answer, receiver=dataclasses.replace(receiver, state=CONNECTING))
         answers[name] = answer
     if primary in answers:
-        answers[primary] = NoAnswer(primary, REFUSED, "as if it had died")
+        answers[primary] = NoAnswer(primary, REFUSED, "simulated failure")
     return dataclasses.replace(observation, answers=answers)
 
 
 def rehearse(config: ClusterConfig, observation: Observation, stuck: Optional[Mapping[str, str]] = None) -> Rehearsal:
-    """What a failover of this cluster would come to.
+    """Predict the result of a failover of this cluster.
 
-    :param stuck: the members whose receivers receive nothing, though they seem attached, and why.
+    :param stuck: the members whose receivers appear connected but receive nothing, with the reasons.
     """
     now = diagnose(observation, acknowledgement=config.acknowledgement)
-    may_die = tuple(durability.sentences(now.durability)) if now.durability else ()
+    tolerance = tuple(durability.sentences(now.durability)) if now.durability else ()
     primary = observation.by_uuid(now.primary_uuid)
     then = without_primary(observation, now.primary or "", now.primary_uuid)
     request = request_for(config, Cause())
     start = plan.may_start(request, then, diagnose(then, acknowledgement=config.acknowledgement))
     if isinstance(start, Refusal):
-        return Rehearsal(reasons=start.reasons, durability=may_die)
-    ill = {s.name: NO_SPACE for s in observation.states.values() if s.receiver is not None and s.receiver.no_space}
-    ill = {name: why for name, why in {**(stuck or {}), **ill}.items() if name in then.states}
-    decided = _promotion(config, request, start, _frozen(then, start.term, primary), ill)
+        return Rehearsal(reasons=start.reasons, durability=tolerance)
+    unhealthy = {
+        s.name: NO_SPACE for s in observation.states.values() if s.receiver is not None and s.receiver.no_space
+    }
+    unhealthy = {name: why for name, why in {**(stuck or {}), **unhealthy}.items() if name in then.states}
+    decided = _promotion(config, request, start, _with_receivers_stopped(then, start.term, primary), unhealthy)
     if isinstance(decided, Refusal):
-        return Rehearsal(reasons=decided.reasons, durability=may_die)
-    return Rehearsal(decided, plan=tuple(plan.sentences(start, then)), durability=may_die)
+        return Rehearsal(reasons=decided.reasons, durability=tolerance)
+    return Rehearsal(decided, plan=tuple(plan.sentences(start, then)), durability=tolerance)
 
 
-def _frozen(then: Observation, term: TermRow, primary: Optional[ServerState]) -> Observation:
-    """Every receiver stopped that can be; all that was received applied, also the term row and the heartbeats."""
+def _with_receivers_stopped(then: Observation, term: TermRow, primary: Optional[ServerState]) -> Observation:
+    """Simulate stopping all stoppable receivers and applying everything, including membership record and heartbeats."""
 
     def stopped(state: ServerState) -> ServerState:
         receiver = state.receiver
-        if receiver is not None and not receiver.no_space:  # MySQL stops no receiver that waits for disk space
+        if receiver is not None and not receiver.no_space:  # MySQL cannot stop it while it waits for space
             receiver = dataclasses.replace(receiver, state=OFF)
         beats = primary.heartbeats if primary is not None else state.heartbeats
         return dataclasses.replace(
@@ -85,39 +87,39 @@ def _frozen(then: Observation, term: TermRow, primary: Optional[ServerState]) ->
 
 
 def _promotion(
-    config: ClusterConfig, request: Request, start: Start, frozen: Observation, ill: Mapping[str, str]
+    config: ClusterConfig, request: Request, start: Start, frozen: Observation, unhealthy: Mapping[str, str]
 ) -> str | Refusal:
-    """The name of who would be promoted.
+    """Return the name of the replica that would be promoted, or the refusal.
 
-    :param ill: who could not follow the elected server, and why.
+    :param ill: the members that could not replicate from the elected server, with the reasons.
     """
     too_few = plan.enough_held(start, frozen, request)
     if too_few is not None:
         return too_few
     held = plan.held(start, frozen)
-    surplus = _errant(held, frozen, start)
-    # Such a one applies nothing more, or writes nothing, until somebody mends it.
+    errant_gtids = _errant(held, frozen, start)
+    # These members cannot apply or write anything until an operator fixes them.
     broken = {
-        s.name: f"its applier ended with error {s.applier.error_number}"
+        s.name: f"its applier stopped with error {s.applier.error_number}"
         for s in held
         if s.applier is not None and s.applier.error_number
     }
-    unable = {**broken, **ill}
-    elected = plan.elect(request, start, held, config.candidates, surplus, excluded=unable)
+    unable = {**broken, **unhealthy}
+    elected = plan.elect(request, start, held, config.candidates, errant_gtids, excluded=unable)
     if isinstance(elected, Refusal):
         return elected
     state = frozen.states[elected.name]
-    heard = testimony.judge(start.term, state, held)
-    facts = proof.gather(start.term, state, held, heard, at=frozen.wall)
-    refusal = plan.may_promote(proof.prove(start.term, state, held, heard, facts), request)
+    reported = testimony.judge(start.term, state, held)
+    facts = proof.gather(start.term, state, held, reported, at=frozen.wall)
+    refusal = plan.may_promote(proof.prove(start.term, state, held, reported, facts), request)
     registered = [frozen.states[name] for name in start.acknowledgers]
-    others = [s for s in registered if s.name != elected.name and not surplus.get(s.name)]
-    following = [s.name for s in others if s.received <= state.received and s.name not in ill]
+    others = [s for s in registered if s.name != elected.name and not errant_gtids.get(s.name)]
+    following = [s.name for s in others if s.received <= state.received and s.name not in unhealthy]
     uuids = {name: s.server_uuid for name, s in frozen.states.items()}
     term = plan.next_term(
         start, elected.name, elected.server_uuid, following, config.candidates, uuids, request, proof="", run_id=""
     )
-    reasons = (refusal.reasons if refusal is not None else ()) + _without(term, ill)
+    reasons = (refusal.reasons if refusal is not None else ()) + _next_term_reasons(term, unhealthy)
     return Refusal(reasons) if reasons else elected.name
 
 
@@ -126,9 +128,9 @@ def _errant(held: Sequence[ServerState], frozen: Observation, start: Start) -> d
     return {name: gtids for name, gtids in found.items() if gtids}
 
 
-def _without(term: plan.NextTerm | Refusal, ill: Mapping[str, str]) -> tuple[Reason, ...]:
-    """Why too few would acknowledge, with what ails those that do not."""
+def _next_term_reasons(term: plan.NextTerm | Refusal, unhealthy: Mapping[str, str]) -> tuple[Reason, ...]:
+    """Return the reasons why too few semi-sync replicas would remain, with the problem of each unhealthy one."""
     if not isinstance(term, Refusal):
         return ()
-    ailing = "".join(f"; {name}: {why}" for name, why in sorted(ill.items()))
-    return tuple(dataclasses.replace(reason, message=reason.message + ailing) for reason in term.reasons)
+    problems = "".join(f"; {name}: {why}" for name, why in sorted(unhealthy.items()))
+    return tuple(dataclasses.replace(reason, message=reason.message + problems) for reason in term.reasons)

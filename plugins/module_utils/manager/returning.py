@@ -1,19 +1,19 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What the manager does about servers that came back by themselves, without anybody asking. Pure.
+"""Selects the members that the manager repairs automatically. Pure.
 
-A server that was replaced stands in the term row and does not count. Its own host brings it back: rewound where that
-was needed, attached to the primary, compared. What is left is to register it, so that n is what it was. That is done
-only for a member that nobody took out of service and that is to acknowledge by the configuration.
+An old primary stays in the membership record, but not as a semi-sync replica. Its own host rejoins it: rewinds it if
+needed, connects it to the primary and runs the consistency check. The manager then registers it, which restores n, but
+only if it is in service and configured as a semi-sync replica.
 
-A primary that was restarted, and that nobody has replaced, is opened by its own host as soon as k acknowledgers are
-attached. Where that has not been done a moment later, its host cannot, and the manager does it.
+A restarted primary that was not replaced is made writable by its own host as soon as k semi-sync replicas are
+connected. If that has not happened a moment later, its host cannot do it, and the manager does.
 
-A receiver that has ended with an error is started again: what ended it may be over, and writes may wait for it. One
-that somebody stopped is left alone, unless so few are left that nobody can write.
+A receiver that stopped with an error is restarted: the cause may be gone, and commits may be waiting for it. A receiver
+that an operator stopped is left alone, unless so few remain that writes are unavailable.
 
-A replica whose semi-sync is set up as a primary's applies nothing: that is switched off.
+A replica with source-side semi-sync enabled applies nothing, so the manager disables that.
 
-A read replica that missed a change of primary is re-pointed, or stopped if it is ahead of the new primary.
+A read replica that missed a change of primary is repointed, or stopped if it is ahead of the new primary.
 """
 
 from __future__ import annotations
@@ -25,16 +25,16 @@ from .sample import Sample
 from .verdict import Answer
 
 FIRST, LONGEST = 2.0, 120.0
-"""Seconds until it is tried again after it was refused; doubled each time up to the longest."""
+"""Seconds before a refused repair is retried; doubles up to the maximum."""
 
 
 def returned(term: TermRow, answers: Mapping[str, Answer], members: Sequence[Member]) -> tuple[str, ...]:
-    """The members that follow the primary, are not counted, and are meant to be; by name."""
-    wanted = {member.name for member in members if member.acknowledges}
+    """Return the members that replicate from the primary and should be registered as semi-sync replicas, sorted."""
+    configured = {member.name for member in members if member.acknowledges}
     by_uuid = {member.server_uuid: member for member in term.members}
     found = []
     for name, answer in answers.items():
-        if not isinstance(answer, Sample) or name not in wanted or answer.server_uuid == term.primary_uuid:
+        if not isinstance(answer, Sample) or name not in configured or answer.server_uuid == term.primary_uuid:
             continue
         entry = by_uuid.get(answer.server_uuid)
         if entry is None or entry.acknowledges or entry.out or entry.read_replica:
@@ -45,11 +45,11 @@ def returned(term: TermRow, answers: Mapping[str, Answer], members: Sequence[Mem
 
 
 STRAYED_AGAIN = 30.0
-"""The longest pause between two checks of a read replica that cannot follow."""
+"""Maximum seconds between two checks of a read replica that cannot be repointed."""
 
 
 def strayed(term: TermRow, answers: Mapping[str, Answer]) -> tuple[str, ...]:
-    """The read replicas whose source is not the primary, or whose receiver has an error; by name."""
+    """Return the read replicas whose source is not the primary, or whose receiver has an error, sorted."""
     in_service = {member.server_uuid for member in term.read_replicas if not member.out}
     return tuple(
         name
@@ -61,30 +61,33 @@ def strayed(term: TermRow, answers: Mapping[str, Answer]) -> tuple[str, ...]:
 
 
 OPEN_AGAIN = 5.0
-"""The longest pause between two attempts to open a primary: nobody can write meanwhile."""
+"""Maximum seconds between two attempts to make a primary writable; writes are unavailable meanwhile."""
 
 HOST_FIRST = 1.0
-"""Seconds for which a primary's own host has the first turn."""
+"""Seconds that the primary's own host gets to make it writable before the manager tries."""
 
 PERSON_FIRST = 5.0
-"""Seconds for which who stopped a receiver can start it again."""
+"""Seconds that an operator gets to restart a stopped receiver before the manager does."""
 
 
 def ended(term: TermRow, answers: Mapping[str, Answer]) -> tuple[str, ...]:
-    """The acknowledgers whose receiver has given up by itself, with an error; by name. Who was stopped has none."""
+    """Return the semi-sync replicas whose receiver stopped with an error, sorted. A manual stop leaves no error."""
     return tuple(answer.name for answer in _off(term, answers) if answer.error_number)
 
 
 def stopped(term: TermRow, answers: Mapping[str, Answer]) -> tuple[str, ...]:
-    """The acknowledgers whose receiver somebody stopped, while fewer than k others follow; by name."""
+    """Return the semi-sync replicas whose receiver was stopped manually, if fewer than k others replicate, sorted."""
     if len(_following(term, answers)) >= term.k:
         return ()
     return tuple(answer.name for answer in _off(term, answers) if not answer.error_number)
 
 
 def armed(term: TermRow, answers: Mapping[str, Answer]) -> tuple[str, ...]:
-    """The replicas that wait for acknowledgements as if they were the primary, by name: their applier waits with every
-    commit, for nobody follows them. A configuration file, or SET PERSIST, has switched that on."""
+    """Return the replicas that have source-side semi-sync enabled, sorted.
+
+    They have no replicas of their own, so their applier waits at every commit. The cause is a configuration file or SET
+    PERSIST.
+    """
     known = {member.server_uuid for member in term.members}
     found = [answer for _name, answer in sorted(answers.items()) if isinstance(answer, Sample)]
     return tuple(
@@ -93,21 +96,21 @@ def armed(term: TermRow, answers: Mapping[str, Answer]) -> tuple[str, ...]:
 
 
 def _off(term: TermRow, answers: Mapping[str, Answer]) -> list[Sample]:
-    """The acknowledgers whose receiver does not run, by name."""
+    """Return the semi-sync replicas whose receiver is not running, sorted by name."""
     counted = {member.server_uuid for member in term.acknowledgers}
     found = [answer for _name, answer in sorted(answers.items()) if isinstance(answer, Sample)]
     return [a for a in found if a.server_uuid in counted and a.receiver == OFF and not a.offline]
 
 
 def may_open(term: TermRow, answers: Mapping[str, Answer]) -> bool:
-    """Whether the primary could take writes again: it answers, closed, and k acknowledgers follow it."""
+    """Return whether the primary can be made writable: reachable, read-only, with k semi-sync replicas connected."""
     found = [answer for answer in answers.values() if isinstance(answer, Sample)]
     closed = any(a.server_uuid == term.primary_uuid and not a.writable and not a.offline for a in found)
     return closed and 0 < term.k <= len(_following(term, answers))
 
 
 def _following(term: TermRow, answers: Mapping[str, Answer]) -> set[str]:
-    """The acknowledgers that follow the primary, and say so."""
+    """Return the semi-sync replicas that are connected to the primary and have semi-sync enabled."""
     registered = {member.server_uuid for member in term.acknowledgers}
     return {
         answer.server_uuid
@@ -120,5 +123,5 @@ def _following(term: TermRow, answers: Mapping[str, Answer]) -> set[str]:
 
 
 def pause(refused: int, longest: float = LONGEST) -> float:
-    """Seconds until the next attempt after so many that were refused."""
+    """Return the seconds until the next attempt, after ``refused`` refusals."""
     return min(FIRST * 2.0 ** max(refused - 1, 0), longest)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What a member said in one tick, or that it said nothing, as values. ``probe.py`` makes them of the server's row.
+"""The result of polling one member: a sample or a failure. ``probe.py`` builds a sample from the server's row.
 
 Pure.
 """
@@ -14,17 +14,20 @@ from ..server.state import FAILED, LOGIN_FAILED, NOT_SUPPORTED, ON, TLS_FAILED, 
 
 @dataclasses.dataclass(frozen=True)
 class Sample:
-    """What a member said in one tick.
+    """A member's state in one tick.
 
-    ``asked_at`` and ``answered_at`` by the manager's monotonic clock: what is said here was true at some moment between
-    them. ``clock`` is the server's own, in seconds since the epoch. ``term`` is None where there is no term row.
-    ``beat_sequence`` is that of the primary's heartbeat row as this member has it; -1 when it has none.
-    ``receiver`` is ON, CONNECTING or OFF, and empty where no replication is configured. ``no_space``: it is ON, sleeps
-    because the disk is full, and receives nothing; or the binary log of a primary does, and nobody can write. The
-    counters of the source side (``clients`` to ``no_tx``) and ``uptime`` are None where that side is off.
-    ``waits``: on a primary whose heartbeat row has grown old, what the session that writes it says; ``sending``: to how
-    many replicas it sends an event then. ``filters``: how many rules leave something out when this replica applies.
-    ``keeper_ok``: its keeper runs and reports no problem; only a hint that the report has changed.
+    * ``asked_at``, ``answered_at``: on the manager's monotonic clock; the sample was true at some moment between them.
+    * ``clock``: the server's own, in seconds since the epoch.
+    * ``term``: the membership record, or None if there is none.
+    * ``beat_sequence``: from this member's copy of the primary's heartbeat row; -1 if it has none.
+    * ``receiver``: ON, CONNECTING or OFF; empty if replication is not configured.
+    * ``no_space``: the receiver is ON but waits for disk space and receives nothing; on a primary, the binlog waits for
+      disk space and writes are unavailable.
+    * ``clients`` to ``no_tx``, and ``uptime``: None if source-side semi-sync is off.
+    * ``waits``: on a primary with a stale heartbeat row, the state of the session that writes it. ``sending``: the
+      number of replicas to which it is sending an event then.
+    * ``filters``: the number of replication filter rules on this replica.
+    * ``keeper_ok``: its keeper runs and reports no problem; only a hint that the report has changed.
     """
 
     name: str
@@ -62,32 +65,32 @@ class Sample:
 
     @property
     def progress(self) -> tuple[str, int, str, str, int]:
-        """What changes whenever this member hears its source."""
+        """Return a value that changes whenever this member receives anything from its source."""
         return (self.source_uuid, self.heartbeats, self.last_queued, self.queueing, self.relay_bytes)
 
     @property
     def arrived(self) -> tuple[str, str, str, int]:
-        """What changes whenever anything of a transaction has come: a replication heartbeat is none."""
+        """Return a value that changes whenever transaction data arrives, ignoring replication heartbeats."""
         return (self.source_uuid, self.last_queued, self.queueing, self.relay_bytes)
 
     @property
     def beat(self) -> tuple[int, int]:
-        """What changes whenever the primary has committed its heartbeat (on a replica: and it was applied)."""
+        """Return a value that changes whenever the primary's heartbeat is committed (on a replica: applied)."""
         return (self.beat_term, self.beat_sequence)
 
     @property
     def waits_in_vain(self) -> bool:
-        """Whether it takes no writes, and what it applies waits for more acknowledgements than it has replicas."""
+        """Return whether it is read-only and its applier waits for more acknowledgements than it has replicas."""
         return self.source_enabled and not self.writable and not self.offline and (self.clients or 0) < self.wait_count
 
     def attached_to(self, server_uuid: str) -> bool:
-        """Whether the receiver believes to be connected to that server."""
+        """Return whether the receiver reports that it is connected to that server."""
         return self.receiver == ON and self.source_uuid == server_uuid
 
 
 @dataclasses.dataclass(frozen=True)
 class Silence:
-    """A member that gave no sample in one tick. ``kind`` as in ``server/state.NoAnswer``; times monotonic."""
+    """A failed poll of one member. ``kind`` is as in ``server/state.NoAnswer``; times are monotonic."""
 
     name: str
     asked_at: float
@@ -98,5 +101,5 @@ class Silence:
 
     @property
     def alive(self) -> bool:
-        """Something that speaks MySQL answered: this is no evidence of death."""
+        """Return whether a MySQL server did respond, so that this failure is no evidence of a dead server."""
         return self.kind in (LOGIN_FAILED, TLS_FAILED, NOT_SUPPORTED, FAILED)

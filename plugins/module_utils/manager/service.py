@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The manager as a process: ``python3 -m ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.service``.
+"""The manager process: ``python3 -m ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.service``.
 
-``--check`` reads the configuration and says what is wrong with it. Otherwise it runs until SIGTERM; SIGHUP, or a change
-of the file, makes it read the file again. A file that is wrong is said, and the old settings stay in force.
+``--check`` only validates the configuration. Otherwise the manager runs until SIGTERM, and reloads the file on SIGHUP
+or when it changes. An invalid file is logged, and the old settings stay in effect.
 """
 
 from __future__ import annotations
@@ -24,14 +24,14 @@ from .history import History
 from .watch import ERROR, INFO, Manager, Say
 
 EXIT_CONFIG = 78
-"""EX_CONFIG of sysexits.h: the unit does not start it again, for it would fail again."""
+"""EX_CONFIG of sysexits.h. The unit does not restart on it, because the manager would fail again."""
 
 LOOK_AT_FILE_EVERY = 2.0
-"""Seconds."""
+"""Seconds between two checks of the configuration file."""
 
 
 OPEN_FILES = 65536
-"""At most, where the system allows it: the usual 1024 is enough for 300 clusters of 3 and no more."""
+"""The open file limit to request, if the system allows. The usual 1024 is enough for only 300 clusters of 3."""
 
 
 class Face(Protocol):
@@ -41,27 +41,27 @@ class Face(Protocol):
 
 
 Serve = Callable[[Api, Config, Say], Face]
-"""Starts the HTTP service on what the configuration says, in threads of its own. Raises ``HaError``."""
+"""Starts the configured HTTP service in its own threads. Raises ``HaError``."""
 
-# What is read once, at the start.
+# Settings that are read only at startup.
 _FIXED = ("listen_address", "listen_port", "listen_socket", "token", "state_directory", "recoveries_at_once")
 
 
 def say(priority: int, text: str) -> None:
-    """One readable line for the journal; journald reads the priority from its ``<6>``."""
+    """Log one line to the systemd journal. journald reads the priority from the ``<6>`` prefix."""
     sys.stderr.write(f"<{priority}>{text}\n")
     sys.stderr.flush()
 
 
 class Reloader:
-    """Reads the configuration again when it is asked to, or when the file is another one. In a thread of its own."""
+    """A thread that reloads the configuration on request, or when the file changes."""
 
-    def __init__(self, path: str, current: Config, manager: Manager, say_line: Say) -> None:
+    def __init__(self, path: str, current: Config, manager: Manager, log_line: Say) -> None:
         self._path = path
         self._current = current
         self._manager = manager
-        self._say = say_line
-        self._wanted = threading.Event()
+        self._log = log_line
+        self._reload_requested = threading.Event()
         self._end = threading.Event()
         self._seen = _stamp(path)
         self._thread = threading.Thread(target=self._run, name="reloader", daemon=True)
@@ -69,40 +69,40 @@ class Reloader:
     def start(self) -> None:
         self._thread.start()
 
-    def ask(self) -> None:
-        """Read it now. From any thread, and from a signal."""
-        self._wanted.set()
+    def request_reload(self) -> None:
+        """Request a reload now. Safe to call from any thread and from a signal handler."""
+        self._reload_requested.set()
 
     def stop(self) -> None:
         self._end.set()
-        self._wanted.set()
+        self._reload_requested.set()
 
     def _run(self) -> None:
         while not self._end.is_set():
-            asked = self._wanted.wait(LOOK_AT_FILE_EVERY)
-            self._wanted.clear()
+            requested = self._reload_requested.wait(LOOK_AT_FILE_EVERY)
+            self._reload_requested.clear()
             if not self._end.is_set():
-                self.look(asked)
+                self.check(requested)
 
-    def look(self, asked: bool) -> None:
-        """Take the file over if it has changed, or if that was asked for."""
+    def check(self, requested: bool) -> None:
+        """Reload the file if it has changed, or if a reload was requested."""
         stamp = _stamp(self._path)
-        if stamp == self._seen and not asked:
+        if stamp == self._seen and not requested:
             return
         self._seen = stamp
         try:
             fresh = config.load(self._path)
         except HaError as error:
-            self._say(ERROR, f"the old settings stay in force: {error}")
+            self._log(ERROR, f"cannot reload the configuration, keeping the old settings: {error}")
             return
         if fresh == self._current:
             return
         fixed = [name for name in _FIXED if getattr(fresh, name) != getattr(self._current, name)]
         if fixed:
-            self._say(ERROR, f"{', '.join(fixed)}: changed in {self._path}, in force after a restart")
+            self._log(ERROR, f"{', '.join(fixed)}: changed in {self._path}, takes effect after a restart")
         self._current = fresh
         self._manager.reload(fresh)
-        self._say(INFO, f"{self._path} was read again: {len(fresh.clusters)} clusters")
+        self._log(INFO, f"reloaded {self._path}: {len(fresh.clusters)} clusters")
 
 
 def _stamp(path: str) -> tuple[int, int, int]:
@@ -114,11 +114,11 @@ def _stamp(path: str) -> tuple[int, int, int]:
 
 
 def run(path: str, settings: Config, serve: Serve) -> None:
-    """Watch until SIGTERM or SIGINT.
+    """Monitor the clusters until SIGTERM or SIGINT.
 
-    :raises HaError: it cannot begin: ``history_unwritable``, ``manager_runs_already``, or what ``serve`` raises.
+    :raises HaError: startup failed: ``history_unwritable``, ``manager_runs_already``, or an error of ``serve``.
     """
-    _allow_files()
+    _raise_open_file_limit()
     history = History(settings.state_directory)
     try:
         manager = Manager(settings, history, say)
@@ -128,7 +128,7 @@ def run(path: str, settings: Config, serve: Serve) -> None:
             manager.stop()
 
         def on_reload(_number: int, _frame: Any) -> None:
-            reloader.ask()
+            reloader.request_reload()
 
         for number in (signal.SIGTERM, signal.SIGINT):
             signal.signal(number, on_stop)
@@ -138,9 +138,9 @@ def run(path: str, settings: Config, serve: Serve) -> None:
             served = serve(manager, settings, say)
             reloader.start()
             members = sum(len(c.members) for c in settings.clusters)
-            say(INFO, f"watching {len(settings.clusters)} clusters, {members} members")
+            say(INFO, f"monitoring {len(settings.clusters)} clusters, {members} members")
             manager.run()
-            say(INFO, "ending")
+            say(INFO, "shutting down")
         finally:
             reloader.stop()
             if served is not None:
@@ -150,27 +150,29 @@ def run(path: str, settings: Config, serve: Serve) -> None:
         history.close()
 
 
-def face(api: Api, settings: Config, say_line: Say) -> Face:
-    """The HTTP service as configured."""
+def face(api: Api, settings: Config, log_line: Say) -> Face:
+    """Start the HTTP service as configured."""
     return http.serve(
         api,
         address=settings.listen_address,
         port=settings.listen_port,
         socket_path=settings.listen_socket,
         token=settings.token,
-        say=say_line,
+        log=log_line,
     )
 
 
-def _allow_files() -> None:
+def _raise_open_file_limit() -> None:
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    wanted = OPEN_FILES if hard == resource.RLIM_INFINITY else min(OPEN_FILES, hard)
-    if soft != resource.RLIM_INFINITY and soft < wanted:
-        resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
+    limit = OPEN_FILES if hard == resource.RLIM_INFINITY else min(OPEN_FILES, hard)
+    if soft != resource.RLIM_INFINITY and soft < limit:
+        resource.setrlimit(resource.RLIMIT_NOFILE, (limit, hard))
 
 
 def main(arguments: Optional[Sequence[str]] = None, serve: Serve = face) -> int:
-    parser = argparse.ArgumentParser(prog="mysql-ha-manager", description="Watches MySQL clusters and fails over.")
+    parser = argparse.ArgumentParser(
+        prog="mysql-ha-manager", description="Monitor MySQL clusters and fail over automatically."
+    )
     parser.add_argument("--config", default=config.PATH, help=f"the configuration file (default {config.PATH})")
     parser.add_argument("--check", action="store_true", help="only check the configuration")
     options = parser.parse_args(arguments)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What the manager knows, in the shapes of ``api.Api``. Pure."""
+"""Builds the responses of ``api.Api`` from the manager's state. Pure."""
 
 from __future__ import annotations
 
@@ -30,11 +30,11 @@ def cluster_status(
     survey: Optional[Survey] = None,
     backups: Optional[Mapping[str, Any]] = None,
 ) -> dict[str, Any]:
-    """A cluster as in ``api.status()``. ``now`` (epoch) and ``monotonic`` are the same moment.
+    """Build a cluster's entry of ``api.status()``. ``now`` (epoch) and ``monotonic`` are the same moment.
 
-    :param after_death: what the policy would decide, were the primary to die now.
-    :param survey: what the last full look found.
-    :param backups: what its backup host said.
+    :param after_death: what the policy would decide if the primary failed now.
+    :param survey: the result of the last full check.
+    :param backups: the backup host's response.
     """
     term = view.watched.term
     acting = view.decision.action
@@ -80,7 +80,7 @@ def cluster_status(
 def _writes(view: View, survey: Optional[Survey]) -> dict[str, Any]:
     seen, term = view.outlook, view.watched.term
     if seen.writes == readiness.OPEN and survey and survey.outages and term and term.revision == survey.revision:
-        # Two surveys in a row have found it, and nothing repairs it automatically: there is no reason to wait.
+        # Two consecutive full checks found it, and nothing repairs it automatically: there is no reason to wait.
         since = survey.outage_since or survey.at
         unreachable = list(survey.outages)
         return {
@@ -101,7 +101,7 @@ def _writes(view: View, survey: Optional[Survey]) -> dict[str, Any]:
 
 
 def _failover(view: View, after_death: Optional[Decision], survey: Optional[Survey]) -> dict[str, Any]:
-    """What the ticks say now, and what the last full look said besides."""
+    """Return the failover readiness from the current polls and the last full check."""
     obstacles = readiness.obstacles(view.watched, view.verdict, view.config.lower_k)
     term = view.watched.term
     known = survey if survey is not None and term is not None and survey.revision == term.revision else None
@@ -130,37 +130,37 @@ def _member(view: View, name: str, now: float, monotonic: float) -> dict[str, An
     mark = view.watched.marks.get(name)
     sample = mark.sample if mark else None
     answer = mark.answer if mark else None
-    silent = answer is None or not isinstance(answer, Sample)
+    unreachable = answer is None or not isinstance(answer, Sample)
     role = PRIMARY if name == view.verdict.primary else REPLICA if sample and sample.receiver else NO_ROLE
-    message = getattr(answer, "message", "") if silent else (sample.error if sample else "")
+    message = getattr(answer, "message", "") if unreachable else (sample.error if sample else "")
     return {
         "address": f"{member.host}:{member.port}",
         "zone": member.zone,
         "city": member.city,
         "role": role,
-        "answer": getattr(answer, "kind", "timed_out") if silent else "ok",
+        "answer": getattr(answer, "kind", "timed_out") if unreachable else "ok",
         "answered_at": now - (monotonic - sample.answered_at) if sample else None,
-        "writable": sample.writable if sample and not silent else None,
-        "receiver": sample.receiver if sample and not silent else "",
-        "source": _source(view, sample) if sample and not silent else "",
-        "lag_s": _lag(view, name, sample) if not silent else None,
+        "writable": sample.writable if sample and not unreachable else None,
+        "receiver": sample.receiver if sample and not unreachable else "",
+        "source": _source(view, sample) if sample and not unreachable else "",
+        "lag_s": _lag(view, name, sample) if not unreachable else None,
         "read_replica": _is_read_replica(view, name),
         "replication_delay_s": readiness.delay_of(view.watched, name),
         "never_promote": member.never_promote or name in view.config.never,
-        "acknowledges": _acknowledges(view, name, sample) if sample and not silent else None,
+        "acknowledges": _acknowledges(view, name, sample) if sample and not unreachable else None,
         "message": message,
         "out_of_service": _out_of_service(view, name, sample),
         "loose_since": view.outlook.loose.get(name),
-        "returning": _returning(view, sample) if sample and not silent else False,
+        "returning": _returning(view, sample) if sample and not unreachable else False,
     }
 
 
 def _returning(view: View, sample: Sample) -> bool:
-    """Whether it was replaced, or never counted yet, and nobody took it out: its own host brings it back."""
+    """Return whether it is an in-service old primary or new member that is yet to become a semi-sync replica."""
     term = view.watched.term
     entry = next((m for m in term.members if m.server_uuid == sample.server_uuid), None) if term else None
-    wanted = any(m.name == sample.name and m.acknowledges for m in view.config.members)
-    return entry is not None and wanted and not (entry.acknowledges or entry.out or entry.read_replica)
+    configured = any(m.name == sample.name and m.acknowledges for m in view.config.members)
+    return entry is not None and configured and not (entry.acknowledges or entry.out or entry.read_replica)
 
 
 def _is_read_replica(view: View, name: str) -> bool:
@@ -169,7 +169,7 @@ def _is_read_replica(view: View, name: str) -> bool:
 
 
 def _out_of_service(view: View, name: str, sample: Optional[Sample]) -> str:
-    """Why a person took this member out of service, as the newest term row says; empty while it is in service."""
+    """Return why the member is out of service, from the newest membership record; empty if it is in service."""
     term = view.watched.term
     if term is None:
         return ""
@@ -178,7 +178,7 @@ def _out_of_service(view: View, name: str, sample: Optional[Sample]) -> str:
 
 
 def _source(view: View, sample: Sample) -> str:
-    """The name of the member it follows, else its server_uuid."""
+    """Return the member name of the replication source, or else its server_uuid."""
     for name, mark in view.watched.marks.items():
         if sample.source_uuid and mark.sample and mark.sample.server_uuid == sample.source_uuid:
             return name
@@ -186,8 +186,7 @@ def _source(view: View, sample: Sample) -> str:
 
 
 def _lag(view: View, name: str, sample: Optional[Sample]) -> Optional[float]:
-    """By how much this member's heartbeat row is older than the primary's, beyond its replication delay; both times
-    are of the primary's clock."""
+    """Return the replication lag beyond the configured delay, from the heartbeat rows (both on the primary's clock)."""
     primary = view.watched.marks.get(view.verdict.primary)
     if sample is None or primary is None or primary.sample is None or sample.beat_sequence < 0:
         return None
@@ -198,7 +197,7 @@ def _lag(view: View, name: str, sample: Optional[Sample]) -> Optional[float]:
 
 
 def _acknowledges(view: View, name: str, sample: Sample) -> Optional[bool]:
-    """Whether the acknowledgements of this server count, and are given. The primary gives none, and none is missed."""
+    """Return whether the server is a registered and enabled semi-sync replica. None for the primary."""
     if view.watched.term is None or name == view.verdict.primary:
         return None
     registered = {m.server_uuid for m in view.watched.term.acknowledgers}
@@ -206,16 +205,16 @@ def _acknowledges(view: View, name: str, sample: Sample) -> Optional[bool]:
 
 
 def _clients(view: View) -> Optional[int]:
-    """How many acknowledgers the primary says are attached to it, in its newest answer."""
+    """Return the number of connected semi-sync replicas from the primary's newest response."""
     mark = view.watched.marks.get(view.verdict.primary)
     return mark.answer.clients if mark and isinstance(mark.answer, Sample) else None
 
 
 def _heartbeat_age(view: View, monotonic: float) -> Optional[float]:
-    """How old the newest heartbeat row is that anybody has shown.
+    """Return the age of the newest heartbeat row on any member.
 
-    At the moment of that answer by the server's own clock, and from there by the manager's. The primary's answer comes
-    before an equal one: its clock has written the row.
+    The server's own clock measures it up to the response, and the manager's clock from there. On a tie the primary's
+    response wins, because its clock wrote the row.
     """
     shown = [
         (mark.sample.beat, name == view.verdict.primary, mark.sample)
@@ -224,20 +223,20 @@ def _heartbeat_age(view: View, monotonic: float) -> Optional[float]:
     ]
     if not shown:
         return None
-    _beat, _own, sample = max(shown, key=lambda each: each[:2])
+    _beat, _is_primary, sample = max(shown, key=lambda each: each[:2])
     return round(max(sample.clock - sample.beat_written_at, 0.0) + max(monotonic - sample.answered_at, 0.0), 3)
 
 
 # --- explaining ------------------------------------------------------------------------------------------------------
 def explain(view: View, observation: Observation, held_by: Sequence[str]) -> dict[str, Any]:
-    """``api.explain()``, from a fresh observation and the verdict of the last tick."""
+    """Build the result of ``api.explain()`` from a fresh observation and the verdict of the last tick."""
     found = rehearse(view.config, observation, readiness.stuck_members(view.watched, view.verdict.primary))
     if not found.elected:
-        would = "nothing would be promoted"
+        would = "no replica would be promoted"
     elif held_by:
-        would = "nothing would be done by itself: " + "; ".join(held_by)
+        would = "no automatic failover would start: " + "; ".join(held_by)
     else:
-        would = "one of the acknowledgers would be promoted"
+        would = "a semi-sync replica would be promoted"
     return {
         "cluster": view.config.name,
         "verdict": view.verdict.verdict,

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The full look at a cluster, every few minutes and soon after something has changed: what a tick does not ask.
+"""The full check of a cluster (``survey_every``), run every few minutes and soon after a change.
 
-A tick sees who is attached. Whether the next failover would be proven rests on more: settings, filters, transactions of
-a replica's own, what the primary's heartbeat testifies. All of that is read here, as ``explain`` reads it, and the
-failover is rehearsed on it (``rehearsal.py``), so that the page says what is in its way before it is needed. One thread
-does it for all clusters, one after the other: the loop that watches them never waits for it.
+A tick only sees which replicas are connected. Whether the next failover would be proven lossless also depends on
+settings, replication filters, errant transactions and the semi-sync state in the primary's heartbeat. The full check
+reads all of these, as ``explain`` does, and runs a failover dry run on them (``failover_dry_run.py``), so the page
+shows blockers before a failover is needed. One thread checks all clusters in turn; the monitoring loop never waits for
+it.
 """
 
 from __future__ import annotations
@@ -31,23 +32,25 @@ from .sample import Sample
 from .view import View
 
 WITHIN = 2.0
-"""Seconds for the answers of all members."""
+"""Timeout for the responses of all members, in seconds."""
 
 APART = 0.5
-"""Seconds between the first looks at two clusters: a manager that was just started has them all before it."""
+"""Seconds between the first checks of two clusters: a newly started manager has to check all of them."""
 
 SOON = 10.0
-"""Seconds between two looks at least, when something has changed, or the last one found something."""
+"""Minimum seconds between two checks after a change, or after a check that found a problem."""
 
 
 @dataclasses.dataclass(frozen=True)
 class Survey:
-    """What a full look found. ``at``: epoch seconds; ``revision``: of the term row in force.
+    """The result of a full check.
 
-    ``elected``: who would be promoted; ``reasons``: why nobody would be. ``risks``: sentences about what hinders no
-    failover, and is not as it should be. ``doing``: members that are being cloned or compared, and how far that is.
-    ``errant``: the errant transactions of each member that has some.
-    ``outages``: why clients cannot reach the primary although it commits, by its keeper's report.
+    * ``at``: epoch seconds. ``revision``: of the current membership record.
+    * ``elected``: the replica that would be promoted. ``reasons``: why none would be.
+    * ``risks``: sentences about problems that do not block a failover.
+    * ``doing``: the members with a running clone or consistency check, and its progress.
+    * ``errant``: the errant transactions of each member that has any.
+    * ``outages``: why clients cannot reach the primary although it commits, from its keeper's report.
     """
 
     at: float
@@ -65,12 +68,12 @@ Ask = Callable[[ClusterConfig, Mapping[str, str]], Survey]
 
 
 def by_asking(config: ClusterConfig, stuck: Mapping[str, str]) -> Survey:
-    """Ask all members of a cluster. ``stuck``: see ``rehearse``."""
+    """Run a full check on all members of a cluster. ``stuck``: see ``simulate_failover``."""
     pool = Members(config.candidates, config.login, connect_within=WITHIN)
     try:
         observation = pool.observe(within=WITHIN)
         found = diagnose(observation, acknowledgement=config.acknowledgement)
-        doing = _doing(pool, observation, found)
+        doing = _running_tasks(pool, observation, found)
         outages, routing = keeper_report.findings(pool.keeper_reports(observation, within=WITHIN), found.primary)
     finally:
         pool.close()
@@ -82,7 +85,7 @@ def by_asking(config: ClusterConfig, stuck: Mapping[str, str]) -> Survey:
 
 
 def risks(found: Diagnosis) -> tuple[str, ...]:
-    """What no tick sees: doubts, transactions of a member's own, settings that drifted."""
+    """Return the risks that polling cannot see: uncertain losslessness, errant transactions, configuration drift."""
     sentences = list(found.reasons) if found.verdict == LOSSLESS_UNCERTAIN else []
     out = found.term.out_of_service if found.term else {}
     away = {m.name for m in found.term.members if m.server_uuid in out} if found.term else set()
@@ -98,8 +101,8 @@ def risks(found: Diagnosis) -> tuple[str, ...]:
     return tuple(sentences)
 
 
-def _doing(pool: Members, observation: Observation, found: Diagnosis) -> dict[str, str]:
-    """What is done to the members that do not count yet. Nothing is asked where all of them do."""
+def _running_tasks(pool: Members, observation: Observation, found: Diagnosis) -> dict[str, str]:
+    """Return the running clone or consistency check of each member that is not semi-sync yet. Queries only if any."""
     term = found.term
     if term is None:
         return {}
@@ -122,7 +125,7 @@ def _doing(pool: Members, observation: Observation, found: Diagnosis) -> dict[st
 
 
 def _read(ask: Callable[[], Any]) -> Any:
-    """One that does not answer any more says nothing."""
+    """Return the result of a query, or None if the server no longer responds."""
     try:
         return ask()
     except HaError:
@@ -130,11 +133,11 @@ def _read(ask: Callable[[], Any]) -> Any:
 
 
 @dataclasses.dataclass
-class _Known:
-    """Of one cluster. ``due`` by the monotonic clock; ``seen``: how it looked in the tick before the last look.
+class _CheckState:
+    """The check state of one cluster. ``due`` is monotonic. ``seen``: the polled state before the last check.
 
-    ``doubtful``: the last look found something. It is shown when the next one does, too: what a busy moment looked like
-    is no news.
+    ``doubtful``: the last check found a problem. It is shown only if the next check finds one too, which filters out
+    transient findings under load.
     """
 
     due: float
@@ -142,25 +145,25 @@ class _Known:
     seen: Any = None
     busy: bool = False
     found: Optional[Survey] = None
-    doubtful: bool = False
+    had_findings: bool = False
 
 
 class Surveys:
-    """The last survey of each cluster. ``tick`` is called by the loop, which it never holds up."""
+    """The last full check of each cluster. The main loop calls ``tick``, which never blocks."""
 
     def __init__(
         self,
-        trouble: Callable[[str, BaseException], None],
+        on_error: Callable[[str, BaseException], None],
         *,
         ask: Ask = by_asking,
         clock: Callable[[], float] = time.monotonic,
         chance: Callable[[], float] = random.random,
     ) -> None:
-        self._trouble = trouble
+        self._on_error = on_error
         self._ask = ask
         self._clock = clock
         self._chance = chance
-        self._known: dict[str, _Known] = {}
+        self._known: dict[str, _CheckState] = {}
         self._worker = concurrent.futures.ThreadPoolExecutor(1, "survey")
 
     def of(self, cluster: str) -> Optional[Survey]:
@@ -168,10 +171,10 @@ class Surveys:
         return known.found if known else None
 
     def tick(self, view: View) -> None:
-        """Have a look if one is due.
+        """Start a full check if one is due.
 
-        Not while nobody can write: a primary whose commits hang testifies nothing, and one that is gone is the business
-        of a failover, which looks for itself.
+        No check runs while writes are unavailable: a primary with blocked commits reports no semi-sync state, and a
+        lost primary is handled by a failover, which makes its own observation.
         """
         config, watched = view.config, view.watched
         if not config.survey_every or view.outlook.writes not in (readiness.OPEN, readiness.UNSAFE):
@@ -179,25 +182,25 @@ class Surveys:
         if not readiness.answers(watched, view.verdict.primary):
             return
         now = self._clock()
-        # Who is attached, whether commits return, what is left out: when that changes, what was found is out of date.
+        # A change in connections, write state or replication filters makes the last result out of date.
         samples = [mark.answer for mark in watched.marks.values() if isinstance(mark.answer, Sample)]
         filters = {sample.name: sample.filters for sample in samples if sample.filters}
         keepers = {sample.name for sample in samples if sample.keeper_ok}
         seen = (view.outlook.writes, watched.attached, watched.term.revision if watched.term else 0, filters, keepers)
         known = self._known.get(config.name)
         if known is None:
-            known = self._known[config.name] = _Known(now + SOON / 2 + APART * len(self._known))
+            known = self._known[config.name] = _CheckState(now + SOON / 2 + APART * len(self._known))
         if known.busy or (now < known.due and (seen == known.seen or known.found is None or now < known.began + SOON)):
             return
         known.busy, known.began, known.seen = True, now, seen
         stuck = readiness.stuck_members(watched, view.verdict.primary)
-        self._worker.submit(self._look, config, known, stuck).add_done_callback(self._ended)
+        self._worker.submit(self._check, config, known, stuck).add_done_callback(self._on_done)
 
-    def _look(self, config: ClusterConfig, known: _Known, stuck: Mapping[str, str]) -> None:
+    def _check(self, config: ClusterConfig, known: _CheckState, stuck: Mapping[str, str]) -> None:
         every = min(config.survey_every, SOON)
         try:
             found = self._ask(config, stuck)
-            good, confirmed = not (found.reasons or found.risks or found.outages), known.doubtful
+            good, confirmed = not (found.reasons or found.risks or found.outages), known.had_findings
             if found.outages:
                 since = known.found.outage_since if known.found else None
                 found = dataclasses.replace(found, outage_since=since or found.at)
@@ -206,18 +209,18 @@ class Surveys:
                 every = config.survey_every if good else min(config.survey_every, 3 * SOON)
             elif known.found is not None:
                 known.found = dataclasses.replace(known.found, doing=found.doing)
-            known.doubtful = not good
+            known.had_findings = not good
         except HaError as error:
-            self._trouble(config.name, error)
+            self._on_error(config.name, error)
         finally:
-            # By chance, so that hundreds of them come apart.
+            # Jitter spreads the checks of hundreds of clusters.
             known.due = self._clock() + every * (0.5 + self._chance() / 2)
             known.busy = False
 
-    def _ended(self, done: concurrent.futures.Future[None]) -> None:
+    def _on_done(self, done: concurrent.futures.Future[None]) -> None:
         error = None if done.cancelled() else done.exception()
         if error is not None:
-            self._trouble("", error)
+            self._on_error("", error)
 
     def forget(self, cluster: str) -> None:
         self._known.pop(cluster, None)

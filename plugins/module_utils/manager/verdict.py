@@ -1,24 +1,24 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What a cluster's ticks mean: one verdict a tick. Pure.
+"""Failure detection: turns a cluster's polls into one verdict per tick. Pure.
 
-``note`` folds a tick into what is remembered of a cluster, which is of a bounded size; ``judge`` gives the verdict.
+``record_tick`` adds a tick to the cluster's state, whose size is bounded; ``judge`` returns the verdict.
 
-How silence is measured. A member's answer was true at some moment between ``asked_at`` and ``answered_at``, both by the
-manager's own monotonic clock. When two answers show the same progress, nothing was heard of the primary from the first
-one's ``answered_at`` to the second one's ``asked_at``, whatever happened to this process in between. Nothing else is
-ever counted as silence: no server's clock is used, an answer that is missing starts the count anew, and so does a tick
-that came late.
+How silence (the time in which a replica receives nothing from the primary) is measured: a member's response was true at
+some moment between ``asked_at`` and ``answered_at``, both on the manager's monotonic clock. If two responses show the
+same progress, the replica received nothing from the first one's ``answered_at`` to the second one's ``asked_at``,
+whatever happened to this process in between. Nothing else counts as silence: no server clock is used, and a missing
+response or a late tick restarts the count.
 
-What holds for every input (``tests/unit/manager/test_verdict.py``):
+Invariants for every input (``tests/unit/manager/test_verdict.py``):
 
-1. no death while any acknowledger that answers was heard to progress within ``Timing.silence``, unless its receiver has
-   fallen from the primary since, or was made to follow another server; or unless the primary's port refuses and since
-   then replication heartbeats came and nothing else: then mysqld is shutting down;
-2. no death unless some registered acknowledgers answer and none of them hears the primary; and unless they are
-   n - k + 1, or the primary's own host says that nothing listens there: then the failover will be refused, with a
-   reason for a person, until enough of them answer;
-3. no death while something that speaks MySQL answers at the primary's address;
-4. no death, and no cut, in a tick that came late, nor from what was measured across it.
+* The primary is never declared dead while a reachable semi-sync replica has made progress within ``Timing.silence``,
+  unless that receiver has since disconnected from the primary or been repointed to another server, or unless the
+  primary's port refuses connections and only replication heartbeats have arrived since: then mysqld is shutting down.
+* It is declared dead only if some registered semi-sync replicas are reachable and none of them receives from it, and if
+  either they number n - k + 1 or the primary's own host refuses the connection. In the latter case the failover is
+  refused, with a reason for the operator, until enough of them are reachable.
+* It is never declared dead while a MySQL server responds at its address.
+* No death and no partition is declared in a late tick, or from a measurement that spans one.
 """
 
 from __future__ import annotations
@@ -32,42 +32,48 @@ from ..topology.durability import freeze_required
 from .sample import Sample, Silence
 
 HEALTHY = "healthy"
-"""The primary answers, takes writes, and its heartbeat is acknowledged."""
+"""The primary is reachable and writable, and its heartbeat is acknowledged."""
 DEAD = "dead"
-"""Nothing listens where the primary was, and its acknowledgers' receivers have fallen from it, or hear no commit any
-more: mysqld is shutting down."""
+"""The primary's port refuses connections, and its semi-sync replicas have disconnected from it, or receive no more
+commits because mysqld is shutting down.
+"""
 DEAD_OR_ISOLATED = "dead_or_isolated"
-"""No answer, and its acknowledgers have heard nothing of it for too long: dead, hung or cut off."""
+"""The primary is unreachable, and its semi-sync replicas have received nothing for too long: dead, hung or isolated."""
 CONTROLLER_CUT = "controller_cut"
-"""No answer here, and an acknowledger hears it, or too few members are reached: the cut is ours. Never acted on."""
+"""The manager is partitioned: it cannot reach the primary, but a semi-sync replica receives from it, or too few members
+are reachable. Never acted on.
+"""
 REPLICATION_CUT = "replication_cut"
-"""The primary answers, its commits wait, and too few acknowledgers reach it, for longer than the policy allows."""
+"""The primary is reachable, but its commits are blocked and too few semi-sync replicas can reach it, for longer than
+the policy allows.
+"""
 DISK_FULL = "disk_full"
-"""The primary answers, its binary log waits for disk space, and enough acknowledgers hear it to be taken from it."""
+"""The primary is reachable, its binlog waits for disk space, and enough semi-sync replicas are connected to fence it.
+"""
 DEGRADED = "degraded"
-"""The primary answers and does not do its work: read-only, not waiting, waiting for acknowledgements."""
+"""The primary is reachable, but read-only, not using semi-sync, or blocked waiting for acknowledgements."""
 UNKNOWN = "unknown"
-"""Not enough is known, or not for long enough."""
+"""There is not enough evidence yet."""
 
 VERDICTS = (HEALTHY, DEAD, DEAD_OR_ISOLATED, CONTROLLER_CUT, REPLICATION_CUT, DISK_FULL, DEGRADED, UNKNOWN)
 ANSWERS = (REPLICATION_CUT, DISK_FULL)
-"""The primary is alive, and nobody can write: replaced if the policy says so."""
+"""The primary is alive, but writes are unavailable. It is replaced if the policy allows."""
 
 
 @dataclasses.dataclass(frozen=True)
 class Timing:
-    """The durations of a verdict, in seconds, with the reason for each default.
+    """The thresholds of failure detection, in seconds, with the reason for each default.
 
-    ``tick``: two a second see a replication heartbeat (0.5 s) in each tick or the next one.
-    ``deadline``: shorter than a tick, so that a tick has ended when the next one begins.
-    ``silence``: of the acknowledgers, for a hang. More than three heartbeats, and at least twice the 99.9th percentile
-    of the gaps under load (docs/manager.md).
-    ``confirm``: how much longer it has to last for a second tick to confirm it; an answer that was held up is there
-    by then. Both together are the keeper's ``failover_notice``: the old primary's host has let its address go.
-    ``fallen``: how soon to look again after a refused connection, for receivers that have not noticed yet.
-    ``stall``: how long the heartbeat row may stand still on a primary that answers; the keeper writes it twice a second
-    and a commit under load may take its time.
-    ``late``: by how much a tick may be late before it counts as late: more than a loaded machine, less than a tick.
+    * ``tick``: the poll interval. Two polls a second see a replication heartbeat (0.5 s) in every tick or the next.
+    * ``deadline``: shorter than a tick, so that each tick ends before the next begins.
+    * ``silence``: how long the semi-sync replicas must receive nothing before the primary counts as hung. More than
+      three heartbeats, and at least twice the 99.9th percentile of the gaps under load (docs/manager.md).
+    * ``confirm``: how much longer the silence must last for a second tick to confirm it; a delayed response has arrived
+      by then. Both together are the keeper's ``failover_notice``: the old primary's host has released the VIP.
+    * ``fallen``: how soon to poll again after a refused connection, for receivers that have not noticed yet.
+    * ``stall``: how long the heartbeat row may stall on a reachable primary. The keeper writes it twice a second, and a
+      commit can be slow under load.
+    * ``late``: the delay above which a tick counts as late: more than a loaded machine causes, less than a tick.
     """
 
     tick: float = 0.5
@@ -80,13 +86,15 @@ class Timing:
 
     @property
     def shutdown(self) -> float:
-        """For how long no commit has come from a primary that is shutting down: more than two of the keeper's
-        heartbeats, and early enough for the last one to testify."""
+        """Return how long no commit must have arrived before the primary counts as shutting down.
+
+        This is more than two keeper heartbeats, and short enough for the last one to still prove the semi-sync state.
+        """
         return max(1.2, 2 * self.tick + 0.2)
 
 
 def problems(timing: Timing) -> tuple[str, ...]:
-    """Why these durations do not fit together, each beginning with the name of one of them; none if they do."""
+    """Return the inconsistencies between the thresholds. Each message begins with the name of one threshold."""
     found = [
         f"{field.name} must be a number of seconds greater than 0"
         for field in dataclasses.fields(timing)
@@ -110,7 +118,7 @@ Answer = Union[Sample, Silence]
 
 @dataclasses.dataclass(frozen=True)
 class Tick:
-    """The answers of all members of one cluster, asked at once. ``late``: this process was not there in time."""
+    """The responses of all members of one cluster to one poll. ``late``: this process missed its schedule."""
 
     asked_at: float
     ended_at: float
@@ -120,14 +128,16 @@ class Tick:
 
 @dataclasses.dataclass(frozen=True)
 class Mark:
-    """What is remembered of one member.
+    """The state of one member, carried from tick to tick.
 
-    ``answer``: the newest. ``sample``: the newest that was one. ``silent_from``: when the first of the unanswered
-    questions in a row was asked, ``misses`` how many there are. ``quiet_from``: since when at the latest its progress
-    stands still; ``heard_after``: the progress before that was still seen by a question asked then. ``bare_from`` and
-    ``arrived_after``: the same two for transactions alone, without replication heartbeats. ``beat_from``: the same as
-    ``quiet_from`` for the primary's heartbeat row as this member has it. ``was_uuid``: the server that answered
-    here before, when another one does now. ``closes``: it said that it is shutting down, and nothing since.
+    * ``answer``: the newest poll result. ``sample``: the newest successful one.
+    * ``silent_from``: when the first of the consecutive failed polls was sent. ``misses``: how many there are.
+    * ``quiet_from``: the latest time at which its progress can have stopped. ``heard_after``: when the last poll that
+      still saw the previous progress was sent.
+    * ``bare_from``, ``arrived_after``: the same two for transactions only, without replication heartbeats.
+    * ``beat_from``: like ``quiet_from``, for this member's copy of the primary's heartbeat row.
+    * ``was_uuid``: the previous server_uuid at this address, if it has changed.
+    * ``closes``: the server's last response said that it is shutting down.
     """
 
     answer: Answer
@@ -145,9 +155,10 @@ class Mark:
 
 @dataclasses.dataclass(frozen=True)
 class Watched:
-    """What is remembered of a cluster. ``attached``: whose receivers were on the primary in the last good tick.
+    """The state of a cluster, carried from tick to tick.
 
-    ``suspected``: what the last tick, were it confirmed, would have meant.
+    ``attached``: the members connected to the primary in the last tick in which it responded. ``suspected``: the
+    verdict that the last tick would give if confirmed.
     """
 
     marks: Mapping[str, Mark] = dataclasses.field(default_factory=dict)
@@ -160,11 +171,11 @@ class Watched:
 
 @dataclasses.dataclass(frozen=True)
 class Cut:
-    """When a cut of the replication alone is one: ``after`` seconds.
+    """The threshold for ``replication_cut``: a partition between primary and replicas must last ``after`` seconds.
 
-    At least twice the 99.9th percentile of the time for which the heartbeat row stands still under load, and less than
-    the time after which replicas give up a source that they do not hear (replica_net_timeout, 4 s): a receiver in the
-    middle of an attempt to connect takes two seconds to stop.
+    The default is at least twice the 99.9th percentile of heartbeat stalls under load, and less than the time after
+    which replicas drop an unresponsive source (replica_net_timeout, 4 s): a receiver that is reconnecting takes two
+    seconds to stop.
     """
 
     after: float = 3.0
@@ -172,10 +183,13 @@ class Cut:
 
 @dataclasses.dataclass(frozen=True)
 class Verdict:
-    """``reasons``: sentences. ``evidence``: JSON-able. ``look_again``: seconds until a look is due that cannot wait
-    for the next tick, or None. ``primary``: a member's name, or empty. ``suspected``: see ``Watched``. ``notes``: what
-    else is wrong, whatever the verdict. ``closed``: the primary answers and takes no writes;
-    ``turned``: and a failover that was begun has made it so."""
+    """The verdict on a cluster.
+
+    * ``reasons``: sentences. ``evidence``: JSON-serializable. ``notes``: other problems, whatever the verdict.
+    * ``look_again``: seconds until an extra poll that cannot wait for the next tick, or None.
+    * ``primary``: a member's name, or empty. ``suspected``: see ``ClusterState``.
+    * ``closed``: the primary is reachable but not writable. ``turned``: an unfinished failover caused that.
+    """
 
     verdict: str
     reasons: tuple[str, ...]
@@ -189,12 +203,12 @@ class Verdict:
     turned: bool = False
 
 
-# --- remembering -----------------------------------------------------------------------------------------------------
+# --- state -----------------------------------------------------------------------------------------------------------
 def note(watched: Watched, tick: Tick) -> Watched:
-    """Fold a tick into what is remembered. A tick that is older than the last one is late, too."""
+    """Add a tick to the cluster's state. A tick that is older than the previous one also counts as late."""
     late = tick.late or tick.asked_at < watched.asked_at
     began = tick.ended_at if late else None
-    marks = {name: _mark(watched.marks.get(name), answer, began) for name, answer in tick.answers.items()}
+    marks = {name: _update_member(watched.marks.get(name), answer, began) for name, answer in tick.answers.items()}
     term = watched.term
     for mark in marks.values():
         sample = mark.answer
@@ -226,11 +240,14 @@ def _newer(row: TermRow, than: Optional[TermRow]) -> bool:
 
 
 _SHUTTING_DOWN = 1053
-"""What a server that shuts down answers on a connection that is open already."""
+"""ER_SERVER_SHUTDOWN, which a server that is shutting down returns on an open connection."""
 
 
-def _mark(was: Optional[Mark], answer: Answer, began: Optional[float]) -> Mark:
-    """:param began: when everything that is measured begins anew, in a tick that came late."""
+def _update_member(was: Optional[Mark], answer: Answer, began: Optional[float]) -> Mark:
+    """Update a member's state with a poll result.
+
+    :param began: in a late tick, the time from which all measurements restart.
+    """
     late = began is not None
     if isinstance(answer, Silence):
         closes = answer.errno == _SHUTTING_DOWN
@@ -272,7 +289,7 @@ def _mark(was: Optional[Mark], answer: Answer, began: Optional[float]) -> Mark:
 
 
 def primary_of(watched: Watched) -> str:
-    """The member that the newest term row names: by the server that answers there, else by its registered name."""
+    """Return the primary named in the newest membership record: by server_uuid, or else by its registered name."""
     if watched.term is None:
         return ""
     uuid = watched.term.primary_uuid
@@ -286,21 +303,21 @@ def primary_of(watched: Watched) -> str:
 
 
 def acknowledgers(watched: Watched) -> dict[str, Mark]:
-    """The marks of the registered acknowledgers that answered in the last tick, by name; each server once."""
+    """Return the states of the registered semi-sync replicas that responded to the last poll, each server once."""
     if watched.term is None:
         return {}
-    wanted = {m.server_uuid for m in watched.term.acknowledgers}
+    registered_uuids = {m.server_uuid for m in watched.term.acknowledgers}
     found: dict[str, Mark] = {}
     for name, mark in watched.marks.items():
-        if isinstance(mark.answer, Sample) and mark.answer.server_uuid in wanted:
-            wanted.discard(mark.answer.server_uuid)
+        if isinstance(mark.answer, Sample) and mark.answer.server_uuid in registered_uuids:
+            registered_uuids.discard(mark.answer.server_uuid)
             found[name] = mark
     return found
 
 
-# --- judging ---------------------------------------------------------------------------------------------------------
+# --- verdicts --------------------------------------------------------------------------------------------------------
 def judge(watched: Watched, timing: Timing, cut: Cut = Cut()) -> Verdict:
-    """The verdict of the last tick."""
+    """Return the verdict for the last tick."""
     term = watched.term
     if term is None:
         return _without_term(watched)
@@ -315,13 +332,13 @@ def _notes(watched: Watched, term: TermRow) -> Iterator[str]:
         if sample is None:
             continue
         if mark.was_uuid:
-            yield f"{name} is another server than before: {mark.was_uuid} has become {sample.server_uuid}"
+            yield f"{name} is now a different server: server_uuid changed from {mark.was_uuid} to {sample.server_uuid}"
         if sample.writable and sample is mark.answer and sample.server_uuid != term.primary_uuid:
-            yield f"{name} takes writes, and is not the primary of term {term.term}"
+            yield f"{name} is writable but is not the primary of term {term.term}"
 
 
 def settle(watched: Watched, verdict: Verdict) -> Watched:
-    """Remember what the verdict suspects, for the next tick to confirm. Fold it in before the next ``note``."""
+    """Store the verdict's suspicion for the next tick to confirm. Call it before the next ``record_tick``."""
     if watched.suspected == verdict.suspected:
         return watched
     return dataclasses.replace(watched, suspected=verdict.suspected)
@@ -330,45 +347,43 @@ def settle(watched: Watched, verdict: Verdict) -> Watched:
 def _without_term(watched: Watched) -> Verdict:
     silent = [m.answer for m in watched.marks.values() if isinstance(m.answer, Silence)]
     if silent and len(silent) == len(watched.marks):
-        return Verdict(CONTROLLER_CUT, ("no member answers: " + "; ".join(s.message for s in silent),))
-    return Verdict(UNKNOWN, ("no member that answers holds a term row: nobody knows who is primary",))
+        return Verdict(CONTROLLER_CUT, ("no member is reachable: " + "; ".join(s.message for s in silent),))
+    return Verdict(UNKNOWN, ("the primary is unknown: no reachable member has a membership record",))
 
 
 def _judge(watched: Watched, timing: Timing, cut: Cut, term: TermRow, name: str) -> Verdict:
     if not name:
-        return Verdict(
-            UNKNOWN, (f"no member is the server that term {term.term} names as primary ({term.primary_uuid})",)
-        )
+        return Verdict(UNKNOWN, (f"the primary of term {term.term} ({term.primary_uuid}) is not among the members",))
     mark = watched.marks[name]
     if isinstance(mark.answer, Sample):
-        return _answers(watched, timing, cut, term, name, mark)
-    return _silent(watched, timing, term, name, mark.answer)
+        return _judge_reachable(watched, timing, cut, term, name, mark)
+    return _judge_unreachable(watched, timing, term, name, mark.answer)
 
 
-def _answers(watched: Watched, timing: Timing, cut: Cut, term: TermRow, name: str, mark: Mark) -> Verdict:
+def _judge_reachable(watched: Watched, timing: Timing, cut: Cut, term: TermRow, name: str, mark: Mark) -> Verdict:
     sample = mark.sample
     if sample is None:
-        return Verdict(UNKNOWN, (f"{name} was never heard",))
+        return Verdict(UNKNOWN, (f"{name} has never responded",))
     if not sample.writable or sample.offline:
         how = "in offline mode" if sample.offline else "read-only"
-        said = f"{name} is the primary, answers, and is {how}"
-        turned = _turned(watched, term, offline=sample.offline)
+        finding = f"the primary {name} is reachable but {how}"
+        turned = _disconnected_by_failover(watched, term, offline=sample.offline)
         if turned:
-            said += f"; {', '.join(turned)} were turned away from it: a failover was begun and has not ended"
-        return Verdict(DEGRADED, (said,), closed=True, turned=bool(turned))
+            finding += f"; {', '.join(turned)} were disconnected from it by an unfinished failover"
+        return Verdict(DEGRADED, (finding,), closed=True, turned=bool(turned))
     still = sample.asked_at - mark.beat_from
     if still < timing.stall:
         if not sample.source_enabled:
-            return Verdict(DEGRADED, (f"{name} does not wait for acknowledgements",))
+            return Verdict(DEGRADED, (f"{name} does not wait for semi-sync acknowledgements",))
         return Verdict(HEALTHY, ())
     acks = acknowledgers(watched)
     required = _required(term)
-    hearing = [n for n, m in acks.items() if _hears(m, term, timing)]
-    # Of a large transaction nothing is counted before all of it has come. Who has lost the primary in the middle of one
-    # finds out by itself, after replica_net_timeout.
-    taking = [n for n, m in acks.items() if n not in hearing and _takes(m, term, timing, sample)]
+    hearing = [n for n, m in acks.items() if _receives(m, term, timing)]
+    # A large transaction shows no progress until all of it has arrived. A receiver that loses the primary in the middle
+    # of one detects that itself, after replica_net_timeout.
+    taking = [n for n, m in acks.items() if n not in hearing and _receives_large(m, term, timing, sample)]
     reached = [n for n in acks if n in hearing or n in taking]
-    cut_off = [n for n, m in acks.items() if n not in reached and _tries(m)]
+    cut_off = [n for n, m in acks.items() if n not in reached and _receiver_running(m)]
     evidence = {
         "heartbeat_stands_still_s": round(still, 3),
         "wait_sessions": sample.wait_sessions,
@@ -381,23 +396,23 @@ def _answers(watched: Watched, timing: Timing, cut: Cut, term: TermRow, name: st
     }
     if sample.no_space and len(reached) >= required:
         what = DISK_FULL
-        reason = f"the disk of {name} is full: its commits stand still for {still:.1f} s; {', '.join(reached)} hear it"
-        return _lasting(watched, timing, cut, what, reason, still, evidence)
+        reason = f"the disk of {name} is full: commits blocked for {still:.1f} s; {', '.join(reached)} still connected"
+        return _judge_persistent(watched, timing, cut, what, reason, still, evidence)
     if len(reached) >= term.k:
-        why = _held_up(sample, taking)
-        return Verdict(DEGRADED, (f"commits on {name} stand still for {still:.1f} s: {why}",), evidence=evidence)
-    waits = f"commits on {name} wait for {term.k} acknowledgements and {len(reached)} acknowledgers hear it"
+        why = _blocking_cause(sample, taking)
+        return Verdict(DEGRADED, (f"commits on {name} have been blocked for {still:.1f} s: {why}",), evidence=evidence)
+    waits = f"commits on {name} need {term.k} acknowledgements, but {len(reached)} semi-sync replicas are receiving"
     if len(cut_off) < required:
         away = [m.name for m in term.acknowledgers if m.name not in reached]
         return Verdict(DEGRADED, (f"{waits}: bring back {', '.join(away)}",), evidence=evidence)
-    reason = f"{waits}; {', '.join(cut_off)} cannot reach it, for {still:.1f} s"
-    return _lasting(watched, timing, cut, REPLICATION_CUT, reason, still, evidence)
+    reason = f"{waits}; {', '.join(cut_off)} could not reach it for {still:.1f} s"
+    return _judge_persistent(watched, timing, cut, REPLICATION_CUT, reason, still, evidence)
 
 
-def _lasting(
+def _judge_persistent(
     watched: Watched, timing: Timing, cut: Cut, what: str, reason: str, still: float, evidence: dict[str, Any]
 ) -> Verdict:
-    """A verdict on a primary that is alive: after as long as the policy says, and in two looks."""
+    """Return a verdict on a live primary once it has lasted as long as the policy requires, and for two polls."""
     if watched.late:
         return Verdict(UNKNOWN, (reason, _LATE), evidence=evidence)
     if still < cut.after:
@@ -407,62 +422,62 @@ def _lasting(
     return Verdict(what, (reason,), evidence=evidence, suspected=what)
 
 
-def _held_up(sample: Sample, taking: list[str]) -> str:
-    """What commits wait for on a primary that enough acknowledgers hear, in words."""
+def _blocking_cause(sample: Sample, taking: list[str]) -> str:
+    """Describe why commits are blocked on a primary that has enough semi-sync replicas connected."""
     if taking or sample.sending:
-        return f"{', '.join(taking) or 'its replicas'} are receiving a large transaction, and the others wait behind it"
+        return f"{', '.join(taking) or 'its replicas'} are receiving a large transaction, which blocks other commits"
     if sample.waits in _IN_COMMIT:
-        return (
-            "a large transaction is being written to its binary log, and the others wait behind it; or its disk hangs"
-        )
+        return "a large transaction is being written to its binlog and blocks other commits, or its disk hangs"
     if sample.waits:
-        return f"its heartbeat says {sample.waits!r}"
-    return "a full disk, a read-only file system, or its keeper does not run"
+        return f"its heartbeat session is in the state {sample.waits!r}"
+    return "its disk is full, its file system is read-only, or its keeper is not running"
 
 
 _IN_COMMIT = ("waiting for handler commit", "Waiting for Binlog Group Commit ticket")
 
 
-def _takes(mark: Mark, term: TermRow, timing: Timing, primary: Sample) -> bool:
-    """Whether an acknowledger is being sent a transaction of which it counts nothing yet.
+def _receives_large(mark: Mark, term: TermRow, timing: Timing, primary: Sample) -> bool:
+    """Return whether a semi-sync replica is being sent a transaction that does not show as progress yet.
 
-    The primary reads a large event before it sends it: its threads say that they are sending, and nothing comes. A
-    receiver that has lost patience over that connects again at once.
+    The primary reads a large event before it sends it: its dump threads report that they are sending, but nothing
+    arrives. A receiver that times out meanwhile reconnects immediately.
     """
     if _on(mark, term):
         return _queueing(mark) or primary.sending > 0
-    return primary.sending > 0 and _tries(mark) and _quiet(mark) < timing.silence
+    return primary.sending > 0 and _receiver_running(mark) and _quiet(mark) < timing.silence
 
 
 def _queueing(mark: Mark) -> bool:
     return isinstance(mark.answer, Sample) and bool(mark.answer.queueing)
 
 
-def _turned(watched: Watched, term: TermRow, *, offline: bool) -> list[str]:
-    """The acknowledgers that a failover has taken from the primary, if they are so many that nobody acknowledges it.
+def _disconnected_by_failover(watched: Watched, term: TermRow, *, offline: bool) -> list[str]:
+    """Return the semi-sync replicas that a failover disconnected, if they are enough to fence the primary.
 
-    A person who stops replicas and makes the primary read-only does not do this: one of them follows another server, or
-    the primary is offline as well.
+    This differs from an operator who stops replicas and makes the primary read-only: after a failover one of them
+    replicates from another server, or the primary is also in offline mode.
     """
     acks = acknowledgers(watched)
-    gone = [n for n, m in acks.items() if not _tries(m) or _elsewhere(m, term)]
-    enough = len(gone) >= _required(term) and (offline or any(_elsewhere(acks[n], term) for n in gone))
+    gone = [n for n, m in acks.items() if not _receiver_running(m) or _has_other_source(m, term)]
+    enough = len(gone) >= _required(term) and (offline or any(_has_other_source(acks[n], term) for n in gone))
     return gone if enough else []
 
 
 STARTS_WITHIN = 10.0
-"""Seconds for which a silent primary is left alone when no receiver runs, as after a power cut: its host may only start
-later than the others, and a failover would be in its way. After that it is due, for then nobody can write."""
+"""Seconds to wait for an unreachable primary while no receiver is running, as after a power failure. Its host may just
+boot later than the others, and a failover would interfere. After that a failover is due, because writes are
+unavailable.
+"""
 
-_STARTING = "none of its acknowledgers has a receiver running; it may be starting, too"
-_LATE = "this manager was not running in time: nothing that was measured across that counts"
+_STARTING = "no semi-sync replica has a running receiver; the primary may also still be starting"
+_LATE = "the manager's poll was delayed: measurements that span the delay are discarded"
 
 
-def _silent(watched: Watched, timing: Timing, term: TermRow, name: str, silence: Silence) -> Verdict:
+def _judge_unreachable(watched: Watched, timing: Timing, term: TermRow, name: str, silence: Silence) -> Verdict:
     mark = watched.marks[name]
     acks = acknowledgers(watched)
     required = _required(term)
-    said = f"{name} gives no answer ({silence.kind})"
+    finding = f"{name} is unreachable ({silence.kind})"
     quiet = {n: _quiet(m) for n, m in acks.items()}
     evidence: dict[str, Any] = {
         "kind": silence.kind,
@@ -477,53 +492,58 @@ def _silent(watched: Watched, timing: Timing, term: TermRow, name: str, silence:
     }
 
     def verdict(what: str, *reasons: str, **more: Any) -> Verdict:
-        return Verdict(what, (said, *reasons), evidence=evidence, **more)
+        return Verdict(what, (finding, *reasons), evidence=evidence, **more)
 
     if silence.errno == _SHUTTING_DOWN:
         return verdict(UNKNOWN, silence.message, look_again=timing.fallen)
     if silence.alive:
-        return Verdict(UNKNOWN, (f"{name} answers and does not let us in: {silence.message}",), evidence=evidence)
+        return Verdict(
+            UNKNOWN, (f"{name} responds, but the manager cannot query it: {silence.message}",), evidence=evidence
+        )
     if watched.late:
         return verdict(UNKNOWN, _LATE, look_again=timing.confirm)
-    heard = [n for n, m in acks.items() if _hears(m, term, timing) and m.heard_after >= mark.silent_from]
+    heard = [n for n, m in acks.items() if _receives(m, term, timing) and m.heard_after >= mark.silent_from]
     evidence["heard_by"] = heard
     connected = heard or (mark.closes and _attached(acks, term))
-    closing = _shuts_down(acks, timing, term, mark, silence) if connected and len(acks) >= required else None
+    closing = _shutdown_duration(acks, timing, term, mark, silence) if connected and len(acks) >= required else None
     if closing is not None:
         evidence["no_commit_for_s"] = round(closing, 3)
         still = ", ".join(n for n, m in acks.items() if _on(m, term))
-        only = f"{still} are still connected to it, and no commit has come for {closing:.1f} s"
+        only = f"{still} are still connected to it, but no commit has arrived for {closing:.1f} s"
         left = (timing.tick if mark.closes else timing.shutdown) - closing
         if left > 0:
             return verdict(UNKNOWN, only, look_again=min(max(left, timing.fallen), timing.tick))
         return verdict(DEAD, f"{only}: mysqld is shutting down", suspected=DEAD)
     if heard:
-        return verdict(CONTROLLER_CUT, f"{', '.join(heard)} heard it meanwhile")
+        return verdict(CONTROLLER_CUT, f"{', '.join(heard)} still received from it")
     shortest = min(
-        (seconds for n, seconds in quiet.items() if not _elsewhere(acks[n], term)),
+        (seconds for n, seconds in quiet.items() if not _has_other_source(acks[n], term)),
         default=silence.asked_at - mark.silent_from,
     )
-    waited_for = watched.suspected != DEAD_OR_ISOLATED and not any(_tries(m) for m in acks.values())
+    waited_for = watched.suspected != DEAD_OR_ISOLATED and not any(_receiver_running(m) for m in acks.values())
     starts = STARTS_WITHIN - shortest if waited_for else 0.0
     if len(acks) < required:
-        few = f"{len(acks)} of {term.n} acknowledgers answer, {required} are needed to replace it"
+        few = f"{len(acks)} of {term.n} semi-sync replicas are reachable, {required} are required for a failover"
         if silence.kind != REFUSED or not acks or _attached(acks, term):
             return verdict(CONTROLLER_CUT, few)
         if mark.misses < 2:
             return verdict(CONTROLLER_CUT, few, look_again=timing.fallen)
         if starts > 0:
             return verdict(UNKNOWN, _STARTING, few, look_again=min(starts, timing.tick))
-        # Its own host says so: the cut is not ours. Acting on it ends in a refusal, which a person gets to see.
-        return verdict(DEAD, f"{', '.join(acks)} fell from it, too", few, suspected=DEAD)
+        # Its own host refuses the connection, so the manager is not partitioned. The failover will be refused, and the
+        # operator sees that refusal.
+        return verdict(DEAD, f"{', '.join(acks)} also lost the connection to it", few, suspected=DEAD)
     fallen = [n for n, m in acks.items() if n in watched.attached and not _on(m, term)]
     if silence.kind == REFUSED and len(fallen) >= required and not _attached(acks, term):
-        return verdict(DEAD, f"{', '.join(fallen)} fell from it", suspected=DEAD)
+        return verdict(DEAD, f"{', '.join(fallen)} lost the connection to it", suspected=DEAD)
     taking = [n for n, m in acks.items() if _on(m, term) and _queueing(m)]
     if silence.kind == REFUSED and taking:
-        # Its commit is still under way. Were the sender gone, the receiver would find out by itself.
-        return verdict(UNKNOWN, f"{', '.join(taking)} are still receiving a transaction of it", look_again=timing.tick)
-    # Who was made to follow another server hears that one.
-    behind = [n for n, seconds in quiet.items() if seconds < timing.silence and not _elsewhere(acks[n], term)]
+        # Its commit is still in progress. If the primary were gone, the receiver would detect that itself.
+        return verdict(
+            UNKNOWN, f"{', '.join(taking)} are still receiving a transaction from it", look_again=timing.tick
+        )
+    # The progress of a repointed replica comes from its new source.
+    behind = [n for n, seconds in quiet.items() if seconds < timing.silence and not _has_other_source(acks[n], term)]
     if behind:
         left = min(timing.silence - quiet[n] for n in behind)
         soon = max(timing.silence - min(quiet.values()), timing.fallen)
@@ -531,29 +551,29 @@ def _silent(watched: Watched, timing: Timing, term: TermRow, name: str, silence:
             soon = timing.fallen
         return verdict(
             UNKNOWN,
-            f"{', '.join(behind)} heard it less than {timing.silence:g} s ago ({left:.1f} s left)",
+            f"{', '.join(behind)} received from it less than {timing.silence:g} s ago ({left:.1f} s left)",
             look_again=min(soon, timing.tick),
         )
     if starts > 0:
         return verdict(UNKNOWN, _STARTING, look_again=min(starts, timing.tick))
-    quietest = f"{', '.join(sorted(quiet))} heard nothing of it for {shortest:.1f} s"
+    quietest = f"{', '.join(sorted(quiet))} received nothing from it for {shortest:.1f} s"
     left = timing.silence + timing.confirm - shortest
     if watched.suspected != DEAD_OR_ISOLATED or mark.misses < 2 or left > 0:
         again = max(left, timing.fallen) if left > 0 else timing.confirm
-        return verdict(UNKNOWN, quietest, "to be confirmed", look_again=again, suspected=DEAD_OR_ISOLATED)
+        return verdict(UNKNOWN, quietest, "awaiting confirmation", look_again=again, suspected=DEAD_OR_ISOLATED)
     return verdict(DEAD_OR_ISOLATED, quietest, suspected=DEAD_OR_ISOLATED)
 
 
-def _shuts_down(
+def _shutdown_duration(
     acks: Mapping[str, Mark], timing: Timing, term: TermRow, mark: Mark, silence: Silence
 ) -> Optional[float]:
-    """For how long its replicas have heard nothing but replication heartbeats of a primary that is shutting down; None
-    when it does not look like that.
+    """Return for how long a primary that is shutting down has sent only replication heartbeats; None if it is not.
 
-    mysqld closes its port first, then ends its clients, and its replicas last, up to ten seconds later. A network that
-    refuses in its place looks alike, but for the commits: the keeper's go on arriving. So unless the server has said
-    itself that it shuts down, it has to have written its heartbeat until then, and what came after the port had closed
-    was on its way already. In both cases a commit that is under way is left to its end: see docs/safety.md.
+    mysqld closes its port first, then disconnects its clients, and its replicas last, up to ten seconds later. A
+    network that rejects connections looks the same, except that the keeper's commits keep arriving. So unless the
+    server itself reported the shutdown, it must have written its heartbeat until the port closed, and anything that
+    arrived later must already have been in transit. In both cases a commit in progress is allowed to finish: see
+    docs/safety.md.
     """
     before = mark.sample
     attached = [m for m in acks.values() if _on(m, term)]
@@ -567,12 +587,12 @@ def _shuts_down(
 
 
 def _required(term: TermRow) -> int:
-    """All members, where nothing can be proven."""
+    """Return how many receivers a failover must stop; more than all members if nothing can be proven."""
     return freeze_required(term.n, term.k) if term.n and term.k else len(term.members) + 1
 
 
 def _quiet(mark: Mark) -> float:
-    """For how long at least this member has heard nothing."""
+    """Return a lower bound on how long this member has received nothing."""
     return mark.answer.asked_at - mark.quiet_from
 
 
@@ -584,23 +604,23 @@ def _attached(acks: Mapping[str, Mark], term: TermRow) -> bool:
     return any(_on(m, term) for m in acks.values())
 
 
-def _tries(mark: Mark) -> bool:
-    """A receiver that was stopped says nothing about its source."""
+def _receiver_running(mark: Mark) -> bool:
+    """Return whether the receiver is running. A stopped receiver is no evidence about its source."""
     return isinstance(mark.answer, Sample) and mark.answer.receiver in (ON, CONNECTING)
 
 
-def _elsewhere(mark: Mark, term: TermRow) -> bool:
-    """Whether it was made to follow another server than the primary."""
+def _has_other_source(mark: Mark, term: TermRow) -> bool:
+    """Return whether the replica was repointed to a server other than the primary."""
     sample = mark.answer
-    return isinstance(sample, Sample) and _tries(mark) and sample.source_uuid not in ("", term.primary_uuid)
+    return isinstance(sample, Sample) and _receiver_running(mark) and sample.source_uuid not in ("", term.primary_uuid)
 
 
-def _hears(mark: Mark, term: TermRow, timing: Timing) -> bool:
+def _receives(mark: Mark, term: TermRow, timing: Timing) -> bool:
     return _on(mark, term) and _quiet(mark) < timing.silence
 
 
 def heard_before(watched: Watched, timing: Timing) -> dict[str, int]:
-    """The acknowledgers that were quiet for ``silence``: heartbeats received, by server_uuid. For ``Request.quiet``."""
+    """Return ``Request.quiet``: the heartbeat count, by server_uuid, of each semi-sync replica past ``silence``."""
     return {
         m.answer.server_uuid: m.answer.heartbeats
         for m in acknowledgers(watched).values()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What the loop knows of one cluster after a tick. It is replaced as a whole, so any thread may read it."""
+"""The loop's snapshot of one cluster after a tick. It is replaced atomically, so any thread may read it."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ from .verdict import Verdict, Watched
 
 @dataclasses.dataclass(frozen=True)
 class View:
-    """One cluster at one moment. ``since`` and ``updated_at`` in epoch seconds.
+    """A snapshot of one cluster. ``since`` and ``updated_at`` are in epoch seconds.
 
-    ``outlook``: whether writes are possible, and since when, as ``readiness.note`` has it.
+    ``outlook``: write availability, from ``readiness.update_write_state``.
     """
 
     config: ClusterConfig

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The loop: asks every cluster in each tick, judges it, and begins what is to be done. Knows ``api.Api``.
+"""The monitoring loop: polls each cluster in every tick, judges it and starts actions. Implements ``api.Api``.
 
-One thread asks and judges. Recoveries run in threads of their own, hooks in others; whoever calls the api does so from
-further threads and finds values that are replaced as a whole, never changed.
+One thread polls and judges. Recoveries and hooks run in their own thread pools. API callers use further threads, and
+read values that are replaced atomically, never modified.
 """
 
 from __future__ import annotations
@@ -44,35 +44,36 @@ from .view import View
 VERSION = "0.1.0"
 
 INFO, WARNING, ERROR = 6, 4, 3
-"""Priorities as syslog counts them."""
+"""Syslog priorities."""
 
 Say = Callable[[int, str], None]
 
 EXTRA_APART = 0.02
-"""Seconds between two looks at one cluster at least, whatever wakes it."""
+"""Minimum seconds between two polls of one cluster, whatever triggers them."""
 
 SLOTS = 20
-"""Clusters are asked in groups spread over a tick: not all at once, and not one wake-up for each."""
+"""Clusters are polled in this many groups spread over a tick: neither all at once nor with one wake-up each."""
 
 EXPLAIN_SECONDS = 2.0
 
 JOURNALS_EVERY, JOURNALS_EVERY_WHEN_ILL = 60.0, 5.0
-"""Seconds between two looks for a run of somebody else on this host that was interrupted. It leaves a cluster ill,
-unless its promotion had been done."""
+"""Seconds between two scans for an interrupted failover of another process on this host. Such a run leaves the cluster
+unhealthy, unless it had completed the promotion.
+"""
 
 MANAGER = "the manager"
-"""Who asks for what it does by itself."""
+"""The requester recorded for automatic operations."""
 
-_REGISTER = (BRING_BACK, MANAGER, "it came back")
-_START = (START, MANAGER, "its receiver had ended")
-_DISARM = (START, MANAGER, "it waited for acknowledgements as if it were the primary")
-_START_ALL_THE_SAME = (START, MANAGER, "its receiver was stopped, and nobody could write")
+_REGISTER = (BRING_BACK, MANAGER, "it rejoined")
+_START = (START, MANAGER, "its receiver had stopped with an error")
+_DISABLE_SOURCE_SEMI_SYNC = (START, MANAGER, "it had source-side semi-sync enabled")
+_FORCE_START = (START, MANAGER, "its receiver was stopped and writes were unavailable")
 
 _QUIET = frozenset({verdict.HEALTHY, verdict.CONTROLLER_CUT})
 
 
 class _Cluster:
-    """What the loop keeps of one cluster."""
+    """The loop's state for one cluster."""
 
     def __init__(self, config: ClusterConfig, now: float, wall: float, due: float) -> None:
         self.config = config
@@ -85,33 +86,33 @@ class _Cluster:
         self.journals_at = -math.inf
         self.journals: Optional[concurrent.futures.Future[None]] = None
         self.journal_trouble = ""
-        self.taken_up: set[str] = set()
+        self.resumed: set[str] = set()
         self.returns: dict[str, tuple[int, float]] = {}
-        """By member: how often it could not be registered again, and when it is tried next."""
+        """By member: the number of attempts to bring it back, and the time of the next one."""
         self.opening = (0, math.inf)
-        """The same of a restarted primary that is to take writes again."""
-        self.view = View(config, Watched(), Verdict(verdict.UNKNOWN, ("not looked yet",)), Rest(), wall, wall)
+        """The same for making a restarted primary writable."""
+        self.view = View(config, Watched(), Verdict(verdict.UNKNOWN, ("not polled yet",)), Rest(), wall, wall)
 
     def next_at(self) -> float:
         return self.due if self.extra is None else min(self.due, self.extra)
 
 
 class Manager:
-    """Watches the clusters of a configuration, and is what the face talks to.
+    """Monitors the configured clusters and serves the UI.
 
-    ``run`` until ``stop``; ``reload`` takes over a new configuration. ``do``, ``tend``, ``links`` and the clocks are
-    arguments for tests.
+    ``run`` loops until ``stop``; ``reload`` applies a new configuration. Tests can replace the failover and maintenance
+    functions, ``links`` and the clocks.
     """
 
     def __init__(
         self,
         config: Config,
         history: History,
-        say_line: Say,
+        log: Say,
         *,
         links: Optional[Links] = None,
         do: FailOver = by_procedure,
-        tend: Maintain = by_plan,
+        maintain: Maintain = by_plan,
         is_due: IsDue = is_due,
         survey: Ask = by_asking,
         backups: Optional[Backups] = None,
@@ -120,11 +121,11 @@ class Manager:
     ) -> None:
         self._config = config
         self._history = history
-        self._say = say_line
+        self._log = log
         self._clock = clock
         self._wall = wall
         self._do = do
-        self._tend = tend
+        self._maintain = maintain
         self._is_due = is_due
         self._links = links or Links(clock=clock)
         self._interrupted = Interrupted(config.journal_directory, wall=wall)
@@ -140,42 +141,44 @@ class Manager:
         self._hooks = concurrent.futures.ThreadPoolExecutor(32, "hooks")
         self._ending = threading.Event()
         self._journals = concurrent.futures.ThreadPoolExecutor(1, "journals")
-        self._surveys = Surveys(lambda name, error: self._say(WARNING, f"{name}: no full look: {error}"), ask=survey)
-        self._backups = backups or Backups(lambda name, why: self._say(WARNING, f"{name}: backups: {why}"))
-        self._groups = Groups(lambda line: self._say(WARNING, line))
-        self._read_replicas = ReadReplicas(lambda line: self._say(WARNING, line), clock=clock)
+        self._surveys = Surveys(
+            lambda name, error: self._log(WARNING, f"{name}: full check failed: {error}"), ask=survey
+        )
+        self._backups = backups or Backups(lambda name, why: self._log(WARNING, f"{name}: backups: {why}"))
+        self._groups = Groups(lambda line: self._log(WARNING, line))
+        self._read_replicas = ReadReplicas(lambda line: self._log(WARNING, line), clock=clock)
         self._ended: list[tuple[str, concurrent.futures.Future[Mapping[str, Any]]]] = []
         self._next_config: Optional[Config] = None
         self._stopped = False
-        self._take_over(config)
+        self._apply_config(config)
         for entry in history.close_interrupted():
             if entry["trigger"] == policy.MAINTENANCE:
                 what = f"{entry['operation']} of {entry['member']}"
-                self._say(WARNING, f"{entry['cluster']}: {what} ({entry['id']}) was interrupted; ask for it again")
+                self._log(WARNING, f"{entry['cluster']}: {what} ({entry['id']}) was interrupted; run it again")
                 continue
-            self._say(WARNING, f"{entry['cluster']}: recovery {entry['id']} was interrupted; it is taken up")
+            self._log(WARNING, f"{entry['cluster']}: recovery {entry['id']} was interrupted; resuming it")
             if entry["cluster"] in self._clusters:
                 self._clusters[entry["cluster"]].resume = entry
 
     # --- the loop ----------------------------------------------------------------------------------------------------
     def run(self) -> None:
-        """Until ``stop``."""
+        """Run the loop until ``stop`` is called."""
         while not self._stopped:
             self.step(self._clock() + 1.0)
 
     def step(self, until: float) -> None:
-        """Ask who is due, and deal with what happens until the next one is, or until that time."""
+        """Poll the clusters that are due, and handle events until the next one is due or until ``until``."""
         with self._guard:
             fresh, self._next_config = self._next_config, None
         if fresh is not None:
-            self._take_over(fresh)
+            self._apply_config(fresh)
         now = self._clock()
         while self._timers and self._timers[0][0] <= now:
             _when, _number, name = heapq.heappop(self._timers)
             cluster = self._clusters.get(name)
-            # An entry of the heap may be out of date: the cluster itself says when it is due.
+            # A heap entry can be out of date: the cluster's own due time is authoritative.
             if cluster is not None and cluster.next_at() <= now:
-                self._ask(cluster, now)
+                self._poll(cluster, now)
         if self._timers:
             until = min(until, self._timers[0][0])
         for event in self._links.poll(until):
@@ -185,23 +188,23 @@ class Manager:
             if isinstance(event, Round):
                 self._on_round(cluster, event)
             else:
-                self._look_at(cluster, self._clock())
+                self._schedule_poll(cluster, self._clock())
         while self._ended:
             self._on_ended(*self._ended.pop(0))
 
     def stop(self) -> None:
-        """From any thread, and from a signal."""
+        """Stop the loop. Safe to call from any thread and from a signal handler."""
         self._stopped = True
         self._links.wake()
 
     def reload(self, config: Config) -> None:
-        """Take over another configuration, soon. From any thread."""
+        """Schedule a new configuration for the next step of the loop. Safe to call from any thread."""
         with self._guard:
             self._next_config = config
         self._links.wake()
 
     def close(self) -> None:
-        """After ``run``. A recovery that runs is waited for, and so is one attempt of its hooks."""
+        """Shut down after ``run``, waiting for any running recovery and for one attempt of its hooks."""
         self._ending.set()
         self._recoveries.shutdown(wait=True)
         self._hooks.shutdown(wait=True)
@@ -209,19 +212,19 @@ class Manager:
         self._surveys.close()
         self._read_replicas.close()
         self._backups.close()
-        self._groups.take_over(())
+        self._groups.configure(())
         self._links.close()
         while self._ended:
             self._on_ended(*self._ended.pop(0))
 
-    def _take_over(self, config: Config) -> None:
+    def _apply_config(self, config: Config) -> None:
         now, wall = self._clock(), self._wall()
         self._config = config
-        self._groups.take_over([c for c in config.clusters if c.innodb_cluster])
+        self._groups.configure([c for c in config.clusters if c.innodb_cluster])
         ours = [c for c in config.clusters if not c.innodb_cluster]
         for name in sorted(set(self._clusters) - {c.name for c in ours}):
             self._links.set(name, ())
-            self._say(INFO, f"{name}: not watched any more")
+            self._log(INFO, f"{name}: no longer monitored")
             self._surveys.forget(name)
             self._backups.forget(name)
         clusters = {}
@@ -236,24 +239,24 @@ class Manager:
                 known.config = single
                 known.view = dataclasses.replace(known.view, config=single)
             clusters[single.name] = known
-            self._at(known)
+            self._schedule(known)
         self._clusters = clusters
 
-    def _at(self, cluster: _Cluster) -> None:
+    def _schedule(self, cluster: _Cluster) -> None:
         heapq.heappush(self._timers, (cluster.next_at(), next(self._count), cluster.config.name))
 
-    def _look_at(self, cluster: _Cluster, when: float) -> None:
-        """An extra tick, no later than then and not too soon after the last one."""
+    def _schedule_poll(self, cluster: _Cluster, when: float) -> None:
+        """Schedule an extra poll at ``when``, but not too soon after the previous poll."""
         when = max(when, cluster.last_asked + EXTRA_APART)
         if when < cluster.due and (cluster.extra is None or when < cluster.extra):
             cluster.extra = when
-            self._at(cluster)
+            self._schedule(cluster)
 
-    def _ask(self, cluster: _Cluster, now: float) -> None:
+    def _poll(self, cluster: _Cluster, now: float) -> None:
         timing = cluster.config.timing
         if cluster.due <= now:
             cluster.asked_for = cluster.due
-            # The grid stays what it is; what was slept through is left out.
+            # Keep the fixed schedule, and skip the ticks that were missed.
             missed = int((now - cluster.due) / timing.tick)
             cluster.due += (missed + 1) * timing.tick
         else:
@@ -261,9 +264,9 @@ class Manager:
         cluster.extra = None
         cluster.last_asked = now
         if not self._links.ask(cluster.config.name, timing.deadline):
-            # The last round is still under way: whatever woke us is looked at after it.
-            self._look_at(cluster, now + 2 * EXTRA_APART)
-        self._at(cluster)
+            # The previous round is still in progress: poll again after it.
+            self._schedule_poll(cluster, now + 2 * EXTRA_APART)
+        self._schedule(cluster)
 
     def _on_round(self, cluster: _Cluster, ended: Round) -> None:
         config = cluster.config
@@ -280,22 +283,24 @@ class Manager:
         if found.verdict == verdict.HEALTHY:
             cluster.good_at = now
         decision = self._decide(cluster, found, watched, now)
-        self._show(cluster, watched, found, decision, now)
+        self._publish(cluster, watched, found, decision, now)
         if found.look_again is not None:
-            self._look_at(cluster, ended.asked_at + found.look_again)
-        # One that is cut off does nothing, and this can wait.
+            self._schedule_poll(cluster, ended.asked_at + found.look_again)
+        # A partitioned manager must not act, and resuming can wait.
         if cluster.resume is not None and watched.term is not None and found.verdict != verdict.CONTROLLER_CUT:
-            self._take_up(cluster, found, watched, now)
+            self._resume_failover(cluster, found, watched, now)
         elif isinstance(decision, Act):
             self._act(cluster, decision, watched, found, now)
         else:
-            self._look_at_journals(cluster, found, now)
-            self._look_at_returns(cluster, found, tick, now)
-            self._look_at_closed(cluster, found, tick, now)
+            self._check_journals(cluster, found, now)
+            self._check_repairs(cluster, found, tick, now)
+            self._check_closed_primary(cluster, found, tick, now)
             self._check_read_replicas(cluster, found, tick, now)
             self._surveys.tick(cluster.view)
 
-    def _show(self, cluster: _Cluster, watched: Watched, found: Verdict, decision: policy.Decision, now: float) -> None:
+    def _publish(
+        self, cluster: _Cluster, watched: Watched, found: Verdict, decision: policy.Decision, now: float
+    ) -> None:
         before = cluster.view
         changed = before.verdict.verdict != found.verdict
         since = now if changed else before.since
@@ -304,14 +309,14 @@ class Manager:
         if changed:
             level = INFO if found.verdict == verdict.HEALTHY else WARNING
             because = f": {'; '.join(found.reasons)}" if found.reasons else ""
-            self._say(level, f"{cluster.config.name}: {found.verdict}{because}")
+            self._log(level, f"{cluster.config.name}: {found.verdict}{because}")
         for note in found.notes:
             if note not in before.verdict.notes:
-                self._say(WARNING, f"{cluster.config.name}: {note}")
+                self._log(WARNING, f"{cluster.config.name}: {note}")
         if decision.action != before.decision.action and decision.action != policy.NONE:
-            self._say(WARNING, f"{cluster.config.name}: {decision.action}: {'; '.join(decision.reasons)}")
+            self._log(WARNING, f"{cluster.config.name}: {decision.action}: {'; '.join(decision.reasons)}")
 
-    # --- deciding and doing ------------------------------------------------------------------------------------------
+    # --- decisions and actions ---------------------------------------------------------------------------------------
     def _decide(self, cluster: _Cluster, found: Verdict, watched: Watched, now: float) -> policy.Decision:
         quiet = found.verdict in _QUIET or (found.verdict == verdict.DEGRADED and not found.closed)
         if quiet and cluster.config.name not in self._running:
@@ -332,7 +337,7 @@ class Manager:
 
     def _act(self, cluster: _Cluster, act: Act, watched: Watched, found: Verdict, now: float) -> None:
         config = cluster.config
-        # The primary answers, and not because it was found alive: a failover from it was begun and has to be ended.
+        # ``closed``: the primary is reachable, but an unfinished failover from it must be completed.
         cut = found.verdict in verdict.ANSWERS or found.closed
         cause = Cause(
             verdict=found.verdict,
@@ -344,27 +349,29 @@ class Manager:
             silent=not cut,
             cut=cut,
         )
-        if act.only_say:
+        if act.dry_run:
             try:
-                said = say(self._history, config, cause, now)
+                recorded = say(self._history, config, cause, now)
             except HaError as error:
-                self._say(ERROR, f"{config.name}: {error}")
+                self._log(ERROR, f"{config.name}: {error}")
                 return
-            self._say(WARNING, f"{config.name}: dry run: would replace {found.primary} ({said['id']})")
+            self._log(WARNING, f"{config.name}: dry run: would replace {found.primary} ({recorded['id']})")
             return
         self._begin(cluster, cause)
 
-    def _take_up(self, cluster: _Cluster, found: Verdict, watched: Watched, now: float) -> None:
-        """A run that an earlier manager, or a module, began: the procedure finds its journal and brings it to an end,
-        forward if its promotion had begun, back if not. Once."""
+    def _resume_failover(self, cluster: _Cluster, found: Verdict, watched: Watched, now: float) -> None:
+        """Resume, once, a failover that an earlier manager or a module started.
+
+        The procedure finds its journal, and rolls forward if the promotion had begun, otherwise back.
+        """
         entry = cluster.resume or {}
-        if self._standing_holds(cluster, now):
+        if self._current_holds(cluster, now):
             return
         cluster.resume = None
-        cluster.taken_up.add(str(entry.get("id")))
+        cluster.resumed.add(str(entry.get("id")))
         cause = Cause(
             verdict=str(entry.get("verdict") or found.verdict),
-            reasons=(f"takes up run {entry.get('id')}, which was interrupted",),
+            reasons=(f"resuming the interrupted run {entry.get('id')}",),
             old_primary=str(entry.get("old_primary") or found.primary),
             old_primary_uuid=str(entry.get("old_primary_uuid") or found.primary_uuid),
             term=int(entry.get("old_term") or (watched.term.term if watched.term else 0)),
@@ -372,23 +379,26 @@ class Manager:
         )
         self._begin(cluster, cause)
 
-    def _look_at_journals(self, cluster: _Cluster, found: Verdict, now: float) -> None:
-        """Whether a run on this host, of a person's module or of ours, was interrupted and is to be taken up. A dead
-        primary is replaced anyway, by a run that takes it up. In a thread of its own: a disk may take its time."""
+    def _check_journals(self, cluster: _Cluster, found: Verdict, now: float) -> None:
+        """Scan this host's failover journals for an interrupted run, of a module or of the manager.
+
+        A dead primary needs no scan: its failover resumes the run anyway. The scan runs in its own thread, because a
+        disk can be slow.
+        """
         if found.verdict not in (verdict.HEALTHY, verdict.DEGRADED):
             return
         every = JOURNALS_EVERY if found.verdict == verdict.HEALTHY else JOURNALS_EVERY_WHEN_ILL
         at = self._clock()
-        if at - cluster.journals_at < every or self._standing_holds(cluster, now):
+        if at - cluster.journals_at < every or self._current_holds(cluster, now):
             return
         cluster.journals_at = at
         cluster.journals = self._journals.submit(self._find_interrupted, cluster)
-        cluster.journals.add_done_callback(self._looked)
+        cluster.journals.add_done_callback(self._on_task_done)
 
-    def _looked(self, done: concurrent.futures.Future[None]) -> None:
+    def _on_task_done(self, done: concurrent.futures.Future[None]) -> None:
         error = done.exception()
         if error is not None:
-            self._say(ERROR, f"a look of its own ended with {type(error).__name__}: {error}")
+            self._log(ERROR, f"a background task failed with {type(error).__name__}: {error}")
 
     def _find_interrupted(self, cluster: _Cluster) -> None:
         name = cluster.config.name
@@ -396,72 +406,71 @@ class Manager:
             left = self._interrupted.of(name)
         except HaError as error:
             if error.message != cluster.journal_trouble:
-                self._say(ERROR, f"{name}: no recovery will be done: {error}")
+                self._log(ERROR, f"{name}: automatic failover is impossible: {error}")
             cluster.journal_trouble = error.message
             return
         cluster.journal_trouble = ""
-        if left is None or left.run_id in cluster.taken_up:
+        if left is None or left.run_id in cluster.resumed:
             return
         if name in self._running:
-            cluster.journals_at = -math.inf  # as soon as that has ended
+            cluster.journals_at = -math.inf  # scan again as soon as that has ended
             return
-        self._say(WARNING, f"{name}: run {left.run_id} was interrupted; it is taken up")
+        self._log(WARNING, f"{name}: run {left.run_id} was interrupted; resuming it")
         begin = left.last("begin") or {}
         cluster.resume = {"id": left.run_id, "old_primary": begin.get("old_primary")}
         self._links.wake()
 
-    def _look_at_returns(self, cluster: _Cluster, found: Verdict, tick: Tick, now: float) -> None:
-        """Register a deposed server that came back by itself, or start a receiver that has ended, in a thread of its
-        own. One at a time."""
+    def _check_repairs(self, cluster: _Cluster, found: Verdict, tick: Tick, now: float) -> None:
+        """Register a rejoined old primary, or restart a stopped receiver: one at a time, in a worker thread."""
         term = cluster.view.watched.term
         if found.verdict not in (verdict.HEALTHY, verdict.DEGRADED) or term is None:
             return
         if not cluster.config.rules.rejoin or self._config.dry_run:
             return
-        # To register somebody takes a write; to start a receiver may be what the primary waits for to take any.
+        # Registering needs a writable primary; restarting a receiver may be what lets the primary become writable.
         came_back = () if found.closed else returning.returned(term, tick.answers, cluster.config.members)
         back = dict.fromkeys(came_back, _REGISTER)
-        back.update(dict.fromkeys(returning.armed(term, tick.answers), _DISARM))
+        back.update(dict.fromkeys(returning.armed(term, tick.answers), _DISABLE_SOURCE_SEMI_SYNC))
         back.update(dict.fromkeys(returning.ended(term, tick.answers), _START))
         stopped = returning.stopped(term, tick.answers)
-        back.update(dict.fromkeys(stopped, _START_ALL_THE_SAME))
-        patient = dict.fromkeys(stopped, (0, self._clock() + returning.PERSON_FIRST))
-        cluster.returns = {name: tried for name, tried in {**patient, **cluster.returns}.items() if name in back}
+        back.update(dict.fromkeys(stopped, _FORCE_START))
+        grace = dict.fromkeys(stopped, (0, self._clock() + returning.PERSON_FIRST))
+        cluster.returns = {name: tried for name, tried in {**grace, **cluster.returns}.items() if name in back}
         due = [name for name in back if cluster.returns.get(name, (0, 0.0))[1] <= self._clock()]
-        if not due or self._standing_holds(cluster, now):
+        if not due or self._current_holds(cluster, now):
             return
-        if self._take(cluster.config.name):
+        if self._claim(cluster.config.name):
             asked = Asked(due[0], *back[due[0]])
-            self._recoveries.submit(self._bring_back, cluster, asked).add_done_callback(self._looked)
+            self._recoveries.submit(self._bring_back, cluster, asked).add_done_callback(self._on_task_done)
 
     def _bring_back(self, cluster: _Cluster, asked: Asked) -> None:
         refused = cluster.returns.get(asked.member, (0, 0.0))[0]
-        why = self._by_itself(cluster, asked, self._is_due)
+        why = self._run_automatic(cluster, asked, self._is_due)
         cluster.returns[asked.member] = (refused + 1, self._clock() + returning.pause(refused + 1))
         if why and not refused:
-            self._say(WARNING, f"{cluster.config.name}: {asked.member}: {asked.reason}; not in service yet: {why}")
+            self._log(WARNING, f"{cluster.config.name}: {asked.member}: {asked.reason}; not in service yet: {why}")
 
     def _check_read_replicas(self, cluster: _Cluster, found: Verdict, tick: Tick, now: float) -> None:
-        """Re-point the read replicas that missed a change of primary, while the primary is healthy."""
+        """Repoint the read replicas that missed a change of primary, while the primary is healthy."""
         term, config = cluster.view.watched.term, cluster.config
         allowed = found.verdict == verdict.HEALTHY and config.rules.rejoin and not self._config.dry_run
         names = returning.strayed(term, tick.answers) if term is not None and allowed else ()
-        if names and self._standing_holds(cluster, now):
+        if names and self._current_holds(cluster, now):
             names = ()
         self._read_replicas.tick(config.name, names, functools.partial(self._follow, cluster))
 
     def _follow(self, cluster: _Cluster, member: str) -> str:
-        asked = Asked(member, FOLLOW, MANAGER, "it is a read replica and does not follow the primary")
+        asked = Asked(member, FOLLOW, MANAGER, "it is a read replica and is not replicating from the primary")
         try:
             why = self._is_due(cluster.config, asked.request)
         except HaError as error:
             why = str(error)
-        if why or cluster.view.verdict.verdict != verdict.HEALTHY or not self._take(cluster.config.name):
+        if why or cluster.view.verdict.verdict != verdict.HEALTHY or not self._claim(cluster.config.name):
             return why
-        return self._by_itself(cluster, asked, lambda _config, _request: "")
+        return self._run_automatic(cluster, asked, lambda _config, _request: "")
 
-    def _look_at_closed(self, cluster: _Cluster, found: Verdict, tick: Tick, now: float) -> None:
-        """Open a primary that was restarted, where its own host does not, in a thread of its own."""
+    def _check_closed_primary(self, cluster: _Cluster, found: Verdict, tick: Tick, now: float) -> None:
+        """Make a restarted primary writable, in a worker thread, if its own host has not."""
         term, config = cluster.view.watched.term, cluster.config
         if term is None or not found.closed or found.turned or not returning.may_open(term, tick.answers):
             cluster.opening = (0, math.inf)
@@ -471,27 +480,27 @@ class Manager:
             cluster.opening = (0, self._clock() + returning.HOST_FIRST)
             return
         held = policy.told_not_to(config.rules, self._situation(cluster, cluster.view.watched), now)
-        # What was interrupted comes first.
+        # An interrupted failover takes precedence.
         looking = cluster.journals is not None and not cluster.journals.done()
         if looking or due > self._clock() or held or config.rules.dry_run or self._config.dry_run:
             return
-        if self._take(config.name):
-            self._recoveries.submit(self._reopen, cluster, found.primary, refused).add_done_callback(self._looked)
+        if self._claim(config.name):
+            self._recoveries.submit(self._reopen, cluster, found.primary, refused).add_done_callback(self._on_task_done)
 
     def _reopen(self, cluster: _Cluster, primary: str, refused: int) -> None:
-        asked = Asked(primary, REOPEN, MANAGER, "it was restarted, and nobody was promoted instead")
-        why = self._by_itself(cluster, asked, self._is_due)
+        asked = Asked(primary, REOPEN, MANAGER, "it was restarted, and no other server was promoted")
+        why = self._run_automatic(cluster, asked, self._is_due)
         cluster.opening = (refused + 1, self._clock() + returning.pause(refused + 1, returning.OPEN_AGAIN))
         if why and not refused:
-            self._say(WARNING, f"{cluster.config.name}: {primary} was restarted, and does not take writes yet: {why}")
+            self._log(WARNING, f"{cluster.config.name}: {primary} was restarted and is not writable yet: {why}")
 
-    def _by_itself(self, cluster: _Cluster, asked: Asked, is_due: IsDue) -> str:
-        """Do an operation that nobody asked for, if it is due. Why it was not done; empty when it was."""
+    def _run_automatic(self, cluster: _Cluster, asked: Asked, is_due: IsDue) -> str:
+        """Run an automatic member operation if it can start now. Return why it was not done, or an empty string."""
         name = cluster.config.name
         try:
             why = is_due(cluster.config, asked.request)
             if not why:
-                self._say(INFO, f"{name}: {asked.operation} of {asked.member}: {asked.reason}")
+                self._log(INFO, f"{name}: {asked.operation} of {asked.member}: {asked.reason}")
                 watched, verdict_now = cluster.view.watched, cluster.view.verdict
                 cause = Cause(
                     verdict=verdict_now.verdict,
@@ -499,7 +508,7 @@ class Manager:
                     old_primary_uuid=verdict_now.primary_uuid,
                     term=watched.term.term if watched.term else 0,
                 )
-                Maintenance(cluster.config, self._history, do=self._tend, wall=self._wall).run(asked, cause)
+                Maintenance(cluster.config, self._history, do=self._maintain, wall=self._wall).run(asked, cause)
         except HaError as error:
             why = str(error)
         finally:
@@ -507,15 +516,15 @@ class Manager:
                 self._running.discard(name)
         return why
 
-    def _standing_holds(self, cluster: _Cluster, now: float) -> Sequence[str]:
-        """What would keep the manager from acting, were the primary to die now."""
+    def _current_holds(self, cluster: _Cluster, now: float) -> Sequence[str]:
+        """Return what would block automatic action if the primary failed now."""
         decided = self._after_death(cluster, now)
         if isinstance(decided, Act):
-            return ("dry run",) if decided.only_say else ()
+            return ("dry run",) if decided.dry_run else ()
         return decided.reasons
 
     def _after_death(self, cluster: _Cluster, now: float) -> policy.Decision:
-        """What would be decided, were the primary to die now."""
+        """Return what the policy would decide if the primary failed now."""
         watched = cluster.view.watched
         uuid = watched.term.primary_uuid if watched.term else ""
         death = Verdict(verdict.DEAD, (), cluster.view.verdict.primary, uuid)
@@ -523,27 +532,27 @@ class Manager:
 
     def _begin(self, cluster: _Cluster, cause: Cause) -> None:
         config = cluster.config
-        if not self._take(config.name):
+        if not self._claim(config.name):
             return
-        self._say(WARNING, f"{config.name}: failing over from {cause.old_primary} ({cause.verdict})")
+        self._log(WARNING, f"{config.name}: failing over from {cause.old_primary} ({cause.verdict})")
         recovery = self._recovery(config)
         future = self._recoveries.submit(recovery.automatic, cause, cluster.good_at)
 
-        def hand_over(done: concurrent.futures.Future[Mapping[str, Any]]) -> None:
+        def on_done(done: concurrent.futures.Future[Mapping[str, Any]]) -> None:
             self._ended.append((config.name, done))
             self._links.wake()
 
-        future.add_done_callback(hand_over)
-        future.add_done_callback(lambda _done: self._tell(recovery))
+        future.add_done_callback(on_done)
+        future.add_done_callback(lambda _done: self._submit_hooks(recovery))
 
     def _recovery(self, config: ClusterConfig) -> Recovery:
         return Recovery(config, self._history, self._config.journal_directory, do=self._do, wall=self._wall)
 
-    def _tell(self, recovery: Recovery) -> None:
-        self._hooks.submit(recovery.tell, self._ending.wait)
+    def _submit_hooks(self, recovery: Recovery) -> None:
+        self._hooks.submit(recovery.run_after_hooks, self._ending.wait)
 
-    def _take(self, name: str) -> bool:
-        """One recovery at a time for each cluster."""
+    def _claim(self, name: str) -> bool:
+        """Claim the cluster and return whether that succeeded: each cluster runs one recovery at a time."""
         with self._guard:
             if name in self._running:
                 return False
@@ -555,8 +564,8 @@ class Manager:
             self._running.discard(name)
         error = done.exception()
         if error is not None:
-            # A defect: said, written down as far as that goes, and the other clusters are watched on.
-            self._say(ERROR, f"{name}: the recovery ended with {type(error).__name__}: {error}")
+            # A bug: log it, record it if possible, and keep monitoring the other clusters.
+            self._log(ERROR, f"{name}: the recovery failed with {type(error).__name__}: {error}")
             for entry in self._history.entries(name, 1):
                 if entry["outcome"] == policy.RUNNING and self._history.writable():
                     self._history.change(
@@ -569,16 +578,16 @@ class Manager:
             return
         ended = done.result()
         if ended["outcome"] == policy.PROMOTED:
-            self._say(
+            self._log(
                 WARNING, f"{name}: {ended['new_primary']} is primary in term {ended['term']} ({ended['zero_loss']})"
             )
         elif ended["outcome"] == policy.SUPERSEDED:
-            self._say(INFO, f"{name}: nothing left to do: {'; '.join(ended['notes'])}")
+            self._log(INFO, f"{name}: nothing left to do: {'; '.join(ended['notes'])}")
         else:
-            self._say(ERROR, f"{name}: {ended['outcome']}: {'; '.join(ended['refusal'])}")
+            self._log(ERROR, f"{name}: {ended['outcome']}: {'; '.join(ended['refusal'])}")
         cluster = self._clusters.get(name)
         if cluster is not None:
-            self._look_at(cluster, self._clock())
+            self._schedule_poll(cluster, self._clock())
 
     # --- the api ----------------------------------------------------------------------------------------------------
     def _cluster(self, name: str) -> _Cluster:
@@ -586,15 +595,15 @@ class Manager:
         if name in self._groups.status():
             raise HaError(
                 "group_elects_itself",
-                f"{name} is an InnoDB Cluster: it elects its primary by itself, and is only watched here",
-                next_step="Change it by the playbook lossless.mysql_ha.innodb_cluster.",
+                f"{name} is an InnoDB Cluster: it elects its own primary, and the manager only monitors it",
+                next_step="To change it, run the playbook lossless.mysql_ha.innodb_cluster.",
             )
         if found is None:
             raise HaError(
                 "unknown_cluster",
                 f"there is no cluster {name!r}",
                 evidence={"clusters": sorted(self._clusters)},
-                next_step="Name one of the clusters of this manager.",
+                next_step="Run mysql-ha clusters to list the clusters.",
             )
         return found
 
@@ -646,29 +655,29 @@ class Manager:
     def pause(self, cluster: str, by: str, reason: str, until: Optional[float]) -> Mapping[str, Any]:
         names = [self._cluster(cluster).config.name] if cluster else sorted(self._clusters)
         self._history.pause(names, by, reason, until)
-        self._say(WARNING, f"{', '.join(names)}: paused by {by}: {reason}")
+        self._log(WARNING, f"{', '.join(names)}: paused by {by}: {reason}")
         return {"clusters": names, "by": by, "reason": reason, "until": until}
 
     def resume(self, cluster: str, by: str) -> Mapping[str, Any]:
         names = [self._cluster(cluster).config.name] if cluster else sorted(self._clusters)
         self._history.resume(cluster, by)
-        self._say(INFO, f"{', '.join(names)}: resumed by {by}")
+        self._log(INFO, f"{', '.join(names)}: resumed by {by}")
         return {"clusters": names, "by": by}
 
     def acknowledge(self, recovery: str, by: str) -> Mapping[str, Any]:
         entry = self._history.acknowledge(recovery, by)
-        self._say(INFO, f"{entry['cluster']}: recovery {recovery} acknowledged by {by}")
+        self._log(INFO, f"{entry['cluster']}: recovery {recovery} acknowledged by {by}")
         return entry
 
     def switchover(self, cluster: str, to: str, by: str) -> Mapping[str, Any]:
         known = self._cluster(cluster)
         recovery = self._recovery(known.config)
-        with self._alone(known) as cause:
-            self._say(WARNING, f"{cluster}: switchover to {to}, asked for by {by}")
+        with self._exclusive(known) as cause:
+            self._log(WARNING, f"{cluster}: switchover to {to}, requested by {by}")
             try:
                 return recovery.switchover(to, by, cause)
             finally:
-                self._tell(recovery)
+                self._submit_hooks(recovery)
 
     def maintain(self, cluster: str, member: str, operation: str, by: str, reason: str) -> Mapping[str, Any]:
         known = self._cluster(cluster)
@@ -678,25 +687,25 @@ class Manager:
                 "unknown_member",
                 f"there is no member {member!r} in {cluster}",
                 evidence={"members": names},
-                next_step="Name one of the members.",
+                next_step="Run mysql-ha status CLUSTER to list the members.",
             )
         asked = Asked(member, operation, by, reason)
-        with self._alone(known) as cause:
-            self._say(WARNING, f"{cluster}: {operation} of {member}, asked for by {by}: {reason or 'no reason given'}")
-            return Maintenance(known.config, self._history, do=self._tend, wall=self._wall).run(asked, cause)
+        with self._exclusive(known) as cause:
+            self._log(WARNING, f"{cluster}: {operation} of {member}, requested by {by}: {reason or 'no reason given'}")
+            return Maintenance(known.config, self._history, do=self._maintain, wall=self._wall).run(asked, cause)
 
     @contextlib.contextmanager
-    def _alone(self, cluster: _Cluster) -> Iterator[Cause]:
-        """Nothing else is done to this cluster meanwhile. How it is now, as the cause of what a person asked for.
+    def _exclusive(self, cluster: _Cluster) -> Iterator[Cause]:
+        """Claim the cluster for an operator's request, and yield its current state as the cause.
 
         :raises HaError: ``recovery_running``.
         """
         name = cluster.config.name
-        if not self._take(name):
+        if not self._claim(name):
             raise HaError(
                 "recovery_running",
                 f"a recovery of {name} is running",
-                next_step="Wait for it to end, then look at its status.",
+                next_step="Wait for it to finish, then run mysql-ha status.",
             )
         try:
             watched, verdict_now = cluster.view.watched, cluster.view.verdict
@@ -720,4 +729,4 @@ class Manager:
             observation = pool.observe(within=EXPLAIN_SECONDS)
         finally:
             pool.close()
-        return explain(known.view, observation, self._standing_holds(known, self._wall()))
+        return explain(known.view, observation, self._current_holds(known, self._wall()))

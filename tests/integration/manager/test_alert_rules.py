@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The alert rules by promtool: each is quiet at a value that is well, fires at one that is not, and not too soon."""
+"""The alert rules under promtool: each is inactive at a healthy value, and fires at a bad one but not too early."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from harness.prometheus import MONITORING, program
 
 RULES = MONITORING / "alerts.yml"
 DAY = 86400
-# Alert: its metric, a value that is well, one that is not, and after how many minutes.
+# Alert: its metric, a healthy value, a bad value, and the minutes until it fires.
 CASES = {
     "ClusterNeedsPerson": ("cluster_needs_person", "0+0", "1+0", 0),
     "ManagerDown": ("manager_up", "1+0", "0+0", 2),
@@ -34,10 +34,10 @@ CASES = {
 }
 
 
-def case(name, metric, well, ill, minutes):
+def case(name, metric, healthy, bad, minutes):
     series = [
         {"series": f'mysql_ha_{metric}{{cluster="{cluster}",state="broken"}}', "values": f"{values}x{minutes + 1}"}
-        for cluster, values in (("well", well), ("ill", ill))
+        for cluster, values in (("well", healthy), ("ill", bad))
     ]
     firing = f'count by (cluster) (ALERTS{{alertname="{name}",alertstate="firing"}})'
     asked = [{"expr": firing, "eval_time": f"{minutes}m", "exp_samples": [{"labels": '{cluster="ill"}', "value": 1}]}]
@@ -45,7 +45,7 @@ def case(name, metric, well, ill, minutes):
     return {"interval": "1m", "input_series": series, "promql_expr_test": asked}
 
 
-def test_each_fires_when_it_should_and_has_its_line_in_the_runbook(tmp_path):
+def test_each_alert_fires_on_time_and_is_in_the_runbook(tmp_path):
     assert [each["alert"] for each in yaml.safe_load(RULES.read_text())["groups"][0]["rules"]] == list(CASES)
     runbook = (MONITORING.parents[1] / "docs" / "runbook.md").read_text()
     assert not [name for name in CASES if f"| `{name}` |" not in runbook]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What the manager shows of real servers that are in trouble."""
+"""The status that the manager reports for real servers with faults."""
 
 from __future__ import annotations
 
@@ -26,8 +26,8 @@ SMALL = "/dev/shm"
 """A file system of 64 MiB in the container."""
 
 
-class Picture:
-    """A manager of the cluster, and what it shows. ``lines``: what it said."""
+class MonitoredCluster:
+    """A manager of the cluster and the status it reports. ``lines``: its log."""
 
     def __init__(self, cluster: Any, place: Path, **config: Any) -> None:
         self.lines: list[str] = []
@@ -50,75 +50,75 @@ class Picture:
 
 
 @contextmanager
-def watching(cluster: Any, place: Path, **config: Any) -> Iterator[Picture]:
+def monitoring(cluster: Any, place: Path, **config: Any) -> Iterator[MonitoredCluster]:
     heart = Heart(cluster, 1, 1)
-    picture = Picture(cluster, place, **config)
-    thread = threading.Thread(target=picture.manager.run)
+    monitored = MonitoredCluster(cluster, place, **config)
+    thread = threading.Thread(target=monitored.manager.run)
     thread.start()
     try:
-        eventually(lambda: picture.look.level == "well", what="a healthy picture")
-        yield picture
+        eventually(lambda: monitored.look.level == "well", what="a healthy status")
+        yield monitored
     finally:
-        picture.manager.stop()
+        monitored.manager.stop()
         thread.join()
-        picture.manager.close()
+        monitored.manager.close()
         heart.stop()
 
 
 @pytest.fixture
-def cramped(fresh: Any) -> Any:
-    """s3 has its relay log where there is little room."""
+def small_relay_disk(fresh: Any) -> Any:
+    """Put the relay log of s3 on a small file system."""
     cluster = fresh(3, extra={3: f"relay_log={SMALL}/relay\nrelay_log_index={SMALL}/relay.index"})
     cluster.converge()
     return cluster
 
 
 def fill(server: Any) -> None:
-    """Not one block is left, whatever it wrote meanwhile."""
+    """Fill the file system completely, whatever the server writes meanwhile."""
     docker("exec", server.container, "sh", "-c", f"cat /dev/zero >> {SMALL}/filler 2>/dev/null; true")
 
 
-def test_a_replica_whose_disk_is_full_counts_for_nobody(cramped: Any, tmp_path: Path) -> None:
-    s1, _s2, s3 = cramped.servers
-    with watching(cramped, tmp_path) as picture:
+def test_replica_with_full_disk_blocks_failover(small_relay_disk: Any, tmp_path: Path) -> None:
+    s1, _s2, s3 = small_relay_disk.servers
+    with monitoring(small_relay_disk, tmp_path) as monitored:
         fill(s3)
-        eventually(lambda: picture.cluster["members"]["s3"]["stuck"], what="a receiver that sleeps")
-        assert s3.replica()["Replica_IO_Running"] == "Yes", "the server itself says that all is well"
-        look = picture.look
+        eventually(lambda: monitored.cluster["members"]["s3"]["stuck"], what="a receiver that waits for disk space")
+        assert s3.replica()["Replica_IO_Running"] == "Yes", "the server itself reports no problem"
+        look = monitored.look
         assert (look.level, look.headline) == ("notice", "healthy, no failover possible")
-        assert picture.cluster["writes"]["state"] == "open"
-        explained = picture.manager.explain("scratch")
-        assert explained["would"] == "nothing would be promoted"
+        assert monitored.cluster["writes"]["state"] == "open"
+        explained = monitored.manager.explain("scratch")
+        assert explained["would"] == "no replica would be promoted"
         assert [obstacle["code"] for obstacle in explained["obstacles"]] == ["too_few_frozen"]
         docker("exec", s3.container, "rm", f"{SMALL}/filler")
-        # MySQL looks for room once a minute.
-        eventually(lambda: picture.look.level == "well", 2 * PATIENCE, what="a healthy picture")
+        # MySQL checks for free space once a minute.
+        eventually(lambda: monitored.look.level == "well", 2 * PATIENCE, what="a healthy status")
         executed = s1.value("@@GLOBAL.gtid_executed")
         assert s3.value(f"WAIT_FOR_EXECUTED_GTID_SET('{executed}', 20)") == 0
 
 
-def test_a_primary_that_is_read_only_wakes_somebody(cramped: Any, tmp_path: Path) -> None:
-    s1 = cramped.servers[0]
-    with watching(cramped, tmp_path, wake_after=4.0) as picture:
+def test_read_only_primary_becomes_critical(small_relay_disk: Any, tmp_path: Path) -> None:
+    s1 = small_relay_disk.servers[0]
+    with monitoring(small_relay_disk, tmp_path, wake_after=4.0) as monitored:
         s1.sql("SET GLOBAL super_read_only = ON")
-        eventually(lambda: picture.look.impact == "nobody can write", what="no writes")
-        assert picture.look.level == "acting"
-        eventually(lambda: picture.look.level == "person", what="somebody is woken")
+        eventually(lambda: monitored.look.impact == "write outage", what="no writes")
+        assert monitored.look.level == "acting"
+        eventually(lambda: monitored.look.level == "person", what="a CRITICAL status")
         s1.sql("SET GLOBAL super_read_only = OFF", "SET GLOBAL read_only = OFF")
-        eventually(lambda: picture.look.level == "well", what="a healthy picture")
+        eventually(lambda: monitored.look.level == "well", what="a healthy status")
 
 
 @pytest.mark.long
-def test_a_large_transaction_is_named(lossless: Any, tmp_path: Path) -> None:
+def test_large_transaction_appears_in_headline(lossless: Any, tmp_path: Path) -> None:
     s1 = lossless.servers[0]
     s1.sql("CREATE DATABASE large", "CREATE TABLE large.t (id INT PRIMARY KEY AUTO_INCREMENT, filler LONGBLOB)")
-    with watching(lossless, tmp_path) as picture:
+    with monitoring(lossless, tmp_path) as monitored:
         seen: set[str] = set()
         rows = ["INSERT INTO large.t (filler) VALUES (REPEAT('x', 16000000))"] * 60
         write = threading.Thread(target=s1.sql, args=("BEGIN", *rows, "COMMIT"))
         write.start()
         while write.is_alive():
-            seen.add(picture.look.headline)
+            seen.add(monitored.look.headline)
             time.sleep(0.1)
-        assert "nobody can write: commits wait for a large transaction" in seen, seen
-        eventually(lambda: picture.look.level == "well", what="a healthy picture")
+        assert "write outage: commits wait for a large transaction" in seen, seen
+        eventually(lambda: monitored.look.level == "well", what="a healthy status")

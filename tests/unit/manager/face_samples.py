@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Clusters in every state, recoveries of every outcome, and a api that serves them: the shapes of ``api.py``."""
+"""Sample clusters in every state, recoveries with every outcome, and a fake API, in the shapes of ``api.py``."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ Fields = dict[str, Any]
 
 
 def member(number: int, primary: str = "", **changes: Any) -> Fields:
-    """A member that follows ``primary``, or the primary itself without one."""
+    """Build a replica of ``primary``, or without one the primary itself."""
     return {
         "address": f"10.0.0.{10 + number}:33062",
         "zone": "abc"[(number - 1) % 3],
@@ -38,7 +38,7 @@ def member(number: int, primary: str = "", **changes: Any) -> Fields:
 
 
 def cluster(**changes: Any) -> Fields:
-    """One that is well: db1 with db2 and db3."""
+    """Build a healthy cluster: db1 with the replicas db2 and db3."""
     return {
         "verdict": "healthy",
         "reasons": [],
@@ -61,7 +61,7 @@ def cluster(**changes: Any) -> Fields:
 
 
 def recovery(**changes: Any) -> Fields:
-    """A promotion that nobody has acknowledged."""
+    """Build an unacknowledged promotion."""
     return {
         "id": "r-41",
         "cluster": "ledger",
@@ -69,7 +69,7 @@ def recovery(**changes: Any) -> Fields:
         "ended_at": NOW - 599.2,
         "trigger": "automatic",
         "verdict": "dead",
-        "reasons": ["db1 refuses connections.", "The receivers of db2 and db3 fell after the last good tick."],
+        "reasons": ["db1 refuses connections.", "The receivers of db2 and db3 disconnected after the last good poll."],
         "outcome": "promoted",
         "old_primary": "db1",
         "new_primary": "db2",
@@ -102,7 +102,7 @@ def refused(**changes: Any) -> Fields:
             "zero_loss": None,
             "outage_ms": None,
             "phases": [],
-            "refusal": ["Fewer acknowledgers answer than have to be held: 1 of 2. db3 is silent."],
+            "refusal": ["Too few semi-sync replicas are reachable: 1 of 2. db3 is unreachable."],
             "next_step": "Bring back db3, then run mysql-ha explain.",
             **changes,
         }
@@ -110,7 +110,7 @@ def refused(**changes: Any) -> Fields:
 
 
 def maintenance(**changes: Any) -> Fields:
-    """db3 was taken out of service."""
+    """Build the history entry of taking db3 out of service."""
     return recovery(
         **{
             "id": "r-60",
@@ -139,16 +139,16 @@ def maintenance(**changes: Any) -> Fields:
 
 
 def backups(days: float = 15, *, at: float = NOW, **changes: Any) -> Fields:
-    """What the manager knows of the backups of a fortnight with a gap, as the backup host's catalogue has it."""
-    said = catalogue(schedule(at).contents, days, at).as_json()
-    return {"asked_at": at, "known_at": at, "trouble": "", "catalogue": json.loads(json.dumps(said)), **changes}
+    """Build the backup status for a catalogue of two weeks with a gap."""
+    state = catalogue(schedule(at).contents, days, at).as_json()
+    return {"asked_at": at, "known_at": at, "trouble": "", "catalogue": json.loads(json.dumps(state)), **changes}
 
 
 STATES: Mapping[str, Fields] = {
     "healthy": cluster(),
     "dead": cluster(
         verdict="dead",
-        reasons=["db1 refuses connections.", "The receivers of db2 and db3 fell after the last good tick."],
+        reasons=["db1 refuses connections.", "The receivers of db2 and db3 disconnected after the last good poll."],
         since=NOW - 1.2,
         action="waiting",
         members={
@@ -188,7 +188,7 @@ STATES: Mapping[str, Fields] = {
     ),
     "refused": cluster(
         verdict="dead_or_isolated",
-        reasons=["db1 gives no answer, and db3 neither."],
+        reasons=["db1 and db3 are unreachable."],
         since=NOW - 640,
         action="held",
         held_by=["The last recovery was refused, and nothing has changed since."],
@@ -201,7 +201,7 @@ STATES: Mapping[str, Fields] = {
     ),
     "promoted": cluster(
         verdict="degraded",
-        reasons=["db1 does not answer; 1 of 2 acknowledgers is attached."],
+        reasons=["db1 is unreachable; 1 of 2 semi-sync replicas is connected."],
         since=NOW - 598,
         primary="db2",
         term=5,
@@ -215,7 +215,7 @@ STATES: Mapping[str, Fields] = {
     ),
     "replication_cut": cluster(
         verdict="replication_cut",
-        reasons=["db1 answers, and none of its acknowledgers hears it."],
+        reasons=["db1 is reachable, but no semi-sync replica receives from it."],
         since=NOW - 4,
         action="waiting",
         members={
@@ -226,7 +226,7 @@ STATES: Mapping[str, Fields] = {
     ),
     "controller_cut": cluster(
         verdict="controller_cut",
-        reasons=["No member answers: this manager's own network is the likeliest cause."],
+        reasons=["No member is reachable: this manager's own network is the likeliest cause."],
         since=NOW - 30,
         members={
             name: member(number, answer="timed_out", writable=None, receiver="", source=None, lag_s=None)
@@ -239,14 +239,20 @@ STATES: Mapping[str, Fields] = {
         members={
             "db1": member(1),
             "db2": member(2, "db1", lag_s=312.0),
-            "db3": member(3, "db2", message="follows db2, which is not the primary"),
+            "db3": member(3, "db2", message="its source db2 is not the primary"),
         },
     ),
     "unknown": cluster(
-        verdict="unknown", reasons=["There is no term row."], primary=None, term=None, n=None, k=None, members={}
+        verdict="unknown",
+        reasons=["There is no membership record."],
+        primary=None,
+        term=None,
+        n=None,
+        k=None,
+        members={},
     ),
     "backups_kept": cluster(backups=backups(5)),
-    "backups_lack": cluster(backups=backups(trouble="backup1:8307 does not answer: no answer in time")),
+    "backups_lack": cluster(backups=backups(trouble="backup1:8307 is unreachable: timed out")),
     "would_act": cluster(last_recovery=recovery(id="r-9", outcome="would_act", new_primary="db2", outage_ms=None)),
 }
 
@@ -272,7 +278,7 @@ def status(clusters: Mapping[str, Any], **changes: Any) -> Fields:
 
 
 def many(number: int) -> dict[str, Fields]:
-    """So many clusters, most of them well."""
+    """Build ``number`` clusters, most of them healthy."""
     odd = {7: "refused", 21: "held", 44: "acting", 60: "lagging", 61: "promoted", 80: "paused", 81: "paused"}
     return {f"shop-{place:03d}": STATES[odd.get(place, "healthy")] for place in range(1, number + 1)}
 
@@ -308,8 +314,12 @@ EXPLAINED: Fields = {
     "cluster": "ledger",
     "verdict": "healthy",
     "reasons": [],
-    "would": "db2 would become primary, about 0.7 s after db1 falls.",
-    "plan": ["Freeze db2 and db3 (n-k+1 = 2).", "Elect the most advanced of them.", "Promote it, and begin term 5."],
+    "would": "db2 would become primary, about 0.7 s after db1 fails.",
+    "plan": [
+        "Stop the receivers of db2 and db3 (n-k+1 = 2).",
+        "Elect the most advanced of them.",
+        "Promote it, and begin term 5.",
+    ],
     "obstacles": [
         {
             "code": "too_few_acknowledgers",
@@ -322,22 +332,22 @@ EXPLAINED: Fields = {
 
 
 class FakeApi:
-    """A api with given answers that writes down what it was asked to change."""
+    """An API with canned responses that records the requested changes."""
 
     def __init__(self, clusters: Optional[Mapping[str, Any]] = None, history: Sequence[Fields] = HISTORY) -> None:
-        self.said = status(copy.deepcopy(dict({"ledger": STATES["healthy"]} if clusters is None else clusters)))
+        self.state = status(copy.deepcopy(dict({"ledger": STATES["healthy"]} if clusters is None else clusters)))
         self.history = list(history)
         self.calls: list[tuple[Any, ...]] = []
 
     def status(self) -> Fields:
-        return copy.deepcopy(self.said)
+        return copy.deepcopy(self.state)
 
     def recoveries(self, cluster: str = "", limit: int = 100) -> Sequence[Fields]:
         found = [entry for entry in self.history if cluster in ("", entry["cluster"])]
         return found[:limit]
 
     def _known(self, cluster: str) -> None:
-        if cluster and cluster not in self.said["clusters"]:
+        if cluster and cluster not in self.state["clusters"]:
             raise HaError("unknown_cluster", f"no cluster {cluster}", next_step="mysql-ha clusters lists them.")
 
     def pause(self, cluster: str, by: str, reason: str, until: Optional[float]) -> Fields:
@@ -363,9 +373,9 @@ class FakeApi:
         if to == "db3":
             raise HaError(
                 "target_not_healthy",
-                "refused: db3 does not replicate soundly",
-                evidence={"reasons": [{"code": "target_not_healthy", "message": "db3 does not replicate soundly"}]},
-                next_step="Mend db3, or name another.",
+                "refused: db3 has a replication error",
+                evidence={"reasons": [{"code": "target_not_healthy", "message": "db3 has a replication error"}]},
+                next_step="Fix db3, or choose another replica.",
             )
         return recovery(id="r-50", cluster=cluster, trigger="switchover", outage_ms=96.0, verdict="healthy", reasons=[])
 

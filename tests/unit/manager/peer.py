@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A peer on loopback that speaks as much of MySQL's protocol as the manager uses, with and without TLS.
+"""A fake mysqld on loopback that implements the protocol subset that the manager uses, with and without TLS.
 
-One thread for each connection, blocking: what it does is easy to see. ``Peer.columns`` is what it answers to the
-question of a tick; ``mute`` keeps its answers back until it is cleared.
+It uses one blocking thread per connection, for simplicity. ``Peer.columns`` is its response to the poll query; ``mute``
+withholds responses until it is cleared.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from collections.abc import Sequence
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import probe
 
 _SSL = 0x800
-# LONG_PASSWORD, LONG_FLAG, PROTOCOL_41, TRANSACTIONS, SECURE_CONNECTION, MULTI_RESULTS, PLUGIN_AUTH and its friends
+# LONG_PASSWORD, LONG_FLAG, PROTOCOL_41, TRANSACTIONS, SECURE_CONNECTION, MULTI_RESULTS, PLUGIN_AUTH and related flags
 _CAPABILITIES = 0x1 | 0x4 | 0x200 | 0x2000 | 0x8000 | 0x20000 | 0x80000 | 0x100000 | 0x200000
 
 Columns = dict[str, "str | None"]
@@ -29,7 +29,7 @@ def uuid_of(number: int) -> str:
 
 
 def member_rows(size: int) -> str:
-    """The members of a term row, db1 to dbN."""
+    """Return the members column of a membership record, db1 to dbN."""
     return json.dumps(
         [
             {"name": f"db{i}", "server_uuid": uuid_of(i), "host": "127.0.0.1", "port": i, "acknowledges": True}
@@ -39,7 +39,7 @@ def member_rows(size: int) -> str:
 
 
 def columns(number: int, *, primary: int = 1, size: int = 3, k: int = 1, **changes: str | None) -> Columns:
-    """What server ``dbN`` says in a healthy cluster."""
+    """Return the poll result of server ``dbN`` in a healthy cluster."""
     is_primary = number == primary
     values: Columns = {
         "server_uuid": uuid_of(number),
@@ -107,7 +107,7 @@ def failure(errno: int, message: str, sequence: int = 1) -> bytes:
 
 
 class Peer:
-    """A server. ``close`` is a mysqld that was killed: the port is closed, every connection ends."""
+    """A fake server. ``close`` simulates a killed mysqld: the port and all connections are closed."""
 
     def __init__(self, answer: Columns, *, tls: ssl.SSLContext | None = None, port: int = 0) -> None:
         self.columns = answer
@@ -128,14 +128,14 @@ class Peer:
         threading.Thread(target=self._accept, daemon=True).start()
 
     def hold(self) -> None:
-        """Answer nothing from now on, like a process that was stopped."""
+        """Stop responding, like a suspended process."""
         self._talk.clear()
 
     def go_on(self) -> None:
         self._talk.set()
 
     def drop_connections(self) -> None:
-        """End every connection, and go on listening."""
+        """Close all connections, but keep listening."""
         for connection in list(self._connections):
             with contextlib.suppress(OSError):
                 connection.shutdown(socket.SHUT_RDWR)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A configuration to begin with."""
+"""A valid base configuration for tests."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A cluster in simulated time, seen by a manager: what happens is said, and what is seen of it follows."""
+"""A cluster in simulated time: tests inject events, and the simulation produces the manager's poll results."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
 from .peer import uuid_of
 
 PERIOD = 0.5
-"""Seconds between two replication heartbeats, and between two of the keeper's."""
+"""Seconds between two replication heartbeats, and between two keeper heartbeats."""
 
 
 @dataclasses.dataclass
@@ -46,7 +46,7 @@ class Replica:
 
 
 class Story:
-    """db1 is primary; db2 and so on acknowledge. ``advance`` lets time pass, ``tick`` is a look of the manager."""
+    """db1 is the primary; the others are semi-sync replicas. ``advance`` passes time; ``tick`` is one poll."""
 
     def __init__(self, size: int = 3, k: int = 1, *, cut_after: float = Cut.after) -> None:
         self.now = 100.0
@@ -61,9 +61,9 @@ class Story:
         self.offline = False
         self.disk = True
         self.full = False
-        self.says_so = False
+        self.reports_shutdown = False
         self.large = ""
-        """What becomes of a large transaction: it is being written to the binary log, or sent. Nothing else commits."""
+        """The stage of a large transaction that blocks all other commits: being written to the binlog, or sent."""
         self.waits = ""
         self.sending = 0
         self.committed_at = self.now
@@ -76,7 +76,7 @@ class Story:
         self.seen: list[tuple[float, str]] = []
         self.answers: dict[str, Any] = {}
 
-    # --- what happens ------------------------------------------------------------------------------------------------
+    # --- events ------------------------------------------------------------------------------------------------------
     def kill(self) -> None:
         self.state = "killed"
         for replica in self.replicas.values():
@@ -86,16 +86,16 @@ class Story:
     def hang(self) -> None:
         self.state = "hung"
 
-    def shut_down(self, *, says_so: bool = False) -> None:
-        """Its port is closed and its clients are gone; its replicas are still connected.
+    def shut_down(self, *, reports_shutdown: bool = False) -> None:
+        """Close the primary's port and disconnect its clients, leaving its replicas connected.
 
-        :param says_so: to whoever asks once more on a connection that was open.
+        :param reports_shutdown: it returns a shutdown error to one more query on an open connection.
         """
         self.state = "closing"
-        self.says_so = says_so
+        self.reports_shutdown = reports_shutdown
 
     def commit_large(self, where: str) -> None:
-        """``write``: into the binary log; ``send``: to the replicas, which count nothing before all of it has come."""
+        """Start a large commit. ``write``: to the binlog; ``send``: to the replicas, which show no progress yet."""
         self.large = where
         for replica in self.replicas.values():
             replica.queueing = f"{uuid_of(1)}:99" if where == "send" else ""
@@ -108,7 +108,7 @@ class Story:
             self.replicas[name].path = False
 
     def advance(self, seconds: float) -> None:
-        """Heartbeats come while the primary runs, the path is there and the replica runs."""
+        """Pass time. Heartbeats arrive while the primary, the network path and the replica are up."""
         end = self.now + seconds
         while True:
             following = (int(self.now / PERIOD + 1e-9) + 1) * PERIOD
@@ -120,7 +120,7 @@ class Story:
 
     def _beat(self) -> None:
         for replica in self.replicas.values():
-            # Whoever else is followed lives.
+            # Any other source is assumed to be alive.
             replica.heartbeats += replica.source != uuid_of(1)
         if self.state not in ("running", "closing") or self.large == "send":
             return
@@ -139,7 +139,7 @@ class Story:
             for replica in hearing:
                 replica.beat = self.beat
 
-    # --- what is seen ------------------------------------------------------------------------------------------------
+    # --- poll results ------------------------------------------------------------------------------------------------
     def _sample(self, name: str, **values: Any) -> Sample:
         common = {"clock": self.wall + self.now, "term": self.term, "beat_term": 2}
         return Sample(name, self.now, self.now + 0.001, self.uuids[name], **{**common, **values})
@@ -147,12 +147,12 @@ class Story:
     def _silence(self, name: str, kind: str) -> Silence:
         return Silence(name, self.now, self.now + 0.4, kind, f"{name}: {kind}")
 
-    def look(self) -> dict[str, Any]:
+    def poll(self) -> dict[str, Any]:
         answers: dict[str, Any] = {}
         if not self.reachable or self.state == "hung":
             answers["db1"] = self._silence("db1", self.kind)
-        elif self.state == "closing" and self.says_so:
-            self.says_so = False
+        elif self.state == "closing" and self.reports_shutdown:
+            self.reports_shutdown = False
             answers["db1"] = dataclasses.replace(self._silence("db1", FAILED), errno=1053)
         elif self.state in ("killed", "closing"):
             answers["db1"] = self._silence("db1", REFUSED)
@@ -187,7 +187,7 @@ class Story:
         return answers
 
     def tick(self, *, late: bool = False) -> Verdict:
-        self.answers = self.look()
+        self.answers = self.poll()
         ended = max(self.now, *(a.answered_at for a in self.answers.values()))
         self.watched = verdicts.note(self.watched, Tick(self.now, ended, self.answers, late))
         self.verdict = verdicts.judge(self.watched, self.timing, self.cut)
@@ -196,7 +196,7 @@ class Story:
         return self.verdict
 
     def watch(self, seconds: float) -> list[str]:
-        """Ticks for that long, with the extra ones that the verdicts ask for, as the loop does. What was seen."""
+        """Poll for that long, including the extra polls that verdicts request, like the loop. Return the verdicts."""
         end = self.now + seconds
         begun = len(self.seen)
         due = self.now
@@ -209,7 +209,7 @@ class Story:
         return [what for _at, what in self.seen[begun:]]
 
     def until(self, wanted: str, seconds: float) -> float:
-        """How long it took; fails when it was not seen."""
+        """Return the seconds until the verdict appears; fail if it does not."""
         began = self.now
         seen = self.watch(seconds)
         assert wanted in seen, f"{wanted} was not seen in {seconds} s: {seen[-6:]}, {self.verdict.reasons}"

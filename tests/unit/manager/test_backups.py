@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""From a repository on disk over the backup host's answer to the manager, its page, the terminal and the metrics."""
+"""Backup status end to end: repository, catalogue service, manager, page, CLI and metrics."""
 
 from __future__ import annotations
 
@@ -53,14 +53,14 @@ def _ends_soon(monkeypatch: Any) -> None:
 
 
 class Host:
-    """A backup host that answers."""
+    """A backup host with a running catalogue service."""
 
     def __init__(self, world: World, place: Path) -> None:
-        self.said: list[str] = []
+        self.log: list[str] = []
         site = answers.Answers(world.write(place), TOKEN, 15, lambda: world.now)
         self._listeners = http_service.Listeners()
         self.port = self._listeners.listen(
-            "127.0.0.1", 0, http_service.Site(site.answer, lambda _priority, line: self.said.append(line), "it", 4)
+            "127.0.0.1", 0, http_service.Site(site.answer, lambda _priority, line: self.log.append(line), "it", 4)
         )
         self.url = f"http://127.0.0.1:{self.port}"
 
@@ -83,16 +83,16 @@ def host(tmp_path: Path) -> Iterator[Host]:
 
 
 # --- the backup host -------------------------------------------------------------------------------------------------
-def test_a_fortnight_on_disk_is_told_as_it_is(host: Host) -> None:
-    code, said = host.ask()
+def test_catalogue_describes_two_week_repository(host: Host) -> None:
+    code, data = host.ask()
     world = schedule(NOW)
-    assert code == 200 and said == json.loads(
+    assert code == 200 and data == json.loads(
         json.dumps(backup_catalogue.catalogue(world.contents, 15, world.now).as_json())
     )
-    assert said["promise"]["state"] == "broken" and len(said["gaps"]) == 2 and len(said["fulls"]) == 17
+    assert data["promise"]["state"] == "broken" and len(data["gaps"]) == 2 and len(data["fulls"]) == 17
 
 
-def test_the_token_opens_the_catalogue_and_nothing_else(host: Host) -> None:
+def test_token_grants_access_only_to_catalogue(host: Host) -> None:
     assert host.ask(token="")[0] == 401 and host.ask(token="another")[0] == 401
     for path in ("/", "/full", "/catalogue/x", "/catalogue/../repository.json", "/api/status"):
         assert (host.ask(path=path)[0], host.ask(path=path)[1]["code"]) == (404, "not_found")
@@ -100,7 +100,7 @@ def test_the_token_opens_the_catalogue_and_nothing_else(host: Host) -> None:
         assert host.ask(method)[0] == 405
 
 
-def test_without_a_token_it_does_not_begin(tmp_path: Path) -> None:
+def test_catalogue_service_requires_token(tmp_path: Path) -> None:
     with pytest.raises(HaError) as caught:
         answers.serve(
             World().write(tmp_path / "r"), address="127.0.0.1", port=0, token="", days=1, say=lambda *_line: None
@@ -108,7 +108,7 @@ def test_without_a_token_it_does_not_begin(tmp_path: Path) -> None:
     assert caught.value.code == "token_unset"
 
 
-def test_as_a_program_it_answers_until_it_is_stopped(tmp_path: Path) -> None:
+def test_catalogue_process_serves_until_stopped(tmp_path: Path) -> None:
     with socket.socket() as free:
         free.bind(("127.0.0.1", 0))
         port = free.getsockname()[1]
@@ -127,13 +127,13 @@ def test_as_a_program_it_answers_until_it_is_stopped(tmp_path: Path) -> None:
         assert program.wait(20) == 0
 
 
-# --- the manager asks ------------------------------------------------------------------------------------------------
+# --- polling by the manager ------------------------------------------------------------------------------------------
 def config(host: Optional[BackupHost], name: str = "ledger") -> ClusterConfig:
     return dataclasses.replace(parse(json.dumps(manager_file())).clusters[0], name=name, backups=host)
 
 
-class Asked:
-    """``Backups`` with a clock of its own, and what it complained about."""
+class Poller:
+    """``Backups`` with a fake clock, and the warnings that it logged."""
 
     def __init__(self, **options: Any) -> None:
         self.now = 0.0
@@ -146,8 +146,8 @@ class Asked:
             **options,
         )
 
-    def look(self, cluster_config: ClusterConfig) -> asking.Known:
-        """Have it asked, and wait for the end of that."""
+    def poll(self, cluster_config: ClusterConfig) -> asking.Known:
+        """Trigger a request and wait for it to finish."""
         self.backups.tick(cluster_config)
         until = time.monotonic() + 20
         while self.backups._entries[cluster_config.name].busy and time.monotonic() < until:
@@ -157,52 +157,56 @@ class Asked:
         return found
 
 
-def test_it_is_asked_again_after_half_a_minute(host: Host) -> None:
-    asked = Asked()
+def test_backup_host_is_polled_every_30_seconds(host: Host) -> None:
+    poller = Poller()
     ledger = config(BackupHost(host.url, TOKEN))
-    first = asked.look(ledger)
-    assert first.said is not None and first.said["cluster"] == "ledger" and (first.at, first.trouble) == (NOW, "")
-    asked.now = 29.0
-    assert asked.look(ledger) is first
-    asked.now = 31.0
-    assert asked.look(ledger).at == NOW + 31
-    asked.backups.tick(config(None))
-    assert asked.backups.of("ledger") is None
-    asked.backups.close()
+    first = poller.poll(ledger)
+    assert (
+        first.catalogue is not None
+        and first.catalogue["cluster"] == "ledger"
+        and (first.at, first.trouble) == (NOW, "")
+    )
+    poller.now = 29.0
+    assert poller.poll(ledger) is first
+    poller.now = 31.0
+    assert poller.poll(ledger).at == NOW + 31
+    poller.backups.tick(config(None))
+    assert poller.backups.of("ledger") is None
+    poller.backups.close()
 
 
-def test_one_that_falls_silent_is_told_with_what_it_said_last(host: Host) -> None:
-    asked = Asked()
+def test_unreachable_backup_host_keeps_last_catalogue(host: Host) -> None:
+    poller = Poller()
     ledger = config(BackupHost(host.url, TOKEN))
-    first = asked.look(ledger)
+    first = poller.poll(ledger)
     host.close()
-    for asked.now in (100.0, 400.0):
-        found = asked.look(ledger)
-        assert found.said == first.said and found.at == NOW and "does not answer" in found.trouble
-    assert len(asked.troubles) == 1, "said once, not every half minute"
+    for poller.now in (100.0, 400.0):
+        found = poller.poll(ledger)
+        assert found.catalogue == first.catalogue and found.at == NOW and "is unreachable" in found.trouble
+    assert len(poller.troubles) == 1, "logged once, not at every poll"
     look = kept.look({"backups": found.as_json()}, NOW + 400)
     assert look is not None and look.attention and "400 s old" not in look.headline
-    assert any("What stands here is 6 min old" in sentence for sentence in look.why)
-    asked.backups.close()
+    assert any("This backup status is 6 min old" in sentence for sentence in look.why)
+    poller.backups.close()
 
 
-def test_a_wrong_token_or_cluster_or_something_else_that_answers(host: Host) -> None:
-    asked = Asked()
+def test_wrong_token_cluster_or_service_is_reported(host: Host) -> None:
+    poller = Poller()
     for number, (url, token, name, why) in enumerate(
         (
             (host.url, "wrong", "a", "status 401"),
             (host.url, TOKEN, "orders", "has the backups of ledger, not of orders"),
             (f"{host.url}/elsewhere", TOKEN, "ledger", "status 404"),
-            ("https" + host.url[4:], TOKEN, "ledger", "does not answer"),
+            ("https" + host.url[4:], TOKEN, "ledger", "is unreachable"),
         )
     ):
-        asked.now = 100.0 * number
-        found = asked.look(config(BackupHost(url, token), name))
-        assert found.said is None and why in found.trouble and TOKEN not in found.trouble, found
-    asked.backups.close()
+        poller.now = 100.0 * number
+        found = poller.poll(config(BackupHost(url, token), name))
+        assert found.catalogue is None and why in found.trouble and TOKEN not in found.trouble, found
+    poller.backups.close()
 
 
-def test_an_answer_that_drips_or_never_ends_costs_a_moment(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_slow_or_endless_response_is_aborted(monkeypatch: pytest.MonkeyPatch) -> None:
     ended = threading.Event()
 
     class Slow(http.server.BaseHTTPRequestHandler):
@@ -214,10 +218,10 @@ def test_an_answer_that_drips_or_never_ends_costs_a_moment(monkeypatch: pytest.M
                     self.wfile.write(b" " * self.server.piece)  # type: ignore[attr-defined]
 
         def log_message(self, *_arguments: Any) -> None:
-            """Nothing."""
+            """Suppress request logging."""
 
     monkeypatch.setattr(asking, "WITHIN", 0.5)
-    for piece, why in ((1, "no answer in time"), (1 << 20, "too long")):
+    for piece, why in ((1, "timed out"), (1 << 20, "too large")):
         ended.clear()
         server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Slow)
         server.piece = piece  # type: ignore[attr-defined]
@@ -231,21 +235,21 @@ def test_an_answer_that_drips_or_never_ends_costs_a_moment(monkeypatch: pytest.M
             server.server_close()
 
 
-def test_the_loop_never_waits_for_it() -> None:
-    asked, free = Asked(ask=lambda _host: free.wait(20) and {"cluster": "ledger"}), threading.Event()
+def test_backup_poll_never_blocks_loop() -> None:
+    poller, free = Poller(ask=lambda _host: free.wait(20) and {"cluster": "ledger"}), threading.Event()
     begun = time.monotonic()
     for _tick in range(100):
-        asked.backups.tick(config(BackupHost("http://backup1", TOKEN)))
-    assert time.monotonic() - begun < 2 and asked.backups.of("ledger") == asking.Known()
+        poller.backups.tick(config(BackupHost("http://backup1", TOKEN)))
+    assert time.monotonic() - begun < 2 and poller.backups.of("ledger") == asking.Known()
     free.set()
-    asked.backups.close()
+    poller.backups.close()
 
 
-def test_the_manager_fails_over_while_a_backup_host_hangs(tmp_path: Path) -> None:
-    site, asked, free = Site(tmp_path), threading.Event(), threading.Event()
+def test_failover_runs_while_backup_host_hangs(tmp_path: Path) -> None:
+    site, poller, free = Site(tmp_path), threading.Event(), threading.Event()
 
     def ask(_host: BackupHost) -> dict[str, Any]:
-        asked.set()
+        poller.set()
         free.wait(60)
         return {"cluster": "ledger", "promise": {}}
 
@@ -253,8 +257,8 @@ def test_the_manager_fails_over_while_a_backup_host_hangs(tmp_path: Path) -> Non
     site.config = dataclasses.replace(site.config, clusters=(ledger,))
     try:
         site.start(backups=asking.Backups(lambda *_words: None, ask=ask))
-        site.all_well()
-        assert asked.wait(10) and site.status()["backups"]["catalogue"] is None
+        site.wait_until_healthy()
+        assert poller.wait(10) and site.status()["backups"]["catalogue"] is None
         site.kill()
         site.until(lambda: site.failover.calls, "the failover")
         free.set()
@@ -267,14 +271,14 @@ def test_the_manager_fails_over_while_a_backup_host_hangs(tmp_path: Path) -> Non
 @pytest.mark.parametrize(
     ("given", "why"),
     [
-        ({"url": "backup1:8307", "token": "x"}, "url must be like"),
-        ({"url": "http://backup1:port", "token": "x"}, "url must be like"),
-        ({"url": "http://me@127.0.0.1", "token": "x"}, "url must be like"),
+        ({"url": "backup1:8307", "token": "x"}, "url must have the form"),
+        ({"url": "http://backup1:port", "token": "x"}, "url must have the form"),
+        ({"url": "http://me@127.0.0.1", "token": "x"}, "url must have the form"),
         ({"url": "http://backup1:8307"}, "needs the token"),
         ({"token": "x"}, "'url' is missing"),
     ],
 )
-def test_where_it_is_has_to_be_said_right(given: dict[str, str], why: str) -> None:
+def test_invalid_backups_config_is_rejected(given: dict[str, str], why: str) -> None:
     with pytest.raises(HaError, match=re.escape(why)) as caught:
         parse(json.dumps(manager_file(clusters=[cluster_file(backups=given)])))
     assert caught.value.code == "config_invalid" and "secret" not in str(caught.value)
@@ -283,59 +287,59 @@ def test_where_it_is_has_to_be_said_right(given: dict[str, str], why: str) -> No
     assert found.backups == BackupHost("https://backup1.example:8307/ledger", "x")
 
 
-# --- what people see -------------------------------------------------------------------------------------------------
-def look(**changes: Any) -> kept.Kept:
+# --- displayed status ------------------------------------------------------------------------------------------------
+def assess(**changes: Any) -> kept.Kept:
     found = kept.look({"backups": backups(**changes)}, NOW)
     assert found is not None
     return found
 
 
-def test_whoever_can_do_something_is_sent_and_nobody_else() -> None:
-    """A gap that is over only has to grow old: a sign that stays for a fortnight hides the next one."""
+def test_only_actionable_backup_problems_need_attention() -> None:
+    """A closed gap only has to age out; a warning that stays for two weeks would mask the next one."""
     over = cluster(backups=backups(15))
     assert urgency.look("ledger", over, NOW).level == urgency.WELL
-    assert look(days=15).headline == "28 h of the last 15 days cannot be restored" and not look(days=15).attention
+    assert assess(days=15).headline == "PITR is missing 28 h of the last 15 days" and not assess(days=15).attention
     world = schedule(NOW - 7200)
     world.stop()
     world.commit(12, 600.0)
-    said = backup_catalogue.catalogue(world.contents, 5, NOW).as_json()
-    stands = cluster(backups={"asked_at": NOW, "known_at": NOW, "trouble": "", "catalogue": said})
-    found = urgency.look("ledger", stands, NOW)
-    assert (found.level, found.headline) == (urgency.NOTICE, "healthy, backups lack something")
+    data = backup_catalogue.catalogue(world.contents, 5, NOW).as_json()
+    state = cluster(backups={"asked_at": NOW, "known_at": NOW, "trouble": "", "catalogue": data})
+    found = urgency.look("ledger", state, NOW)
+    assert (found.level, found.headline) == (urgency.NOTICE, "healthy, backups need attention")
     assert "Let the stream run again" in found.next_step
-    # Whoever is woken because the primary is gone reads of that alone.
-    dead = {**stands, "verdict": "dead", "writes": {"state": "closed"}}
+    # While the primary is lost, backup problems are not shown.
+    dead = {**state, "verdict": "dead", "writes": {"state": "closed"}}
     assert not any("ackup" in sentence for sentence in urgency.look("ledger", dead, NOW).why)
 
 
-def test_a_full_backup_that_failed_is_told_with_its_reason() -> None:
+def test_failed_full_backup_is_reported_with_reason() -> None:
     known = backups(5)
     assert urgency.look("ledger", cluster(backups=known), NOW).level == urgency.WELL
-    failure = {"schedule": "nightly", "since": NOW - 90000, "times": 2, "why": "db2 is late", "next_step": "Mend it."}
+    failure = {"schedule": "nightly", "since": NOW - 90000, "times": 2, "why": "db2 is late", "next_step": "Fix it."}
     known["catalogue"]["failed"] = [failure]
     look = kept.look(cluster(backups=known), NOW)
-    assert look is not None and look.attention and look.next_step == "Mend it."
+    assert look is not None and look.attention and look.next_step == "Fix it."
     assert (
         look.why[0].startswith("The full backup nightly failed 2 times, first at 2026-")
         and "db2 is late" in look.why[0]
     )
-    told = samples(metrics.render(status({"ledger": cluster(backups=known)}), (), NOW))
-    assert list(told["mysql_ha_backup_failed_schedules"].values()) == [1.0]
+    exported = samples(metrics.render(status({"ledger": cluster(backups=known)}), (), NOW))
+    assert list(exported["mysql_ha_backup_failed_schedules"].values()) == [1.0]
 
 
-def test_the_line_of_time_has_every_part_and_a_word_for_it() -> None:
+def test_timeline_draws_and_labels_every_element() -> None:
     document = page.overview(status({"ledger": cluster(backups=backups(15))}), (), NOW)
     found = read(document)
     shapes = [attributes.get("class") for tag, attributes in found.tags if tag in ("rect", "circle")]
-    # Each kind once more in the legend; the oldest backups are out of the picture.
+    # The legend repeats each kind once; the oldest backups are outside the timeline.
     assert (shapes.count("covered"), shapes.count("gap")) == (2 + 1 + 1, 2 + 1)
     assert shapes.count("full") + shapes.count("proven") == 15 + 2
-    for words in ("can be restored", "cannot be restored", "full backup that was restored", "15 d ago", "now"):
-        assert words in found.said
-    assert "style=" not in document, "the page's policy allows no styles of elements"
+    for words in ("restorable", "not restorable", "verified full backup", "15 d ago", "now"):
+        assert words in found.visible_text
+    assert "style=" not in document, "the content security policy forbids inline styles"
 
 
-def test_the_terminal_draws_the_same() -> None:
+def test_terminal_draws_same_timeline() -> None:
     drawn = terminal.backups({"ledger": cluster(backups=backups(15))}, NOW, terminal.Pen(), in_full=True)
     line = next(line for line in drawn.splitlines() if line.startswith("    ["))
     assert re.fullmatch(r" {4}\[=+x+=+\]", line) and len(line) == 4 + 2 + terminal.WIDTH
@@ -344,17 +348,17 @@ def test_the_terminal_draws_the_same() -> None:
     short = terminal.backups(
         {"ledger": cluster(), "a": cluster(backups=backups(5))}, NOW, terminal.Pen(), in_full=False
     )
-    assert short.startswith(". a  any second of the last 5 days can be restored\n") and "nobody said where" in short
+    assert short.startswith(". a  PITR covers the last 5 days\n") and "no backup host is configured" in short
 
 
-def test_the_command_asks_the_manager(tmp_path: Path) -> None:
-    lacks = backups(15, trouble="backup1:8307 does not answer", known_at=NOW - 4000)
+def test_backups_command_queries_manager(tmp_path: Path) -> None:
+    lacks = backups(15, trouble="backup1:8307 is unreachable", known_at=NOW - 4000)
     session = Session(tmp_path, FakeApi({"ledger": cluster(backups=lacks), "orders": cluster(backups=backups(5))}))
     session.now = NOW
     assert session.run("backups", "orders") == cli.DONE
-    assert session.out.startswith(". orders  any second of the last 5 days") and "FULL BACKUP" in session.out
+    assert session.out.startswith(". orders  PITR covers the last 5 days") and "FULL BACKUP" in session.out
     assert session.run("backups") == cli.ATTENTION
-    assert "! ledger  28 h of the last 15 days" in session.out and "FULL BACKUP" not in session.out
+    assert "! ledger  PITR is missing 28 h of the last 15 days" in session.out and "FULL BACKUP" not in session.out
     assert session.run("--json", "backups", "ledger") == cli.ATTENTION
     assert json.loads(session.out)["clusters"] == {"ledger": lacks}
     assert session.run("backups", "nope") == cli.ATTENTION and "[unknown_cluster]" in session.err
@@ -362,51 +366,51 @@ def test_the_command_asks_the_manager(tmp_path: Path) -> None:
 
 
 def copied(**changes: Any) -> dict[str, Any]:
-    """With copies off-site."""
-    said = backups(5)
+    """Build a backup status with an off-site copy."""
+    data = backups(5)
     given = {"at": NOW, "whole_at": NOW - 900, "through": NOW - 3600, "behind": 0, "trouble": "", **changes}
-    return {**said, "catalogue": {**said["catalogue"], "offsite": given}}
+    return {**data, "catalogue": {**data["catalogue"], "offsite": given}}
 
 
-def test_what_is_off_site_is_said_beside_the_rest() -> None:
-    def told(**changes: Any) -> tuple[str, bool]:
+def test_offsite_status_is_shown() -> None:
+    def offsite_fact(**changes: Any) -> tuple[str, bool]:
         found = kept.look({"backups": copied(**changes)}, NOW)
         assert found is not None
         return dict(found.facts)["off-site"], found.attention
 
     until = f"complete until {plain_words.utc(NOW - 3600)}"
-    assert "off-site" not in dict(look(days=5).facts)
-    assert told() == (until, False)
-    assert told(behind=3) == (f"{until}, 3 behind", False)
-    assert told(through=0, whole_at=None, behind=40) == ("nothing yet, 40 behind", False)
-    # A night without a network calls nobody; a day does.
-    assert told(trouble="no route", whole_at=NOW - 80000)[1] is False
-    assert told(trouble="no route", whole_at=NOW - 90000)[1] is True
+    assert "off-site" not in dict(assess(days=5).facts)
+    assert offsite_fact() == (until, False)
+    assert offsite_fact(behind=3) == (f"{until}, 3 pending", False)
+    assert offsite_fact(through=0, whole_at=None, behind=40) == ("nothing yet, 40 pending", False)
+    # A night without network raises no warning; a full day does.
+    assert offsite_fact(trouble="no route", whole_at=NOW - 80000)[1] is False
+    assert offsite_fact(trouble="no route", whole_at=NOW - 90000)[1] is True
     found = kept.look({"backups": copied(trouble="no route", whole_at=NOW - 90000)}, NOW)
     assert found is not None and "lossless-mysql-ha-offsite" in found.next_step
     assert any("no route" in sentence for sentence in found.why)
 
 
-def test_the_metrics_are_those_of_the_alert_rules() -> None:
+def test_backup_metrics_match_alert_rules() -> None:
     known = samples(metrics.render(status({"ledger": cluster(backups=copied()), "new": cluster()}), (), NOW))
     given = {name for name in known if name.startswith("mysql_ha_backup_")}
     page_text = (Path(__file__).resolve().parents[3] / "docs" / "backup-catalogue.md").read_text()
     assert set(re.findall(r"mysql_ha_backup_\w+", page_text)) == given
 
 
-def test_rules_and_dashboard_ask_for_metrics_that_are_there() -> None:
+def test_alert_rules_and_dashboard_use_existing_metrics() -> None:
     every = {"ledger": cluster(backups=copied(), last_recovery=recovery(), failover={"possible": True})}
     known = samples(metrics.render(status({**STATES, **every}), (), NOW))
     for path in (Path(__file__).resolve().parents[3] / "extensions" / "monitoring").iterdir():
         assert not set(re.findall(r"mysql_ha_\w+", path.read_text())).difference(known), path.name
 
 
-def test_names_stay_text() -> None:
+def test_backup_names_are_escaped() -> None:
     evil = "<script>alert(1)</script>\x1b[2J"
-    said = backups(15)
-    for full in said["catalogue"]["fulls"]:
+    data = backups(15)
+    for full in data["catalogue"]["fulls"]:
         full.update(name=evil, source=evil, method=evil, server_version=evil, problem=evil)
-    found = {evil: cluster(backups=said)}
+    found = {evil: cluster(backups=data)}
     for document in (page.overview(status(found), (), NOW), page.cluster(evil, status(found), (), {}, NOW)):
-        assert len(read(document).scripts) == 1 and evil in read(document).said
+        assert len(read(document).scripts) == 1 and evil in read(document).visible_text
     assert "\x1b" not in terminal.backups(found, NOW, terminal.Pen(), in_full=True)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The command line, against a service on a unix socket with a made-up api: its texts, its exit codes, its rights."""
+"""The CLI against a fake API on a Unix socket: output, exit codes and authorization."""
 
 from __future__ import annotations
 
@@ -34,13 +34,13 @@ class Terminal(io.StringIO):
 
 
 class Session:
-    """A api, a service, and the commands that were run."""
+    """A fake API, its HTTP service, and the commands that were run."""
 
     def __init__(self, path: Path, api: FakeApi) -> None:
         self.api = api
         self.path = str(path / "m.sock")
         self.server = service.serve(
-            api, address="127.0.0.1", socket_path=self.path, token="canary", say=lambda *_line: None
+            api, address="127.0.0.1", socket_path=self.path, token="canary", log=lambda *_line: None
         )
         self.now = NOW
         self.out = ""
@@ -68,93 +68,93 @@ def session(tmp_path: Path) -> Iterator[Session]:
 
 
 # --- texts -----------------------------------------------------------------------------------------------------------
-def test_status_of_everything() -> None:
+def test_status_of_all_clusters() -> None:
     found = {name: STATES[name] for name in ("healthy", "refused", "acting", "paused", "lagging")}
     assert terminal.status(status({**found, **many(6)}), PEN) == (
         """\
-1 of 11 clusters needs a person
-manager 0.2.0 on ha1, up 9 d, 33 members, a look every 0.5 s, 4 ms late
+CRITICAL: 1 of 11 clusters needs an operator
+manager 0.2.0 on ha1, up 9 d, 33 members, polls every 0.5 s, 4 ms late
 
-x refused  nobody can write for 10 min: primary dead or isolated, no action: held  term 4  n 2  k 1
-  x db1    primary     timed out               one/a  no answer within 0.5 s
-      db2  connecting  read-only 0.2 s behind  one/b
-  x   db3  not known   timed out               one/c
-    why  db1 gives no answer, and db3 neither.
-         2026-01-31 03:02:04 UTC: db1 was not replaced: refused: nothing promoted, nobody has acknowledged it.
-         Fewer acknowledgers answer than have to be held: 1 of 2. db3 is silent.
+x refused  CRITICAL: write outage for 10 min: primary dead or isolated, failover on hold  term 4  n 2  k 1
+  x db1    primary     timed out            one/a  no answer within 0.5 s
+      db2  connecting  read-only lag 0.2 s  one/b
+  x   db3  unknown     timed out            one/c
+    why  db1 and db3 are unreachable.
+         2026-01-31 03:02:04 UTC: db1 was not replaced: refused: no replica promoted, not yet acknowledged.
+         Too few semi-sync replicas are reachable: 1 of 2. db3 is unreachable.
     next Bring back db3, then run mysql-ha explain.
     held The last recovery was refused, and nothing has changed since.
     run  mysql-ha explain refused
          mysql-ha ack r-42
 
-> acting  nobody can write for 3.1 s: primary dead or isolated, failing over now  term 4  n 2  k 1
-  x db1    primary  timed out               one/a  no answer within 0.5 s
-  x   db2  stopped  read-only 0.2 s behind  one/b
-  x   db3  stopped  read-only 0.2 s behind  one/c
+> acting  WARNING: write outage for 3.1 s: primary dead or isolated, failover in progress  term 4  n 2  k 1
+  x db1    primary  timed out            one/a  no answer within 0.5 s
+  x   db2  stopped  read-only lag 0.2 s  one/b
+  x   db3  stopped  read-only lag 0.2 s  one/c
     why  No change of heartbeat, queued GTID or relay position on 2 of 2 members in two ticks.
     last 2026-01-31 03:12:03 UTC: db1 is being replaced.
 
-! lagging  degraded for 3 d  term 4  n 2  k 1
-    db1    primary      writable                one/a
-      db2  attached     read-only 5 min behind  one/b
-  x   db3  follows db2  read-only 0.2 s behind  one/c  follows db2, which is not the primary
+! lagging  WARNING: degraded for 3 d  term 4  n 2  k 1
+    db1    primary           writable             one/a
+      db2  replicating       read-only lag 5 min  one/b
+  x   db3  wrong source db2  read-only lag 0.2 s  one/c  its source db2 is not the primary
     why  The heartbeat row of db1 shows that its disk is full.
-         db3 does not follow the primary: run the playbook lossless.mysql_ha.site.
+         db3 is not replicating from the primary: run the playbook lossless.mysql_ha.site.
 
-= paused  healthy for 3 d, paused  term 4  n 2  k 1
-    db1    primary   writable                one/a
-      db2  attached  read-only 0.2 s behind  one/b
-      db3  attached  read-only 0.2 s behind  one/c
+= paused  OK: healthy for 3 d, paused  term 4  n 2  k 1
+    db1    primary      writable             one/a
+      db2  replicating  read-only lag 0.2 s  one/b
+      db3  replicating  read-only lag 0.2 s  one/c
     held Paused by anna until resumed: kernel upgrade.
     run  mysql-ha resume paused
 
-. 7 well
+. 7 healthy
     healthy  shop-001  shop-002  shop-003  shop-004  shop-005  shop-006
 """
     )
 
 
-def test_status_of_one_that_is_well() -> None:
+def test_status_of_healthy_cluster() -> None:
     assert terminal.status(status({"ledger": STATES["healthy"]}), PEN) == (
         """\
-All is well
-manager 0.2.0 on ha1, up 9 d, 3 members, a look every 0.5 s, 4 ms late
+OK: healthy
+manager 0.2.0 on ha1, up 9 d, 3 members, polls every 0.5 s, 4 ms late
 
-. ledger  healthy for 3 d  term 4  n 2  k 1
-    db1    primary   writable                one/a
-      db2  attached  read-only 0.2 s behind  one/b
-      db3  attached  read-only 0.2 s behind  one/c
+. ledger  OK: healthy for 3 d  term 4  n 2  k 1
+    db1    primary      writable             one/a
+      db2  replicating  read-only lag 0.2 s  one/b
+      db3  replicating  read-only lag 0.2 s  one/c
 """
     )
 
 
-def test_status_of_hundreds_fits_on_a_screen() -> None:
+def test_status_of_hundreds_of_clusters_fits_on_screen() -> None:
     lines = terminal.status(status(many(300)), PEN).splitlines()
     assert len(lines) < 95 and max(len(line) for line in lines) <= 110
 
 
-def test_a_late_manager_and_a_dry_run_are_said_first() -> None:
+def test_delayed_polling_and_dry_run_are_shown_first() -> None:
     lines = terminal.status(status({"a": STATES["healthy"]}, dry_run=True, tick_late_s=3.0), PEN).splitlines()
-    assert lines[0] == "The manager is late: this may be history"
-    assert lines[2] == "x Not in time: the last tick is 3.0 s late, and 1.0 s are allowed."
-    assert lines[3] == "= Dry run: it says what it would do, and does nothing."
+    assert lines[0] == "WARNING: polling is delayed, this status may be stale"
+    assert lines[2] == "x Polling is delayed: the last poll is 3.0 s late (limit 1.0 s)."
+    assert lines[3] == "= Dry run: this manager only logs what it would do."
 
 
 def test_history() -> None:
     assert terminal.history(HISTORY, PEN) == (
         """\
-WHEN                     ID    CLUSTER   OUTCOME                    PRIMARY     ZERO LOSS  OUTAGE  ACKNOWLEDGED
-2026-01-31 03:02:04 UTC  r-42  shop-007  refused: nothing promoted  db1         -          -       not yet
-    why  Fewer acknowledgers answer than have to be held: 1 of 2. db3 is silent.
+WHEN                     ID    CLUSTER   OUTCOME                       PRIMARY     ZERO LOSS  OUTAGE  ACKNOWLEDGED
+2026-01-31 03:02:04 UTC  r-42  shop-007  refused: no replica promoted  db1         -          -       not yet
+    why  Too few semi-sync replicas are reachable: 1 of 2. db3 is unreachable.
     next Bring back db3, then run mysql-ha explain.
-2026-01-31 03:02:04 UTC  r-41  ledger    promoted                   db1 -> db2  proven     742 ms  not yet
-2026-01-27 03:12:04 UTC  r-40  orders    promoted                   db1 -> db2  proven     96 ms   ben
-2025-12-22 03:12:04 UTC  r-39  orders    failed on the way          db1         -          -       anna
+2026-01-31 03:02:04 UTC  r-41  ledger    promoted                      db1 -> db2  proven     742 ms  not yet
+2026-01-27 03:12:04 UTC  r-40  orders    promoted                      db1 -> db2  proven     96 ms   ben
+2025-12-22 03:12:04 UTC  r-39  orders    failed before completion      db1         -          -       anna
     why  The lock is gone: its connection broke.
     next Run again.
 """
     )
-    assert terminal.history([], PEN) == "No recovery and no switchover is recorded.\n"
+    assert terminal.history([], PEN) == "No failovers or switchovers recorded.\n"
 
 
 def test_explained() -> None:
@@ -162,62 +162,62 @@ def test_explained() -> None:
         """\
 ledger: healthy
 
-Were the primary to die now
-    db2 would become primary, about 0.7 s after db1 falls.
-    1. Freeze db2 and db3 (n-k+1 = 2).
+If the primary failed now
+    db2 would become primary, about 0.7 s after db1 fails.
+    1. Stop the receivers of db2 and db3 (n-k+1 = 2).
     2. Elect the most advanced of them.
     3. Promote it, and begin term 5.
 
-What stands in the way
+Failover blockers
   ! db3 is 312 s behind. [too_few_acknowledgers]
     next Wait until it has caught up.
 
-What may die
+Fault tolerance
     The loss of one host loses nothing.
 """
     )
 
 
 def test_clusters(session: Session) -> None:
-    for entry in session.api.said["clusters"].values():
+    for entry in session.api.state["clusters"].values():
         entry["updated_at"] = 4e9
     assert session.run("clusters") == 0
     assert session.out == (
         """\
-   CLUSTER  STATE                                                        FOR     PRIMARY  UP   TERM
-x  orders   nobody can write: primary dead or isolated, no action: held  10 min  db1      1/3  4
-.  ledger   healthy                                                      3 d     db1      3/3  4
+   CLUSTER  STATE                                                               FOR     PRIMARY  UP   TERM
+x  orders   CRITICAL: write outage: primary dead or isolated, failover on hold  10 min  db1      1/3  4
+.  ledger   OK: healthy                                                         3 d     db1      3/3  4
 """
     )
 
 
 # --- exit codes ------------------------------------------------------------------------------------------------------
-def test_the_exit_code_of_status_says_whether_somebody_should_look(session: Session) -> None:
+def test_status_exit_code_reflects_severity(session: Session) -> None:
     assert session.run("status") == 1
-    session.api.said["clusters"].pop("orders")
+    session.api.state["clusters"].pop("orders")
     assert session.run("status") == 0
-    session.api.said["clusters"]["ledger"]["paused"] = {"by": "anna", "reason": "x", "until": None}
+    session.api.state["clusters"]["ledger"]["paused"] = {"by": "anna", "reason": "x", "until": None}
     assert session.run("status") == 0
-    session.api.said["manager"]["tick_late_s"] = 60.0
+    session.api.state["manager"]["tick_late_s"] = 60.0
     assert session.run("status") == 1
 
 
 def test_status_of_one_cluster(session: Session) -> None:
-    session.api.said["clusters"]["ledger"]["updated_at"] = 4e9
-    assert session.run("status", "ledger") == 0 and session.out.startswith(". ledger  healthy for ")
+    session.api.state["clusters"]["ledger"]["updated_at"] = 4e9
+    assert session.run("status", "ledger") == 0 and session.out.startswith(". ledger  OK: healthy for ")
     assert session.run("status", "orders") == 1 and "x orders" in session.out
     assert session.run("status", "nope") == 1
-    assert session.out == "" and session.err.startswith("x no cluster of that name is watched here: nope")
+    assert session.out == "" and session.err.startswith("x this manager does not monitor the cluster nope")
 
 
-def test_a_name_may_hold_anything(session: Session) -> None:
+def test_cluster_name_may_contain_any_character(session: Session) -> None:
     name = "orders/eu ?#%2F"
-    session.api.said["clusters"][name] = {**STATES["healthy"], "updated_at": 4e9}
-    assert session.run("status", name) == 0 and session.out.startswith(f". {name}  healthy")
+    session.api.state["clusters"][name] = {**STATES["healthy"], "updated_at": 4e9}
+    assert session.run("status", name) == 0 and session.out.startswith(f". {name}  OK: healthy")
     assert session.run("resume", name) == 0 and session.api.calls == [("resume", name, "anna")]
 
 
-def test_no_manager_is_three(session: Session, tmp_path: Path) -> None:
+def test_unreachable_manager_exits_with_3(session: Session, tmp_path: Path) -> None:
     for where in (["--socket", str(tmp_path / "none.sock")], ["--url", "http://127.0.0.1:1"]):
         assert session.run(*where, "status") == 3
         assert "[manager_unreachable]" in session.err and "systemctl status" in session.err
@@ -226,16 +226,16 @@ def test_no_manager_is_three(session: Session, tmp_path: Path) -> None:
     assert session.run("history", "--json") == 3 and json.loads(session.out)["code"] == "manager_unreachable"
 
 
-def test_who_answers_with_anything_else_is_no_manager(session: Session, monkeypatch: Any) -> None:
+def test_foreign_response_counts_as_unreachable(session: Session, monkeypatch: Any) -> None:
     from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.face import routes
 
     for status_code, body in ((200, b"<html>"), (502, b"bad gateway"), (500, b"[]"), (404, b"{}")):
         reply = routes.Reply(status_code, "text/html", body)
         monkeypatch.setattr(routes, "answer", lambda *_arguments, reply=reply: reply)
-        assert session.run("status") == 3 and "is no manager" in session.err
+        assert session.run("status") == 3 and "is not from a manager" in session.err
 
 
-def test_usage_is_two(session: Session, capsys: Any) -> None:
+def test_usage_error_exits_with_2(session: Session, capsys: Any) -> None:
     for wrong in (
         [],
         ["sing"],
@@ -262,8 +262,8 @@ def test_help_states_the_exit_codes(session: Session, capsys: Any) -> None:
         with pytest.raises(SystemExit) as ended:
             session.run(*arguments)
         assert ended.value.code == 0
-        said = capsys.readouterr().out
-        assert all(f"\n  {code}  " in said for code in range(4)), said
+        output = capsys.readouterr().out
+        assert all(f"\n  {code}  " in output for code in range(4)), output
 
 
 # --- changes ---------------------------------------------------------------------------------------------------------
@@ -275,7 +275,7 @@ def test_changes(session: Session) -> None:
     assert session.out == "ledger: automatic failover is paused until it is resumed.\n"
     assert session.run("pause", "--all", "--reason", "network") == 0
     assert session.run("resume", "ledger", "--by", "ben") == 0
-    assert session.out == "ledger: automatic failover is on again.\n"
+    assert session.out == "ledger: automatic failover is resumed.\n"
     assert session.run("resume", "--all") == 0
     assert session.run("ack", "r-41") == 0
     assert session.out == "r-41: acknowledged by anna.\n"
@@ -304,35 +304,35 @@ ledger: db3 taken out of service
     ]
 
 
-def test_a_refusal_is_one_with_its_reason_and_what_to_do(session: Session) -> None:
+def test_refusal_exits_with_1_and_prints_reason_and_next_step(session: Session) -> None:
     assert session.run("switchover", "ledger", "--to", "db3") == 1
     assert session.out == "" and session.err == (
-        "x refused: db3 does not replicate soundly [target_not_healthy]\n    next Mend db3, or name another.\n"
+        "x refused: db3 has a replication error [target_not_healthy]\n    next Fix db3, or choose another replica.\n"
     )
 
 
-def test_a_member_operation_that_is_refused(session: Session) -> None:
+def test_refused_member_operation_is_printed(session: Session) -> None:
     assert session.run("member", "stop", "ledger", "db1") == 1
     assert session.out == "" and session.err == (
         "x refused: db1 is the primary [member_is_primary]\n    next Switch over first.\n"
     )
 
 
-def test_the_help_of_member_says_that_nothing_is_skipped(session: Session, capsys: Any) -> None:
+def test_member_help_states_that_no_transaction_is_skipped(session: Session, capsys: Any) -> None:
     with pytest.raises(SystemExit):
         session.run("member", "--help")
-    said = capsys.readouterr().out
-    assert "No operation skips a transaction." in said
-    assert all(f"\n  {operation} " in said for operation in urgency.OPERATIONS)
+    output = capsys.readouterr().out
+    assert "No operation skips a transaction." in output
+    assert all(f"\n  {operation} " in output for operation in urgency.OPERATIONS)
 
 
-def test_the_operations_are_those_of_the_plans() -> None:
+def test_cli_operations_match_member_plans() -> None:
     assert tuple(urgency.OPERATIONS.values()) == OPERATIONS
 
 
-def test_operations_in_the_history_and_members_out_of_service() -> None:
-    said = terminal.history([maintenance(), maintenance(outcome="refused", refusal=["It is the primary."])], PEN)
-    assert said == (
+def test_history_shows_member_operations_and_status_shows_out_of_service() -> None:
+    output = terminal.history([maintenance(), maintenance(outcome="refused", refusal=["It is the primary."])], PEN)
+    assert output == (
         """\
 WHEN                     ID    CLUSTER  OUTCOME                                PRIMARY  ZERO LOSS  OUTAGE  ACKNOWLEDGED
 2026-01-31 03:02:04 UTC  r-60  ledger   db3 taken out of service               db1      -          -       -
@@ -347,15 +347,15 @@ WHEN                     ID    CLUSTER  OUTCOME                                P
         "db2": member(2, "db1"),
         "db3": member(3, "db1", answer="refused", out_of_service="x y"),
     }
-    said = terminal.cluster({**cluster(members=members), "name": "ledger", "now": NOW}, PEN)
-    assert "x  " not in said
-    assert "refused out of service" in said and said.count("x y") == 2
+    output = terminal.cluster({**cluster(members=members), "name": "ledger", "now": NOW}, PEN)
+    assert "x  " not in output
+    assert "refused out of service" in output and output.count("x y") == 2
 
 
 def test_all_reasons_of_a_refusal_are_printed() -> None:
     reasons = [{"code": "a", "message": "first"}, {"code": "b", "message": "second"}]
     assert terminal.error("a", "refused: first; second", reasons, "Do it.", PEN) == (
-        "x refused, for 2 reasons [a]\n    why  first [a]\n         second [b]\n    next Do it.\n"
+        "x refused for 2 reasons [a]\n    why  first [a]\n         second [b]\n    next Do it.\n"
     )
 
 
@@ -367,12 +367,12 @@ def test_all_reasons_of_a_refusal_are_printed() -> None:
         ({"USER": "cleo"}, "cleo"),
     ],
 )
-def test_who_asks_is_who_logged_in(session: Session, environ: dict[str, str], name: str) -> None:
+def test_requester_defaults_to_login_user(session: Session, environ: dict[str, str], name: str) -> None:
     assert session.run("ack", "r-41", environ=environ) == 0
     assert session.api.calls == [("ack", "r-41", name)]
 
 
-def test_over_a_url_a_change_needs_the_token(session: Session, tmp_path: Path) -> None:
+def test_change_over_url_requires_token(session: Session, tmp_path: Path) -> None:
     url = f"http://127.0.0.1:{session.server.port}"
     token = tmp_path / "token"
     token.write_text("canary\n")
@@ -391,7 +391,7 @@ def test_over_a_url_a_change_needs_the_token(session: Session, tmp_path: Path) -
     assert session.run("--url", url, "--token-file", str(tmp_path / "none"), "ack", "r-41") == 2
 
 
-def test_json_is_what_the_manager_answers(session: Session) -> None:
+def test_json_option_prints_manager_response(session: Session) -> None:
     for arguments in (["status"], ["clusters"], ["history"], ["explain", "ledger"], ["status", "ledger"]):
         session.run(*arguments, "--json")
         assert session.err == "" and isinstance(json.loads(session.out), dict), arguments
@@ -400,7 +400,7 @@ def test_json_is_what_the_manager_answers(session: Session) -> None:
     assert found["code"] == "target_not_healthy" and found["next_step"]
 
 
-def test_options_may_stand_before_and_after_the_command() -> None:
+def test_options_are_accepted_before_and_after_command() -> None:
     parsed = cli.parser().parse_args(["--json", "--url", "http://a", "status", "--timeout", "3"])
     assert (parsed.json, parsed.url, parsed.timeout) == (True, "http://a", 3.0)
 
@@ -410,21 +410,21 @@ def test_durations(text: str, seconds: float) -> None:
     assert cli._duration(text) == seconds
 
 
-# --- colour, and what comes from elsewhere ---------------------------------------------------------------------------
-def test_colour_is_for_terminals_that_want_it(session: Session) -> None:
+# --- colour and untrusted text ---------------------------------------------------------------------------------------
+def test_colour_requires_tty_and_respects_no_color(session: Session) -> None:
     session.run("status", tty=True)
     assert "\x1b[" in session.out
     coloured = session.out
     session.run("status", tty=True, environ={"NO_COLOR": "1"})
     assert "\x1b[" not in session.out
     plain = re.sub(r"\x1b\[[0-9;]*m", "", coloured)
-    assert plain == session.out, "colour adds nothing that is not said"
+    assert plain == session.out, "colour must not carry information of its own"
     session.run("status")
     assert "\x1b[" not in session.out
 
 
 @given(st.text(), st.text())
-def test_nothing_from_elsewhere_moves_the_cursor(name: str, message: str) -> None:
+def test_control_characters_are_removed(name: str, message: str) -> None:
     found = {
         **STATES["refused"],
         "reasons": [message],
@@ -466,7 +466,7 @@ def test_check_config_needs_no_manager(session: Session, monkeypatch: Any) -> No
     assert read == ["/tmp/x.json", "/etc/somewhere.json"]
 
 
-def test_check_config_says_the_line(session: Session, monkeypatch: Any) -> None:
+def test_check_config_reports_line_number(session: Session, monkeypatch: Any) -> None:
     def load(path: str) -> Any:
         raise HaError("config_invalid", f"{path}, line 7: unknown key 'tik'", next_step="Correct it.")
 
@@ -476,14 +476,14 @@ def test_check_config_says_the_line(session: Session, monkeypatch: Any) -> None:
 
 
 # --- as a program ----------------------------------------------------------------------------------------------------
-def test_as_a_program_it_ends_quietly_when_nobody_reads_on(session: Session) -> None:
-    session.api.said["clusters"] = {f"c{number}": STATES["refused"] for number in range(2000)}
+def test_closed_output_pipe_is_handled_quietly(session: Session) -> None:
+    session.api.state["clusters"] = {f"c{number}": STATES["refused"] for number in range(2000)}
     command = [sys.executable, "-m", cli.__name__, "--socket", session.path, "status"]
     environment = {**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)}
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, env=environment) as process:
         if process.stdout is None or process.stderr is None:
-            raise AssertionError("pipes were asked for")
-        assert process.stdout.readline().startswith(b"2000 of 2000")
+            raise AssertionError("pipes were requested")
+        assert process.stdout.readline().startswith(b"CRITICAL: 2000 of 2000")
         process.stdout.close()
         assert process.stderr.read() == b""
-        assert process.wait(30) == 1, "it still says that somebody should look"
+        assert process.wait(30) == 1, "the exit code must still report the severity"

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A configuration that is not understood is refused, with the line and the reason, and without a secret."""
+"""An invalid configuration is rejected with the line and the reason, and without quoting a secret."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def parsed(values: dict[str, Any]) -> config.Config:
     return config.parse(json.dumps(values, indent=1))
 
 
-def test_a_good_file_is_read() -> None:
+def test_valid_file_is_parsed() -> None:
     found = parsed(manager_file())
     (cluster,) = found.clusters
     assert found.cluster("ledger") is cluster and found.cluster("other") is None
@@ -34,14 +34,14 @@ def test_a_good_file_is_read() -> None:
     assert "canary" not in repr(found)
 
 
-def test_the_preferred_zone_comes_before_every_priority() -> None:
+def test_preferred_zone_outranks_every_priority() -> None:
     cluster = parsed(manager_file(clusters=[cluster_file(preferred_zone="a")])).clusters[0]
     by_name = {m.name: m.priority for m in cluster.candidates}
     assert by_name["db1"] > by_name["db2"] and by_name["db1"] == by_name["db3"]
     assert [m.priority for m in cluster.members] == [100, 200, 100]
 
 
-def test_a_dry_run_of_the_manager_is_one_of_every_cluster() -> None:
+def test_global_dry_run_applies_to_every_cluster() -> None:
     assert parsed(manager_file(dry_run=True)).clusters[0].rules.dry_run
     assert parsed(manager_file(clusters=[cluster_file(dry_run=True)])).clusters[0].rules.dry_run
 
@@ -52,8 +52,8 @@ def members(*changes: dict[str, Any]) -> list[dict[str, Any]]:
 
 WRONG: list[tuple[dict[str, Any], str, str]] = [
     ({"nonsense": 1}, '"nonsense"', "unknown key 'nonsense'"),
-    ({"clusters": []}, '"clusters"', "nothing to watch"),
-    ({"clusters": [cluster_file(), cluster_file()]}, "", "'ledger' is there twice"),
+    ({"clusters": []}, '"clusters"', "nothing to monitor"),
+    ({"clusters": [cluster_file(), cluster_file()]}, "", "'ledger' is listed twice"),
     ({"listen_port": 70000}, '"listen_port"', "between 1 and 65535"),
     ({"recoveries_at_once": 0}, '"recoveries_at_once"', "at least 1"),
     ({"tick": 0.1}, '"name": "ledger"', "deadline (0.4 s) must be shorter"),
@@ -65,10 +65,10 @@ WRONG_CLUSTER: list[tuple[dict[str, Any], str, str]] = [
     ({"user": None}, "", "the key 'user' is missing"),
     ({"members": []}, '"members"', "members is empty"),
     ({"members": ["db1"]}, '"db1"', "members must be an object"),
-    ({"members": members({}, {"name": "db1"})}, "", "'db1' is there twice"),
-    ({"members": members({}, {"host": "h1"})}, "", "one address"),
+    ({"members": members({}, {"name": "db1"})}, "", "'db1' is listed twice"),
+    ({"members": members({}, {"host": "h1"})}, "", "the same host and port"),
     ({"members": members({"port": 0})}, '"port"', "between 1 and 65535"),
-    ({"members": members({"never": True})}, '"members"', "every member is never"),
+    ({"members": members({"never": True})}, '"members"', "all members are excluded from promotion"),
     ({"members": members({"never": "yes"})}, '"never"', "true or false"),
     ({"members": members({"prio": 1})}, '"prio"', "unknown key"),
     ({"thresholds": {"silence": 0.5}}, '"silence"', "at least three ticks"),
@@ -102,7 +102,7 @@ ALL = [*WRONG, *(({"clusters": [cluster_file(**changes)]}, mark, why) for change
 
 
 @pytest.mark.parametrize(("changes", "mark", "why"), ALL)
-def test_what_is_wrong_is_said_with_its_line(changes: dict[str, Any], mark: str, why: str) -> None:
+def test_invalid_value_is_reported_with_its_line(changes: dict[str, Any], mark: str, why: str) -> None:
     text = json.dumps(manager_file(**changes), indent=1)
     with pytest.raises(HaError) as caught:
         config.parse(text, "/manager.json")
@@ -112,9 +112,9 @@ def test_what_is_wrong_is_said_with_its_line(changes: dict[str, Any], mark: str,
     assert "canary" not in str(error.as_result())
     if mark:
         lines = [n for n, line in enumerate(text.splitlines(), 1) if mark in line]
-        said = int(error.message.split("line ")[1].split(":")[0])
-        # What is not given has the line of what would hold it: the cluster's first.
-        assert said in lines or said + 1 in lines, (error.message, lines)
+        reported = int(error.message.split("line ")[1].split(":")[0])
+        # An error about an omitted key points to the first line of its cluster.
+        assert reported in lines or reported + 1 in lines, (error.message, lines)
 
 
 def test_every_key_is_documented() -> None:
@@ -133,7 +133,7 @@ def test_every_key_is_documented() -> None:
         assert f"| `{name}` | {default} |" in thresholds, name
 
 
-def test_passwords_in_files_of_their_own(tmp_path: Path) -> None:
+def test_passwords_are_read_from_private_files(tmp_path: Path) -> None:
     secret = tmp_path / "password"
     secret.write_text("from-a-file\n")
     secret.chmod(0o600)
@@ -147,7 +147,7 @@ def test_passwords_in_files_of_their_own(tmp_path: Path) -> None:
     assert caught.value.code == "config_not_private"
 
 
-def test_a_file_that_is_not_there_or_that_others_may_read_is_refused(tmp_path: Path) -> None:
+def test_missing_or_world_readable_file_is_rejected(tmp_path: Path) -> None:
     path = tmp_path / "manager.json"
     with pytest.raises(HaError) as caught:
         config.load(str(path))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The connections, against a peer that speaks the protocol on loopback, in the clear and with TLS."""
+"""The member connections against a fake mysqld on loopback, with and without TLS."""
 
 from __future__ import annotations
 
@@ -29,12 +29,12 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
 
 from .peer import Peer, columns, uuid_of
 
-PATIENCE = 10.0
-"""Seconds for something that takes milliseconds, on a machine that does other things."""
+TIMEOUT = 10.0
+"""Timeout in seconds for something that takes milliseconds, allowing for a loaded machine."""
 
 
 class World:
-    """Some peers, and the links to them."""
+    """Fake servers and the connections to them."""
 
     def __init__(self) -> None:
         self.links = Links()
@@ -51,13 +51,13 @@ class World:
         self.links.set("ledger", self.targets)
 
     def until(self, done: Callable[[], Any], what: str) -> Any:
-        ends = time.monotonic() + PATIENCE
+        ends = time.monotonic() + TIMEOUT
         while time.monotonic() < ends:
             found = done()
             if found:
                 return found
             self.events += self.links.poll(time.monotonic() + 0.02)
-        raise AssertionError(f"{what}: not within {PATIENCE} s; {self.events}")
+        raise AssertionError(f"{what}: not within {TIMEOUT} s; {self.events}")
 
     def connected(self, *names: str) -> None:
         def all_of_them() -> bool:
@@ -65,7 +65,7 @@ class World:
 
         self.until(all_of_them, "connect")
 
-    def tick(self, deadline: float = PATIENCE) -> dict[str, Any]:
+    def tick(self, deadline: float = TIMEOUT) -> dict[str, Any]:
         self.events = [e for e in self.events if not isinstance(e, Round)]
         assert self.links.ask("ledger", deadline)
         ended = self.until(lambda: next((e for e in self.events if isinstance(e, Round)), None), "the round")
@@ -107,7 +107,7 @@ def server_side(certificate: Path) -> ssl.SSLContext:
 
 @pytest.fixture(params=["clear", "tls"])
 def make(request: pytest.FixtureRequest, world: World) -> Callable[..., Peer]:
-    """Make a peer and a link to it, in the clear or with verified TLS."""
+    """Create a fake server and a connection to it, in plain text or with verified TLS."""
     tls = None
     login = Login("manager", "canary")
     if request.param == "tls":
@@ -123,7 +123,7 @@ def make(request: pytest.FixtureRequest, world: World) -> Callable[..., Peer]:
     return made
 
 
-def test_a_tick_asks_everybody_once_and_samples_say_what_was_answered(world: World, make: Callable[..., Peer]) -> None:
+def test_tick_polls_each_member_once_and_returns_samples(world: World, make: Callable[..., Peer]) -> None:
     peers = [make(1), make(2, relay_bytes="99", error="x" * 5000), make(3)]
     world.connected("db1", "db2", "db3")
     for count in range(1, 4):
@@ -142,7 +142,7 @@ def test_a_tick_asks_everybody_once_and_samples_say_what_was_answered(world: Wor
     assert world.tick()["db2"].term is changed.term, "the members are parsed in every tick"
 
 
-def test_who_hangs_is_timed_out_and_its_late_answer_is_nobody_elses(world: World, make: Callable[..., Peer]) -> None:
+def test_hung_member_times_out_and_late_response_is_discarded(world: World, make: Callable[..., Peer]) -> None:
     make(1)
     slow = make(2, heartbeats="1")
     world.connected("db1", "db2")
@@ -150,15 +150,15 @@ def test_who_hangs_is_timed_out_and_its_late_answer_is_nobody_elses(world: World
     slow.hold()
     answers = world.tick(0.1)
     assert isinstance(answers["db1"], Sample)
-    assert (answers["db2"].kind, answers["db2"].message) == (TIMED_OUT, "db2: no answer in time")
+    assert (answers["db2"].kind, answers["db2"].message) == (TIMED_OUT, "db2: query timed out")
     again = world.tick(0.1)
-    assert again["db2"].kind == TIMED_OUT, "it was asked again while it owed an answer"
+    assert again["db2"].kind == TIMED_OUT, "it was polled again while a query was pending"
     slow.columns = columns(2, heartbeats="2")
     asked = slow.asked
     slow.go_on()
     world.until(lambda: slow.asked == asked + 1, "the late answer")
     slow.columns = columns(2, heartbeats="3")
-    ends = time.monotonic() + PATIENCE
+    ends = time.monotonic() + TIMEOUT
     answer = world.tick()["db2"]
     while not isinstance(answer, Sample) and time.monotonic() < ends:
         answer = world.tick()["db2"]
@@ -166,39 +166,37 @@ def test_who_hangs_is_timed_out_and_its_late_answer_is_nobody_elses(world: World
     assert slow.logins == 1
 
 
-def test_a_connection_that_breaks_wakes_the_loop_and_shows_what_is_there_now(
-    world: World, make: Callable[..., Peer]
-) -> None:
+def test_broken_connection_wakes_loop_and_reconnects_immediately(world: World, make: Callable[..., Peer]) -> None:
     make(1)
     world.connected("db1")
     world.tick()
     world.events = []
-    # Not within the same second as the last attempt: those are bounded.
+    # Wait past the last attempt: attempts are limited to one per second.
     time.sleep(connections.RETRY_SECONDS)
     began = time.monotonic()
     world.peers[0].close()
     world.until(lambda: [e for e in world.events if isinstance(e, Woken)], "the wake-up")
     noticed = time.monotonic() - began
     world.until(lambda: len([e for e in world.events if isinstance(e, Woken)]) > 1, "what is there now")
-    assert noticed < PATIENCE / 2
+    assert noticed < TIMEOUT / 2
     silence = world.tick()["db1"]
     assert isinstance(silence, Silence)
     assert (silence.kind, silence.alive) == (REFUSED, False)
 
 
-def test_a_break_in_the_middle_of_a_tick_is_its_answer(world: World, make: Callable[..., Peer]) -> None:
+def test_connection_loss_during_tick_is_the_poll_result(world: World, make: Callable[..., Peer]) -> None:
     make(1)
     make(2)
     world.connected("db1", "db2")
     world.peers[1].hold()
-    assert world.links.ask("ledger", PATIENCE)
+    assert world.links.ask("ledger", TIMEOUT)
     world.peers[1].drop_connections()
     ended = world.until(lambda: next((e for e in world.events if isinstance(e, Round)), None), "the round")
     assert isinstance(ended.answers["db1"], Sample)
-    assert ended.answers["db2"].kind == TIMED_OUT and "broke" in ended.answers["db2"].message
+    assert ended.answers["db2"].kind == TIMED_OUT and "connection lost" in ended.answers["db2"].message
 
 
-def test_it_connects_again(world: World, make: Callable[..., Peer]) -> None:
+def test_link_reconnects(world: World, make: Callable[..., Peer]) -> None:
     peer = make(1)
     world.connected("db1")
     world.events = []
@@ -208,7 +206,7 @@ def test_it_connects_again(world: World, make: Callable[..., Peer]) -> None:
     assert peer.logins == 2
 
 
-def test_attempts_are_bounded(world: World) -> None:
+def test_connection_attempts_are_rate_limited(world: World) -> None:
     peer = Peer(columns(1))
     peer.login_error = (1040, "Too many connections")
     world.add(peer)
@@ -223,33 +221,33 @@ def test_attempts_are_bounded(world: World) -> None:
     ("errno", "kind"),
     [(1045, LOGIN_FAILED), (1040, FAILED)],
 )
-def test_who_answers_and_does_not_let_us_in_is_alive(world: World, errno: int, kind: str) -> None:
+def test_server_that_rejects_login_counts_as_alive(world: World, errno: int, kind: str) -> None:
     peer = Peer(columns(1))
     peer.login_error = (errno, "no")
     world.add(peer)
     world.until(lambda: peer.logins, "a login")
 
-    def said() -> Silence | None:
+    def poll_failure() -> Silence | None:
         silence = world.tick()["db1"]
         return silence if silence.kind != TIMED_OUT else None
 
-    silence = world.until(said, "the failure")
+    silence = world.until(poll_failure, "the failure")
     assert (silence.kind, silence.alive) == (kind, True)
     assert "canary" not in silence.message
 
 
-def test_a_certificate_that_is_not_trusted_is_no_sign_of_death(world: World, certificate: Path, tmp_path: Path) -> None:
+def test_untrusted_certificate_is_no_evidence_of_death(world: World, certificate: Path, tmp_path: Path) -> None:
     other = tmp_path / "missing.pem"
     world.add(Peer(columns(1), tls=server_side(certificate)), Login("manager", "x", ca=str(other)))
 
-    def said() -> Silence | None:
+    def poll_failure() -> Silence | None:
         silence = world.tick()["db1"]
         return silence if silence.kind != TIMED_OUT else None
 
-    assert world.until(said, "the failure").kind == TLS_FAILED
+    assert world.until(poll_failure, "the failure").kind == TLS_FAILED
 
 
-def test_a_host_that_hangs_costs_no_worker_and_no_time(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_hung_host_uses_no_worker_and_causes_no_delay(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(connections, "REACH_SECONDS", 0.3)
     used: list[str] = []
     world.links._log_in = lambda target, sock: used.append(target.member.name)  # type: ignore[assignment,return-value]
@@ -258,8 +256,8 @@ def test_a_host_that_hangs_costs_no_worker_and_no_time(world: World, monkeypatch
         hung.greets = False
         world.add(hung)
     world.links._log_in = connections.log_in
-    well = Peer(columns(99))
-    world.add(well)
+    responds = Peer(columns(99))
+    world.add(responds)
     world.connected(f"db{2 * connections.WORKERS + 1}")
     assert used == []
     time.sleep(0.3)
@@ -268,17 +266,17 @@ def test_a_host_that_hangs_costs_no_worker_and_no_time(world: World, monkeypatch
     assert {a.kind for n, a in answers.items() if n != f"db{2 * connections.WORKERS + 1}"} == {TIMED_OUT}
 
 
-def test_a_name_that_is_not_known_is_said(world: World) -> None:
+def test_unresolvable_host_name_is_reported(world: World) -> None:
     world.add(1, host="no-such-host.invalid")
 
-    def said() -> Silence | None:
+    def poll_failure() -> Silence | None:
         silence = world.tick()["db1"]
         return silence if silence.kind == UNREACHABLE else None
 
-    assert world.until(said, "the failure")
+    assert world.until(poll_failure, "the failure")
 
 
-def test_names_are_looked_up(world: World) -> None:
+def test_host_names_are_resolved(world: World) -> None:
     peer = Peer(columns(1))
     world.add(peer, host="localhost")
     world.connected("db1")
@@ -286,7 +284,7 @@ def test_names_are_looked_up(world: World) -> None:
 
 
 @pytest.mark.parametrize("errno", [1146, 1193])
-def test_an_error_is_an_answer(world: World, errno: int) -> None:
+def test_sql_error_counts_as_response(world: World, errno: int) -> None:
     peer = Peer(columns(1))
     world.add(peer)
     world.connected("db1")
@@ -295,37 +293,37 @@ def test_an_error_is_an_answer(world: World, errno: int) -> None:
     assert (silence.kind, silence.errno, silence.alive) == (FAILED, errno, True)
     peer.error = None
 
-    def well() -> bool:
+    def responds() -> bool:
         return isinstance(world.tick()["db1"], Sample)
 
-    world.until(well, "an answer")
-    assert peer.logins == (2 if errno == 1193 else 1), "after a plugin has come or gone, names are asked for again"
+    world.until(responds, "an answer")
+    assert peer.logins == (2 if errno == 1193 else 1), "variable names are read again after a plugin change"
 
 
-def test_what_came_while_this_process_was_away_counts(world: World) -> None:
-    """The deadline is over when it wakes up; the answer has been there all the time."""
+def test_response_received_while_manager_was_suspended_counts(world: World) -> None:
+    """The deadline has passed when the process resumes, but the response arrived in time."""
     world.add(Peer(columns(1)))
     world.connected("db1")
     assert world.links.ask("ledger", 0.05)
     time.sleep(0.5)
     ended = world.until(lambda: next((e for e in world.events if isinstance(e, Round)), None), "the round")
     assert isinstance(ended.answers["db1"], Sample)
-    assert ended.ended_at - ended.asked_at > 0.4, "and that it was late can be seen"
+    assert ended.ended_at - ended.asked_at > 0.4, "the delay must be visible"
 
 
-def test_clusters_come_and_go(world: World) -> None:
+def test_clusters_can_be_added_and_removed(world: World) -> None:
     peer = Peer(columns(1))
     world.add(peer)
     world.connected("db1")
     world.links.set("ledger", [*world.targets, Target(Member("db2", "127.0.0.1", 1), Login("x"))])
     assert isinstance(world.tick()["db1"], Sample)
     assert peer.logins == 1, "an unchanged member was connected to again"
-    world.links.ask("ledger", PATIENCE)
+    world.links.ask("ledger", TIMEOUT)
     world.links.set("ledger", [])
-    assert world.links.ask("ledger", 1.0), "the round of a cluster that is gone is under way"
+    assert world.links.ask("ledger", 1.0), "the round of a removed cluster is still in progress"
 
 
-def test_an_answer_to_no_question_ends_the_connection(world: World) -> None:
+def test_unsolicited_response_closes_connection(world: World) -> None:
     held: list[socket.socket] = []
 
     def log_in(target: Target, sock: socket.socket) -> connections.Opened:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What was done survives a restart; a manager that cannot write says so."""
+"""The history survives a restart, and write failures are reported."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.history 
 
 
 @pytest.fixture
-def kept(tmp_path: Path) -> Iterator[History]:
+def store(tmp_path: Path) -> Iterator[History]:
     made = History(str(tmp_path / "state"), clock=lambda: 1000.0)
     yield made
     made.close()
@@ -28,10 +28,10 @@ def entry(name: str, cluster: str = "ledger", outcome: str = "running") -> dict[
     return {"id": name, "cluster": cluster, "at": 900.0, "trigger": "automatic", "outcome": outcome, "old_term": 2}
 
 
-def again(kept: History) -> History:
-    """A restart."""
-    kept.close()
-    return History(os.path.dirname(kept.path), clock=lambda: 2000.0)
+def reopen(store: History) -> History:
+    """Simulate a restart."""
+    store.close()
+    return History(os.path.dirname(store.path), clock=lambda: 2000.0)
 
 
 def maintenance(name: str, outcome: str) -> dict[str, Any]:
@@ -39,37 +39,40 @@ def maintenance(name: str, outcome: str) -> dict[str, Any]:
     return {**entry(name, outcome=outcome), **more}
 
 
-def test_an_operation_on_a_member_is_the_last_recovery_only_while_it_runs(kept: History) -> None:
-    kept.begin(entry("r1", outcome="promoted"))
-    kept.begin(maintenance("r2", "running"))
-    assert (kept.last("ledger") or {})["id"] == "r2"
-    kept.change("r2", outcome="done")
-    assert (kept.last("ledger") or {})["id"] == "r1"
-    assert [e["id"] for e in kept.entries("ledger")] == ["r2", "r1"]
+def test_member_operation_is_last_recovery_only_while_running(store: History) -> None:
+    store.begin(entry("r1", outcome="promoted"))
+    store.begin(maintenance("r2", "running"))
+    assert (store.last("ledger") or {})["id"] == "r2"
+    store.change("r2", outcome="done")
+    assert (store.last("ledger") or {})["id"] == "r1"
+    assert [e["id"] for e in store.entries("ledger")] == ["r2", "r1"]
 
 
-def test_an_interrupted_operation_is_to_be_asked_for_again(kept: History) -> None:
-    kept.begin(maintenance("r1", "running"))
-    kept.begin(entry("r2"))
-    fresh = again(kept)
+def test_interrupted_member_operation_must_be_repeated(store: History) -> None:
+    store.begin(maintenance("r1", "running"))
+    store.begin(entry("r2"))
+    fresh = reopen(store)
     try:
         fresh.close_interrupted()
         steps = [e["next_step"] for e in fresh.entries("ledger")]
-        assert steps == ["The journal is taken up by the next run.", "Ask for it again: it goes on from what is there."]
+        assert steps == [
+            "The next run resumes from the failover journal.",
+            "Run the operation again: it continues from the current state.",
+        ]
     finally:
         fresh.close()
 
 
-def test_everything_survives_a_restart(kept: History) -> None:
-    kept.begin(entry("r1", outcome="promoted"))
-    kept.change("r1", zero_loss="proven", ended_at=905.0)
-    kept.begin(entry("r2", "other", "refused"))
-    kept.acknowledge("r2", "ann")
-    kept.pause(["ledger", "other"], "bob", "upgrade", None)
-    kept.resume("other", "bob")
-    kept.pause(["short"], "bob", "x", 1500.0)
-    assert kept.pause_of("short") is not None
-    after = again(kept)
+def test_everything_survives_a_restart(store: History) -> None:
+    store.begin(entry("r1", outcome="promoted"))
+    store.change("r1", zero_loss="proven", ended_at=905.0)
+    store.begin(entry("r2", "other", "refused"))
+    store.acknowledge("r2", "ann")
+    store.pause(["ledger", "other"], "bob", "upgrade", None)
+    store.resume("other", "bob")
+    store.pause(["short"], "bob", "x", 1500.0)
+    assert store.pause_of("short") is not None
+    after = reopen(store)
     assert [e["id"] for e in after.entries()] == ["r2", "r1"]
     assert [e["id"] for e in after.entries("ledger")] == ["r1"]
     (attempt,) = after.attempts("ledger")
@@ -83,54 +86,54 @@ def test_everything_survives_a_restart(kept: History) -> None:
     after.close()
 
 
-def test_the_file_is_private_and_a_second_manager_is_kept_out(kept: History) -> None:
-    assert stat.S_IMODE(os.stat(kept.path).st_mode) == 0o600
+def test_history_is_private_and_locked_against_second_manager(store: History) -> None:
+    assert stat.S_IMODE(os.stat(store.path).st_mode) == 0o600
     with pytest.raises(HaError) as caught:
-        History(os.path.dirname(kept.path))
+        History(os.path.dirname(store.path))
     assert caught.value.code == "manager_runs_already"
 
 
-def test_what_ran_when_the_manager_ended_is_closed_once(kept: History) -> None:
-    kept.begin(entry("r1"))
-    kept.begin(entry("r2", outcome="refused"))
-    after = again(kept)
+def test_interrupted_recovery_is_closed_once(store: History) -> None:
+    store.begin(entry("r1"))
+    store.begin(entry("r2", outcome="refused"))
+    after = reopen(store)
     (closed,) = after.close_interrupted()
     assert (closed["id"], closed["outcome"], closed["codes"]) == ("r1", "failed", ["interrupted"])
     assert after.close_interrupted() == []
-    last = again(after)
+    last = reopen(after)
     assert last.entries()[1]["outcome"] == "failed"
     last.close()
 
 
-def test_a_line_that_was_cut_off_never_happened(kept: History) -> None:
-    kept.begin(entry("r1"))
-    with open(kept.path, "a", encoding="utf-8") as file:
+def test_truncated_last_line_is_ignored(store: History) -> None:
+    store.begin(entry("r1"))
+    with open(store.path, "a", encoding="utf-8") as file:
         file.write('{"what": "recovery", "values": {"id": "r2"')
-    after = again(kept)
+    after = reopen(store)
     assert [e["id"] for e in after.entries()] == ["r1"]
     after.begin(entry("r3"))
-    last = again(after)
+    last = reopen(after)
     assert [e["id"] for e in last.entries()] == ["r3", "r1"]
     last.close()
 
 
 @pytest.mark.parametrize("line", ["no json", "{}", '{"what": "change", "values": {}}', "[]"])
-def test_a_damaged_file_is_said_with_its_line(kept: History, line: str) -> None:
-    kept.begin(entry("r1"))
-    kept.close()
-    with open(kept.path, "a", encoding="utf-8") as file:
+def test_damaged_file_is_reported_with_line_number(store: History, line: str) -> None:
+    store.begin(entry("r1"))
+    store.close()
+    with open(store.path, "a", encoding="utf-8") as file:
         file.write(line + "\n")
     with pytest.raises(HaError) as caught:
-        History(os.path.dirname(kept.path))
+        History(os.path.dirname(store.path))
     assert caught.value.code == "history_damaged" and "line 2" in caught.value.message
-    # The guard was let go: after the file was moved away, it starts.
-    os.rename(kept.path, f"{kept.path}.damaged")
-    History(os.path.dirname(kept.path)).close()
+    # The lock was released: the manager starts once the file is moved away.
+    os.rename(store.path, f"{store.path}.damaged")
+    History(os.path.dirname(store.path)).close()
 
 
-def test_a_full_disk_is_said_and_tried_again(kept: History, monkeypatch: pytest.MonkeyPatch) -> None:
-    kept.begin(entry("r1"))
-    size = os.stat(kept.path).st_size
+def test_full_disk_is_reported_and_retried(store: History, monkeypatch: pytest.MonkeyPatch) -> None:
+    store.begin(entry("r1"))
+    size = os.stat(store.path).st_size
     real = os.write
     left = [10]
 
@@ -142,42 +145,42 @@ def test_a_full_disk_is_said_and_tried_again(kept: History, monkeypatch: pytest.
 
     monkeypatch.setattr(history.os, "write", full)
     with pytest.raises(HaError) as caught:
-        kept.begin(entry("r2"))
+        store.begin(entry("r2"))
     assert caught.value.code == "history_unwritable"
-    assert os.stat(kept.path).st_size == size, "a part of a line was left there"
-    assert not kept.writable() and "No space left" in kept.unwritable
-    assert [e["id"] for e in kept.entries()] == ["r1"], "what could not be written down has not begun"
+    assert os.stat(store.path).st_size == size, "a partial line was left in the file"
+    assert not store.writable() and "No space left" in store.unwritable
+    assert [e["id"] for e in store.entries()] == ["r1"], "an unrecorded recovery must not count as started"
     monkeypatch.setattr(history.os, "write", real)
-    assert not kept.writable(), "not more often than from time to time"
-    kept._probed_at -= history.PROBE_EVERY
-    assert kept.writable() and kept.unwritable == ""
-    with open(kept.path, encoding="utf-8") as file:
+    assert not store.writable(), "test writes are rate-limited"
+    store._probed_at -= history.PROBE_EVERY
+    assert store.writable() and store.unwritable == ""
+    with open(store.path, encoding="utf-8") as file:
         assert [json.loads(line)["what"] for line in file] == ["recovery", "probe"]
 
 
-def test_a_directory_that_can_not_be_made_is_said(tmp_path: Path) -> None:
+def test_uncreatable_directory_is_reported(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("")
     with pytest.raises(HaError) as caught:
         History(str(tmp_path / "file" / "state"))
     assert caught.value.code == "history_unwritable"
 
 
-def test_old_recoveries_are_left_out(kept: History, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_compaction_drops_old_recoveries(store: History, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(history, "KEEP", 3)
     for number in range(5):
-        kept.begin(entry(f"r{number}", outcome="refused"))
-    assert len(kept.entries()) == 5
+        store.begin(entry(f"r{number}", outcome="refused"))
+    assert len(store.entries()) == 5
     for number in range(5, 7):
-        kept.begin(entry(f"r{number}", outcome="refused"))
-    assert [e["id"] for e in kept.entries("ledger")] == ["r6", "r5", "r4"]
-    kept.begin(entry("r7", outcome="refused"))
-    after = again(kept)
+        store.begin(entry(f"r{number}", outcome="refused"))
+    assert [e["id"] for e in store.entries("ledger")] == ["r6", "r5", "r4"]
+    store.begin(entry("r7", outcome="refused"))
+    after = reopen(store)
     assert [e["id"] for e in after.entries()] == ["r7", "r6", "r5"]
     assert after.entries(limit=1)[0]["id"] == "r7" and after.entries(limit=0) == []
     after.close()
 
 
-def test_only_what_is_there_is_acknowledged(kept: History) -> None:
+def test_unknown_recovery_cannot_be_acknowledged(store: History) -> None:
     with pytest.raises(HaError) as caught:
-        kept.acknowledge("r9", "ann")
+        store.acknowledge("r9", "ann")
     assert caught.value.code == "unknown_recovery"

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The hooks of docs/events.md, against servers of the test's own."""
+"""The hooks of docs/events.md, against local test servers."""
 
 from __future__ import annotations
 
@@ -63,8 +63,8 @@ def parsed(**hooks):
 
 
 @pytest.fixture
-def tell(tmp_path):
-    def told(*hooks, answers=(), ends=None, scheme="http", user=""):
+def deliver(tmp_path):
+    def run(*hooks, answers=(), ends=None, scheme="http", user=""):
         with (
             socketserver.TCPServer(("127.0.0.1", 0), Receiver if scheme == "http" else Relay) as server,
             contextlib.closing(History(str(tmp_path))) as history,
@@ -77,30 +77,30 @@ def tell(tmp_path):
             ]
             recovery = Recovery(dataclasses.replace(parsed(after=here), name=ODD), history, "/j", do=Procedure(ends))
             recovery.automatic(CAUSE)
-            assert not server.got, "the failover waits for none of them"
-            recovery.tell(pauses.append)
+            assert not server.got, "the failover must not wait for after hooks"
+            recovery.run_after_hooks(pauses.append)
             server.shutdown()
             assert "canary" not in Path(history.path).read_text()
             return server.got, history.entries()[0]["hooks"], pauses
 
-    return told
+    return run
 
 
-def test_a_job_of_awx_is_started_with_a_signed_body(tell):
-    ((_path, headers, body),), _results, _pauses = tell({**SHOWN["awx"], "secret": "canary"}, SHOWN["pagerduty"])
+def test_awx_job_is_started_with_signed_body(deliver):
+    ((_path, headers, body),), _results, _pauses = deliver({**SHOWN["awx"], "secret": "canary"}, SHOWN["pagerduty"])
     assert json.loads(body) == {"extra_vars": {"mysql_ha_returning": "db1"}}
     assert headers["Authorization"] == "Bearer canary"
     assert headers["X-Hub-Signature-256"] == f"sha256={hmac.new(b'canary', body, 'sha256').hexdigest()}"
 
 
-def test_names_stay_text_and_a_refusal_starts_no_job(tell):
-    got, _results, _pauses = tell(SHOWN["awx"], SHOWN["slack"], SHOWN["pagerduty"], ends=refusal())
+def test_placeholders_are_escaped_and_refusal_starts_no_job(deliver):
+    got, _results, _pauses = deliver(SHOWN["awx"], SHOWN["slack"], SHOWN["pagerduty"], ends=refusal())
     slack, paged = (json.loads(body) for _path, _headers, body in got)
     assert slack["text"].startswith(f"{ODD}: replacing db1: refused; ") and paged["payload"]["source"] == ODD
 
 
-def test_who_fails_is_tried_again_after_the_others_had_their_turn(tell):
-    got, results, pauses = tell(SHOWN["slack"], SHOWN["rulebook"], answers=[503, 200, 429])
+def test_failed_hook_is_retried_after_other_hooks_ran(deliver):
+    got, results, pauses = deliver(SHOWN["slack"], SHOWN["rulebook"], answers=[503, 200, 429])
     assert [path for path, _headers, _body in got] == ["/slack", "/rulebook", "/slack", "/slack"] and pauses == [1, 2]
     assert len({headers["X-Lossless-Delivery"] for _path, headers, _body in got}) == 1
     assert [(each["name"], each["ok"], each["attempts"]) for each in results] == [
@@ -110,51 +110,51 @@ def test_who_fails_is_tried_again_after_the_others_had_their_turn(tell):
 
 
 @pytest.mark.parametrize(("answer", "attempts"), [(401, 1), (500, 5)])
-def test_it_gives_up(tell, answer, attempts):
-    _got, (result,), _pauses = tell(SHOWN["slack"], answers=[answer] * 9)
-    assert (result["message"], result["attempts"]) == (f"answered {answer}", attempts)
+def test_retries_stop_at_limit_or_permanent_error(deliver, answer, attempts):
+    _got, (result,), _pauses = deliver(SHOWN["slack"], answers=[answer] * 9)
+    assert (result["message"], result["attempts"]) == (f"returned status {answer}", attempts)
 
 
-def test_see_other_says_that_it_was_carried_out(tell):
-    got, (result,), _pauses = tell(SHOWN["awx"], answers=[303])
+def test_status_303_counts_as_delivered(deliver):
+    got, (result,), _pauses = deliver(SHOWN["awx"], answers=[303])
     assert len(got) == 1 and result["ok"]
 
 
 @pytest.mark.parametrize("answer", [301, 302, 307, 308])
-def test_a_redirection_is_not_followed_and_is_no_success(tell, answer):
-    """It would be followed by a GET without the body, which is answered well: AWX's without the last slash, say."""
-    got, (result,), _pauses = tell(SHOWN["awx"], answers=[answer])
+def test_redirect_is_not_followed_and_counts_as_failure(deliver, answer):
+    """Following it would send a GET without the body, which can succeed: AWX without the trailing slash does that."""
+    got, (result,), _pauses = deliver(SHOWN["awx"], answers=[answer])
     assert [headers["Authorization"] for _path, headers, _body in got] == ["Bearer canary"]
-    assert not result["ok"] and result["message"].startswith(f"answered {answer}, a redirection")
+    assert not result["ok"] and result["message"].startswith(f"returned status {answer}, a redirect:")
 
 
-def test_user_and_password_in_an_address_log_in_and_are_not_looked_up_as_its_host(tell, monkeypatch):
+def test_url_credentials_become_basic_auth_and_are_not_sent_to_dns(deliver, monkeypatch):
     look_up = socket.getaddrinfo
     monkeypatch.setattr(socket, "getaddrinfo", lambda host, *more: look_up(host, *more) if host == "127.0.0.1" else [])
-    ((_path, headers, _body),), _results, _pauses = tell(SHOWN["slack"], user="ann:canary%40@")
+    ((_path, headers, _body),), _results, _pauses = deliver(SHOWN["slack"], user="ann:canary%40@")
     assert headers["Authorization"] == f"Basic {base64.b64encode(b'ann:canary@').decode()}"
 
 
-def test_mail(tell):
-    (sent,), _results, _pauses = tell(SHOWN["mail"], scheme="smtp")
+def test_mail(deliver):
+    (sent,), _results, _pauses = deliver(SHOWN["mail"], scheme="smtp")
     message = email.message_from_bytes(sent, policy=email.policy.default)
     assert "db2 is primary instead of db1" in message["Subject"] and message["Bcc"] is None
     assert re.fullmatch(r"<\S+@example\.com>", message["Message-ID"])
 
 
 @pytest.mark.parametrize(
-    ("to", "mails", "attempts", "said"),
+    ("to", "mails", "attempts", "expected"),
     [
-        ("gone@example.com, dba@example.com", 1, 1, "answered 550 for gone@example.com"),
-        ("busy@example.com, dba@example.com", 1, 1, "answered 450 for busy@example.com"),
-        ("gone@example.com", 0, 1, "answered 550 for gone@example.com"),
-        ("busy@example.com", 0, 2, "answered 450 for busy@example.com"),
+        ("gone@example.com, dba@example.com", 1, 1, "returned status 550 for gone@example.com"),
+        ("busy@example.com, dba@example.com", 1, 1, "returned status 450 for busy@example.com"),
+        ("gone@example.com", 0, 1, "returned status 550 for gone@example.com"),
+        ("busy@example.com", 0, 2, "returned status 450 for busy@example.com"),
     ],
 )
-def test_who_gets_no_mail_is_named_and_nobody_gets_two(tell, to, mails, attempts, said):
+def test_refused_mail_recipient_is_named_and_no_duplicate_is_sent(deliver, to, mails, attempts, expected):
     hook = {**SHOWN["mail"], "headers": {"From": "manager@example.com", "To": to}, "attempts": 2}
-    sent, (result,), _pauses = tell(hook, scheme="smtp")
-    assert (len(sent), result["attempts"], result["message"]) == (mails, attempts, said)
+    sent, (result,), _pauses = deliver(hook, scheme="smtp")
+    assert (len(sent), result["attempts"], result["message"]) == (mails, attempts, expected)
 
 
 def before(tmp_path, **hook):
@@ -162,15 +162,15 @@ def before(tmp_path, **hook):
         return Recovery(parsed(before=[{"name": "x", **hook}]), history, "/j", do=Procedure()).automatic(CAUSE)
 
 
-def test_a_name_server_that_is_silent_holds_a_failover_no_longer_than_the_timeout(tmp_path, monkeypatch):
+def test_hanging_dns_delays_failover_by_at_most_hook_timeout(tmp_path, monkeypatch):
     over = threading.Event()
     monkeypatch.setattr(socket, "getaddrinfo", lambda *_asked: (over.wait(5), [])[1])
     entry = before(tmp_path, url="http://127.0.0.1/", timeout=0.05)
     over.set()
-    assert (entry["outcome"], entry["hooks"][0]["message"]) == ("promoted", "did not end within 0.05 s")
+    assert (entry["outcome"], entry["hooks"][0]["message"]) == ("promoted", "timed out after 0.05 s")
 
 
-def test_a_program_has_ended_although_what_it_started_goes_on(tmp_path):
+def test_hook_program_completes_while_its_child_keeps_running(tmp_path):
     go, done = tmp_path / "go", tmp_path / "done"
     run = script(tmp_path, "hook", f"(until [ -e {go} ]; do sleep 0.02; done; echo still here && touch {done}) &")
     entry = before(tmp_path, run=list(run), timeout=5, must_succeed=True)
@@ -183,7 +183,7 @@ def test_a_program_has_ended_although_what_it_started_goes_on(tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("when", "wrong", "said"),
+    ("when", "wrong", "expected"),
     [
         ("after", {"body": {"a": ["${clsuter}"]}}, "clsuter"),
         ("after", {"headers": {"A": "canary\n"}}, "one line"),
@@ -192,7 +192,7 @@ def test_a_program_has_ended_although_what_it_started_goes_on(tmp_path):
         ("before", {"attempts": 3}, "after a recovery"),
     ],
 )
-def test_what_would_fail_at_the_first_failover_is_refused_at_once(when, wrong, said):
-    with pytest.raises(HaError, match=said) as raised:
+def test_invalid_hook_is_rejected_at_config_time(when, wrong, expected):
+    with pytest.raises(HaError, match=expected) as raised:
         parsed(**{when: [{"name": "x", "url": "http://awx.example", **wrong}]})
     assert "canary" not in str(raised.value)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The HTTP service on loopback and on a unix socket, before a made-up api: routes, rights, limits, bad input."""
+"""The HTTP service on loopback and a Unix socket, with a fake API: routes, authorization, limits, bad input."""
 
 from __future__ import annotations
 
@@ -31,14 +31,14 @@ TOKEN = "canary-token"
 
 
 class Running:
-    """A service, and what it said."""
+    """A running service and its log."""
 
     def __init__(self, path: Path, api: FakeApi, **options: Any) -> None:
         self.api = api
-        self.said: list[tuple[int, str]] = []
+        self.log: list[tuple[int, str]] = []
         self.path = str(path / "manager.sock")
         options = {"address": "127.0.0.1", "token": TOKEN, "socket_path": self.path, **options}
-        self.server = service.serve(api, say=lambda priority, text: self.said.append((priority, text)), **options)
+        self.server = service.serve(api, log=lambda priority, text: self.log.append((priority, text)), **options)
 
     def ask(
         self,
@@ -64,7 +64,7 @@ class Running:
         return answer
 
     def error(self, *arguments: Any, **options: Any) -> tuple[int, str]:
-        """The status and the code of an error, whose form is checked."""
+        """Return the status and code of an error response, after checking its format."""
         code, headers, body = self.ask(*arguments, **options)
         found = json.loads(body)
         assert set(found) == {"code", "message", "evidence", "next_step"}
@@ -73,11 +73,11 @@ class Running:
         return code, found["code"]
 
     def raw(self, data: bytes, *, close: bool = True) -> bytes:
-        """Send bytes as they are, and read until the service hangs up."""
+        """Send raw bytes and read until the service closes the connection."""
         with socket.create_connection(("127.0.0.1", self.server.port), timeout=10) as connection:
             connection.sendall(data)
             if close:
-                with contextlib.suppress(OSError):  # it has answered and hung up already
+                with contextlib.suppress(OSError):  # it has already responded and closed
                     connection.shutdown(socket.SHUT_WR)
             answer = b""
             while True:
@@ -102,28 +102,28 @@ def running(tmp_path: Path) -> Iterator[Running]:
 
 
 def _fresh(api: FakeApi) -> None:
-    """As if the loop ticked just now."""
-    for entry in api.said["clusters"].values():
+    """Make the status look freshly polled."""
+    for entry in api.state["clusters"].values():
         entry["updated_at"] = time.time()
 
 
 # --- reading ---------------------------------------------------------------------------------------------------------
-def test_status_is_what_the_desk_says(running: Running) -> None:
+def test_status_route_returns_api_status(running: Running) -> None:
     code, _headers, body = running.ask("GET", "/api/status")
-    assert code == 200 and json.loads(body) == running.api.said
+    assert code == 200 and json.loads(body) == running.api.state
 
 
-def test_clusters_are_listed_the_most_urgent_first(running: Running) -> None:
+def test_clusters_are_listed_most_severe_first(running: Running) -> None:
     found = json.loads(running.ask("GET", "/api/clusters")[2])["clusters"]
     assert [(entry["name"], entry["level"]) for entry in found] == [("orders/eu", "person"), ("ledger", "well")]
     assert found[0]["members"] == 3 and found[0]["members_answering"] == 1 and found[0]["needs_attention"]
 
 
-def test_one_cluster_whatever_is_in_its_name(running: Running) -> None:
+def test_cluster_route_accepts_any_name(running: Running) -> None:
     code, _headers, body = running.ask("GET", "/api/clusters/orders%2Feu")
     found = json.loads(body)
     assert code == 200 and found["name"] == "orders/eu" and found["level"] == "person"
-    assert found["members"] == running.api.said["clusters"]["orders/eu"]["members"]
+    assert found["members"] == running.api.state["clusters"]["orders/eu"]["members"]
     assert running.error("GET", "/api/clusters/nope") == (404, "unknown_cluster")
 
 
@@ -143,7 +143,7 @@ def test_explain(running: Running) -> None:
     assert running.error("GET", "/api/explain/nope") == (404, "unknown_cluster")
 
 
-def test_strangers_can_not_multiply_the_questions_to_the_members(running: Running, monkeypatch: Any) -> None:
+def test_explain_is_cached_for_tcp_clients(running: Running, monkeypatch: Any) -> None:
     asked = []
     explain = running.api.explain
     monkeypatch.setattr(running.api, "explain", lambda name: (asked.append(name), explain(name))[1])
@@ -156,10 +156,10 @@ def test_strangers_can_not_multiply_the_questions_to_the_members(running: Runnin
     assert asked == ["ledger"] * 3, "the operator gets a fresh answer"
     for _number in range(2):
         assert running.error("GET", "/api/explain/nope") == (404, "unknown_cluster")
-    assert asked == ["ledger"] * 3 + ["nope"] * 2, "an error is not kept"
+    assert asked == ["ledger"] * 3 + ["nope"] * 2, "errors are not cached"
 
 
-def test_an_explanation_is_kept_for_its_time_and_not_across_a_clock_that_was_set_back() -> None:
+def test_explain_cache_expires_also_when_clock_is_set_back() -> None:
     api = FakeApi()
     asked: list[str] = []
     api.explain = lambda name: asked.append(name) or {"cluster": name}  # type: ignore[method-assign, func-returns-value]
@@ -175,18 +175,18 @@ def test_metrics_can_be_scraped(running: Running) -> None:
     assert "mysql_ha_cluster_verdict" in parse(body.decode())
 
 
-def test_health_is_the_loop_s(running: Running) -> None:
+def test_health_route_reports_polling_delay(running: Running) -> None:
     code, _headers, body = running.ask("GET", "/health")
     found = json.loads(body)
     assert code == 200 and (found["healthy"], found["clusters"], found["acting"]) == (True, 2, 0)
-    assert found["started_at"] == running.api.said["manager"]["started_at"]
-    running.api.said["clusters"]["ledger"]["action"] = "acting"
+    assert found["started_at"] == running.api.state["manager"]["started_at"]
+    running.api.state["clusters"]["ledger"]["action"] = "acting"
     assert json.loads(running.ask("GET", "/health")[2])["acting"] == 1
-    running.api.said["manager"]["tick_late_s"] = 7.5
+    running.api.state["manager"]["tick_late_s"] = 7.5
     code, _headers, body = running.ask("GET", "/health")
     assert code == 503 and "7.5 s late" in json.loads(body)["reason"]
-    running.api.said["manager"]["tick_late_s"] = 0.0
-    for entry in running.api.said["clusters"].values():
+    running.api.state["manager"]["tick_late_s"] = 0.0
+    for entry in running.api.state["clusters"].values():
         entry["updated_at"] = time.time() - 30
     assert running.ask("GET", "/health")[0] == 503
 
@@ -194,29 +194,29 @@ def test_health_is_the_loop_s(running: Running) -> None:
 def test_the_page(running: Running) -> None:
     code, headers, body = running.ask("GET", "/")
     assert code == 200 and headers["Content-Type"] == routes.HTML
-    assert "1 of 2 clusters needs a person" in read(body.decode()).said
+    assert "CRITICAL: 1 of 2 clusters needs an operator" in read(body.decode()).visible_text
     code, _headers, body = running.ask("GET", "/?cluster=ledger")
-    assert code == 200 and "Were the primary to die now" in read(body.decode()).said
+    assert code == 200 and "If the primary failed now" in read(body.decode()).visible_text
     code, _headers, body = running.ask("GET", "/?cluster=no%3Cb%3E")
-    assert code == 404 and "No cluster no<b>" in read(body.decode()).said
-    assert "1 of 2" in read(running.ask("GET", "/?find=led")[2].decode()).said
+    assert code == 404 and "No cluster no<b>" in read(body.decode()).visible_text
+    assert "1 of 2" in read(running.ask("GET", "/?find=led")[2].decode()).visible_text
 
 
-def test_a_cluster_that_can_not_be_explained_still_has_a_page(running: Running, monkeypatch: Any) -> None:
+def test_cluster_page_renders_when_explain_fails(running: Running, monkeypatch: Any) -> None:
     def explain(_cluster: str) -> Any:
         raise HaError("connect_timed_out", "no answer from db1", next_step="Look at db1.")
 
     monkeypatch.setattr(running.api, "explain", explain)
     code, _headers, body = running.ask("GET", "/?cluster=ledger")
-    assert code == 200 and "This could not be worked out: no answer from db1" in read(body.decode()).said
+    assert code == 200 and "The failover dry run failed: no answer from db1" in read(body.decode()).visible_text
 
 
-def test_head_says_what_get_would_without_a_body(running: Running) -> None:
+def test_head_matches_get_without_body(running: Running) -> None:
     code, headers, body = running.ask("HEAD", "/api/explain/ledger")
     assert (code, body) == (200, b"") and int(headers["Content-Length"]) > 100
 
 
-def test_every_reply_carries_the_headers_that_keep_a_browser_honest(running: Running) -> None:
+def test_every_response_has_security_headers(running: Running) -> None:
     for path in ("/", "/api/status", "/metrics", "/nope"):
         headers = running.ask("GET", path)[1]
         for name, value in routes.HEADERS.items():
@@ -227,7 +227,7 @@ def test_every_reply_carries_the_headers_that_keep_a_browser_honest(running: Run
 
 
 # --- changing --------------------------------------------------------------------------------------------------------
-def test_changes_reach_the_desk(running: Running) -> None:
+def test_changes_reach_api(running: Running) -> None:
     until = time.time() + 7200
     changes: list[tuple[str, Any]] = [
         ("/api/clusters/ledger/pause", {"by": "anna", "reason": "disks", "until": until}),
@@ -259,7 +259,7 @@ def test_changes_reach_the_desk(running: Running) -> None:
         ("maintain", "ledger", "db3", "start", "anna", ""),
         ("maintain", "ledger", "db3", "stop", "anna", ""),
     ]
-    lines = [text for _priority, text in running.said]
+    lines = [text for _priority, text in running.log]
     assert "HTTP: pause of 'ledger' by 'anna' over a token: done" in lines
     assert "HTTP: take-out of 'ledger/db3' by 'anna' over a token: done" in lines
     assert not [text for text in lines if TOKEN in text]
@@ -269,39 +269,39 @@ def test_a_refusal_comes_with_its_evidence(running: Running) -> None:
     code, _headers, body = running.ask("POST", "/api/clusters/ledger/switchover", {"by": "b", "to": "db3"}, token=TOKEN)
     found = json.loads(body)
     assert code == 409 and found["code"] == "target_not_healthy"
-    assert found["evidence"]["reasons"][0]["message"] == "db3 does not replicate soundly"
-    assert found["next_step"] == "Mend db3, or name another."
+    assert found["evidence"]["reasons"][0]["message"] == "db3 has a replication error"
+    assert found["next_step"] == "Fix db3, or choose another replica."
 
 
-def test_what_is_not_there_can_not_be_changed(running: Running) -> None:
-    wish = {"by": "anna", "reason": "x"}
-    assert running.error("POST", "/api/clusters/nope/pause", wish, token=TOKEN) == (404, "unknown_cluster")
-    assert running.error("POST", "/api/recoveries/r-0/ack", wish, token=TOKEN) == (404, "unknown_recovery")
-    assert running.error("POST", "/api/clusters/ledger/members/db3/skip", wish, token=TOKEN) == (404, "not_found")
-    assert running.error("POST", "/api/clusters/ledger/members/db1/stop", wish, token=TOKEN)[0] == 409
+def test_change_to_unknown_target_is_rejected(running: Running) -> None:
+    params = {"by": "anna", "reason": "x"}
+    assert running.error("POST", "/api/clusters/nope/pause", params, token=TOKEN) == (404, "unknown_cluster")
+    assert running.error("POST", "/api/recoveries/r-0/ack", params, token=TOKEN) == (404, "unknown_recovery")
+    assert running.error("POST", "/api/clusters/ledger/members/db3/skip", params, token=TOKEN) == (404, "not_found")
+    assert running.error("POST", "/api/clusters/ledger/members/db1/stop", params, token=TOKEN)[0] == 409
 
 
 def test_without_the_token_nothing_changes(running: Running) -> None:
-    path, wish = "/api/clusters/ledger/pause", {"by": "eve", "reason": "x"}
-    assert running.error("POST", path, wish) == (401, "token_missing")
+    path, params = "/api/clusters/ledger/pause", {"by": "eve", "reason": "x"}
+    assert running.error("POST", path, params) == (401, "token_missing")
     for header in ("Basic abc", "Bearer", "Bearer ", TOKEN):
-        assert running.error("POST", path, wish, headers={"Authorization": header}) == (401, "token_missing"), header
+        assert running.error("POST", path, params, headers={"Authorization": header}) == (401, "token_missing"), header
     for token in (TOKEN[:-1], TOKEN + "x", TOKEN.upper(), "\xe9"):
-        assert running.error("POST", path, wish, token=token) == (401, "token_wrong"), token
-    assert running.ask("POST", path, wish)[1]["WWW-Authenticate"].startswith("Bearer ")
+        assert running.error("POST", path, params, token=token) == (401, "token_wrong"), token
+    assert running.ask("POST", path, params)[1]["WWW-Authenticate"].startswith("Bearer ")
     assert running.api.calls == []
-    assert (4, "HTTP: a change was asked for with a wrong token") in running.said
+    assert (4, "HTTP: rejected a change request with a wrong token") in running.log
 
 
 def test_without_a_configured_token_tcp_is_read_only(tmp_path: Path) -> None:
     running = Running(tmp_path, FakeApi(), token="")
     try:
-        wish = {"by": "eve", "reason": "x"}
+        params = {"by": "eve", "reason": "x"}
         for token in ("", "None", " "):
             path = "/api/clusters/ledger/pause"
-            assert running.error("POST", path, wish, token=token) == (403, "changes_not_allowed")
+            assert running.error("POST", path, params, token=token) == (403, "changes_not_allowed")
         assert running.ask("GET", "/api/status")[0] == 200
-        assert running.ask("POST", "/api/clusters/ledger/pause", wish, over_socket=True)[0] == 200
+        assert running.ask("POST", "/api/clusters/ledger/pause", params, over_socket=True)[0] == 200
         assert running.api.calls == [("pause", "ledger", "eve", "x", None)]
     finally:
         running.server.close()
@@ -335,33 +335,33 @@ def test_without_a_configured_token_tcp_is_read_only(tmp_path: Path) -> None:
     ],
     ids=lambda body: repr(body)[:40],
 )
-def test_a_wish_that_is_not_understood_changes_nothing(running: Running, body: Any) -> None:
+def test_invalid_change_request_changes_nothing(running: Running, body: Any) -> None:
     path = "/api/clusters/ledger/pause"
     assert running.error("POST", path, body, token=TOKEN) == (400, "request_invalid")
     assert running.api.calls == []
 
 
 @given(st.binary(max_size=200) | st.text().map(lambda text: json.dumps({"by": text, "reason": text}).encode()))
-def test_any_body_is_a_wish_or_is_refused(body: bytes) -> None:
+def test_any_body_is_parsed_or_rejected(body: bytes) -> None:
     try:
-        wish = routes.wish_of(body, 1000.0)
+        params = routes.wish_of(body, 1000.0)
     except HaError as error:
         assert error.code == "request_invalid"
     else:
-        assert wish.by and wish.by.isprintable() and wish.reason.isprintable()
+        assert params.by and params.by.isprintable() and params.reason.isprintable()
 
 
 # --- the unix socket -------------------------------------------------------------------------------------------------
-def test_the_socket_is_for_its_owner_alone_and_needs_no_token(running: Running) -> None:
+def test_socket_is_owner_only_and_needs_no_token(running: Running) -> None:
     mode = os.stat(running.path).st_mode
     assert stat.S_ISSOCK(mode) and stat.S_IMODE(mode) == 0o600
-    wish = {"by": "root", "reason": "x"}
-    assert running.ask("POST", "/api/clusters/ledger/pause", wish, over_socket=True)[0] == 200
-    assert (6, "HTTP: pause of 'ledger' by 'root' over the socket: done") in running.said
+    params = {"by": "root", "reason": "x"}
+    assert running.ask("POST", "/api/clusters/ledger/pause", params, over_socket=True)[0] == 200
+    assert (6, "HTTP: pause of 'ledger' by 'root' over the socket: done") in running.log
 
 
-def test_the_socket_is_private_from_its_first_moment(tmp_path: Path, monkeypatch: Any) -> None:
-    """Not made first and closed to others afterwards."""
+def test_socket_is_created_with_private_mode(tmp_path: Path, monkeypatch: Any) -> None:
+    """The mode is set at creation, not by a later chmod."""
     modes = []
     listen = http_service.Bounded.server_activate
 
@@ -374,13 +374,13 @@ def test_the_socket_is_private_from_its_first_moment(tmp_path: Path, monkeypatch
     before = os.umask(0)
     try:
         Running(tmp_path, FakeApi()).server.close()
-        assert os.umask(0) == 0, "the umask is put back"
+        assert os.umask(0) == 0, "the umask must be restored"
     finally:
         os.umask(before)
     assert modes == [0o600]
 
 
-def test_the_socket_of_a_dead_manager_is_replaced_and_nothing_else(tmp_path: Path) -> None:
+def test_only_stale_socket_is_replaced(tmp_path: Path) -> None:
     path = tmp_path / "manager.sock"
     with socket.socket(socket.AF_UNIX) as dead:
         dead.bind(str(path))
@@ -397,7 +397,7 @@ def test_the_socket_of_a_dead_manager_is_replaced_and_nothing_else(tmp_path: Pat
     assert refused.value.code == "listen_failed" and path.read_text() == "precious"
 
 
-def test_closing_leaves_the_socket_of_a_successor(tmp_path: Path) -> None:
+def test_close_keeps_socket_of_successor(tmp_path: Path) -> None:
     first = Running(tmp_path, FakeApi(), address="")
     os.unlink(first.path)
     second = Running(tmp_path, FakeApi(), address="")
@@ -406,7 +406,7 @@ def test_closing_leaves_the_socket_of_a_successor(tmp_path: Path) -> None:
     second.server.close()
 
 
-def test_a_taken_port_is_said_and_leaves_nothing_behind(running: Running, tmp_path: Path) -> None:
+def test_port_in_use_is_reported_and_cleaned_up(running: Running, tmp_path: Path) -> None:
     other = tmp_path / "other"
     other.mkdir()
     with pytest.raises(HaError) as refused:
@@ -414,7 +414,7 @@ def test_a_taken_port_is_said_and_leaves_nothing_behind(running: Running, tmp_pa
     assert refused.value.code == "listen_failed" and not (other / "manager.sock").exists()
 
 
-def test_closed_means_closed(tmp_path: Path) -> None:
+def test_closed_server_refuses_connections(tmp_path: Path) -> None:
     running = Running(tmp_path, FakeApi())
     running.server.close()
     running.server.close()
@@ -435,19 +435,19 @@ def test_ipv6(tmp_path: Path) -> None:
 
 # --- bad requests ----------------------------------------------------------------------------------------------------
 @pytest.mark.parametrize("host", ["evil.example", "evil.example:80", "127.0.0.1.evil.example", "10.0.0.1", "[::2]:1"])
-def test_another_name_for_loopback_is_refused(running: Running, host: str) -> None:
+def test_foreign_host_header_is_rejected_on_loopback(running: Running, host: str) -> None:
     assert running.error("GET", "/api/status", headers={"Host": host}) == (403, "host_not_allowed")
-    wish = {"by": "eve", "reason": "x"}
+    params = {"by": "eve", "reason": "x"}
     path = "/api/clusters/ledger/pause"
-    assert running.error("POST", path, wish, token=TOKEN, headers={"Host": host}) == (403, "host_not_allowed")
+    assert running.error("POST", path, params, token=TOKEN, headers={"Host": host}) == (403, "host_not_allowed")
 
 
 @pytest.mark.parametrize("host", ["localhost", "LOCALHOST:1", "127.0.0.1", "127.0.0.1:9999", "[::1]:8306", "[::1]"])
-def test_the_names_of_loopback_are_served(running: Running, host: str) -> None:
+def test_loopback_host_headers_are_accepted(running: Running, host: str) -> None:
     assert running.ask("GET", "/api/status", headers={"Host": host})[0] == 200
 
 
-def test_bound_to_more_than_loopback_any_name_is_served(tmp_path: Path) -> None:
+def test_any_host_header_is_accepted_beyond_loopback(tmp_path: Path) -> None:
     running = Running(tmp_path, FakeApi(), address="0.0.0.0")
     try:
         assert running.ask("GET", "/api/status", headers={"Host": "ha1.example"})[0] == 200
@@ -458,11 +458,11 @@ def test_bound_to_more_than_loopback_any_name_is_served(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     "path", ["/nope", "/api", "/api/", "/api/status/", "/api/clusters/", "/api/clusters//pause", "/.."]
 )
-def test_what_is_not_there(running: Running, path: str) -> None:
+def test_unknown_path_returns_404(running: Running, path: str) -> None:
     assert running.error("GET", path) == (404, "not_found")
 
 
-def test_a_wrong_method_is_told_the_right_one(running: Running) -> None:
+def test_wrong_method_returns_allowed_methods(running: Running) -> None:
     for method in ("POST", "PUT", "DELETE", "PATCH", "OPTIONS", "TRACE", "MADEUP"):
         assert running.error(method, "/api/status", token=TOKEN) == (405, "method_not_allowed")
     for method in ("GET", "PUT", "DELETE"):
@@ -472,7 +472,7 @@ def test_a_wrong_method_is_told_the_right_one(running: Running) -> None:
     assert running.api.calls == []
 
 
-def test_a_body_has_a_limit(running: Running) -> None:
+def test_request_body_size_is_limited(running: Running) -> None:
     path = "/api/clusters/ledger/pause"
     most = json.dumps({"by": "a", "reason": "x"}).encode().ljust(http_service.BODY_LIMIT)
     assert running.ask("POST", path, most, token=TOKEN)[0] == 200
@@ -499,7 +499,7 @@ def test_a_body_has_a_limit(running: Running) -> None:
     ],
     ids=lambda value: repr(value)[:50],
 )
-def test_a_request_that_is_none_is_told_so_in_json(running: Running, data: bytes, status: int) -> None:
+def test_malformed_request_gets_json_error(running: Running, data: bytes, status: int) -> None:
     answer = running.raw(data)
     head, _empty, body = answer.partition(b"\r\n\r\n")
     assert head.startswith(b"HTTP/1.1 %d " % status), answer[:300]
@@ -507,13 +507,13 @@ def test_a_request_that_is_none_is_told_so_in_json(running: Running, data: bytes
     assert running.ask("GET", "/health")[0] == 200
 
 
-def test_who_says_nothing_is_not_answered(running: Running) -> None:
+def test_empty_request_gets_no_response(running: Running) -> None:
     assert running.raw(b"") == b""
 
 
 # --- load ------------------------------------------------------------------------------------------------------------
-def test_a_request_has_a_deadline_as_a_whole(tmp_path: Path) -> None:
-    """Not for each byte: one that trickles would stay for ever."""
+def test_request_has_overall_deadline(tmp_path: Path) -> None:
+    """With a timeout per read, a client that trickles bytes could stay connected forever."""
     running = Running(tmp_path, FakeApi(), read_s=0.6)
     try:
         begun = time.monotonic()
@@ -532,7 +532,7 @@ def test_a_request_has_a_deadline_as_a_whole(tmp_path: Path) -> None:
         running.server.close()
 
 
-def test_when_all_threads_are_taken_it_says_so_and_the_operator_gets_in(tmp_path: Path, monkeypatch: Any) -> None:
+def test_tcp_overload_is_reported_and_socket_stays_available(tmp_path: Path, monkeypatch: Any) -> None:
     monkeypatch.setattr(service, "THREADS", 3)
     running = Running(tmp_path, FakeApi(), read_s=30.0)
     try:
@@ -554,28 +554,28 @@ def test_when_all_threads_are_taken_it_says_so_and_the_operator_gets_in(tmp_path
         running.server.close()
 
 
-def test_threads_are_given_back(running: Running) -> None:
+def test_threads_are_released(running: Running) -> None:
     for _number in range(3 * service.THREADS):
         assert running.ask("GET", "/api/recoveries")[0] == 200
 
 
-def test_a_defect_of_the_desk_is_a_reply_and_a_line_and_costs_no_thread(running: Running, monkeypatch: Any) -> None:
+def test_api_bug_gives_error_response_and_log_line_and_leaks_no_thread(running: Running, monkeypatch: Any) -> None:
     def status() -> Any:
         raise KeyError("secret words")
 
     monkeypatch.setattr(running.api, "status", status)
     for _number in range(service.THREADS + 2):
         assert running.error("GET", "/api/status") == (500, "defect")
-    priority, line = running.said[-1]
+    priority, line = running.log[-1]
     assert priority == 3 and line.startswith("HTTP: a defect: KeyError at test_http.py:") and "secret" not in line
 
 
-def test_an_answer_that_is_no_json_is_a_defect_and_not_half_an_answer(running: Running) -> None:
-    running.api.said["manager"]["tick_s"] = float("nan")
+def test_unserializable_result_gives_error_instead_of_partial_response(running: Running) -> None:
+    running.api.state["manager"]["tick_s"] = float("nan")
     assert running.error("GET", "/api/status") == (500, "defect")
 
 
-def test_a_long_switchover_keeps_nobody_from_reading(running: Running, monkeypatch: Any) -> None:
+def test_long_switchover_does_not_block_reads(running: Running, monkeypatch: Any) -> None:
     done = threading.Event()
     monkeypatch.setattr(running.api, "switchover", lambda cluster, to, by: {"waited": done.wait(10)})
     found: list[Any] = []
@@ -588,7 +588,7 @@ def test_a_long_switchover_keeps_nobody_from_reading(running: Running, monkeypat
     assert found[0][0] == 200 and json.loads(found[0][2]) == {"waited": True}
 
 
-def test_the_token_is_in_no_representation() -> None:
+def test_token_is_not_in_repr() -> None:
     api = FakeApi()
     front = routes.Front(api, TOKEN, True, lambda _priority, _text: None, routes.Explainer(api, 1.0))
     assert TOKEN not in repr(front)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Operations on a member that a person asks the manager for: what is written down, and what has to wait for them."""
+"""Member operations that an operator requests: what is recorded, and what must wait for them."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ from ansible_collections.lossless.mysql_ha.tests.unit.topology import situations
 
 from .peer import uuid_of
 from .story import Story
-from .test_watch import PATIENCE, Site
+from .test_watch import TIMEOUT, Site
 
 CAUSE = Cause("healthy", (), "db1", uuid_of(1), 4)
 ASKED = Asked("db3", "take_out", "ann", "new disk")
@@ -50,8 +50,8 @@ def report(*warnings: str, changed: bool = True) -> Report:
     return Report(changed, "db1", steps, found, found, wish, warnings)
 
 
-class Done:
-    """Called instead of the plans."""
+class FakeOperation:
+    """A stand-in for the member plans."""
 
     def __init__(self, error: HaError | None = None) -> None:
         self.error = error
@@ -61,7 +61,7 @@ class Done:
 
     def __call__(self, _config: ClusterConfig, request: Request) -> Report:
         self.calls.append(request)
-        assert self.go_on.wait(PATIENCE)
+        assert self.go_on.wait(TIMEOUT)
         if self.error is not None:
             raise self.error
         return report("db4 did not answer either", *consequences(situations.term(2, 1)))
@@ -80,9 +80,9 @@ def refusal(**evidence: Any) -> HaError:
     return error
 
 
-# --- what is written down --------------------------------------------------------------------------------------------
-def test_what_was_done_stands_in_the_history_with_who_asked_and_why(history: History) -> None:
-    do = Done()
+# --- history ---------------------------------------------------------------------------------------------------------
+def test_operation_is_recorded_with_requester_and_reason(history: History) -> None:
+    do = FakeOperation()
     entry = Maintenance(config(), history, do=do).run(ASKED, CAUSE)
     assert do.calls == [Request("take_out", "db3", "new disk (ann)")]
     assert history.entries("ledger") == [entry]
@@ -101,7 +101,7 @@ def test_what_was_done_stands_in_the_history_with_who_asked_and_why(history: His
     assert {key: entry[key] for key in wanted} == wanted
     assert entry["survives"][0] == "k=1 of n=1 acknowledgements, on disk"
     assert any("no failover can be completed" in line for line in entry["survives"])
-    assert entry["notes"] == ["db4 did not answer either"], "what is said already is not said again"
+    assert entry["notes"] == ["db4 did not answer either"], "notes must not repeat the fault tolerance"
     assert entry["ended_at"] >= entry["at"]
     json.dumps(entry)
 
@@ -114,39 +114,39 @@ def test_what_was_done_stands_in_the_history_with_who_asked_and_why(history: His
         (HaError("lock_lost", "gone", next_step="Run again."), "failed"),
     ],
 )
-def test_a_refusal_and_a_failure_are_written_down_and_raised(history: History, error: HaError, outcome: str) -> None:
+def test_refusal_and_failure_are_recorded_and_raised(history: History, error: HaError, outcome: str) -> None:
     with pytest.raises(HaError) as caught:
-        Maintenance(config(), history, do=Done(error)).run(ASKED, CAUSE)
+        Maintenance(config(), history, do=FakeOperation(error)).run(ASKED, CAUSE)
     assert caught.value is error
     (entry,) = history.entries("ledger")
     assert (entry["outcome"], entry["codes"], entry["next_step"]) == (outcome, [error.code], error.next_step)
     assert entry["refusal"]
 
 
-def test_what_can_not_be_written_down_is_not_begun(history: History, monkeypatch: Any) -> None:
+def test_operation_is_not_started_if_history_is_unwritable(history: History, monkeypatch: Any) -> None:
     def full(_entry: Any) -> None:
         raise HaError("history_unwritable", "disk full")
 
     monkeypatch.setattr(history, "begin", full)
-    do = Done()
+    do = FakeOperation()
     with pytest.raises(HaError) as caught:
         Maintenance(config(), history, do=do).run(ASKED, CAUSE)
     assert (caught.value.code, do.calls) == ("history_unwritable", [])
 
 
-def test_what_was_done_and_can_not_be_written_down_is_returned(history: History, monkeypatch: Any) -> None:
+def test_completed_operation_is_returned_if_history_write_fails(history: History, monkeypatch: Any) -> None:
     def full(*_given: Any, **_values: Any) -> None:
         raise HaError("history_unwritable", "disk full")
 
     monkeypatch.setattr(history, "change", full)
-    assert Maintenance(config(), history, do=Done()).run(ASKED, CAUSE)["outcome"] == "done"
+    assert Maintenance(config(), history, do=FakeOperation()).run(ASKED, CAUSE)["outcome"] == "done"
 
 
-def test_without_a_reason_it_is_maintenance_and_by_whom() -> None:
+def test_reason_defaults_to_maintenance_with_requester() -> None:
     assert Asked("db3", "take_out", "ann").request.reason == "maintenance (ann)"
 
 
-def test_the_plans_are_given_what_the_configuration_says_and_no_long_wait(monkeypatch: Any) -> None:
+def test_plans_get_configured_settings_and_short_timeouts(monkeypatch: Any) -> None:
     given: dict[str, Any] = {}
 
     def plans(members: Any, login: Any, request: Any, wish: Any, means: Any, **options: Any) -> Report:
@@ -164,29 +164,29 @@ def test_the_plans_are_given_what_the_configuration_says_and_no_long_wait(monkey
     assert "canary" not in repr(means)
 
 
-# --- one at a time, and no failover is held against it ---------------------------------------------------------------
-class Tended(Site):
-    """``test_watch.Site`` with operations that only say that they were called."""
+# --- operations run one at a time, and do not count against a failover -----------------------------------------------
+class MaintenanceSite(Site):
+    """``test_watch.Site`` with fake operations that only record their calls."""
 
     def __init__(self, place: Path) -> None:
         super().__init__(place)
-        self.done = Done()
+        self.done = FakeOperation()
 
     def start(self) -> None:
         super().start()
-        self.manager._tend = self.done
+        self.manager._maintain = self.done
 
 
 @pytest.fixture
-def site(tmp_path: Path) -> Iterator[Tended]:
-    made = Tended(tmp_path)
+def site(tmp_path: Path) -> Iterator[MaintenanceSite]:
+    made = MaintenanceSite(tmp_path)
     yield made
     made.end()
 
 
-def test_a_failover_that_is_due_waits_for_the_operation_and_is_done_then(site: Tended) -> None:
+def test_failover_waits_for_running_operation_then_starts(site: MaintenanceSite) -> None:
     site.start()
-    site.all_well()
+    site.wait_until_healthy()
     site.done.go_on.clear()
     results: list[Any] = []
     other = threading.Thread(
@@ -204,15 +204,15 @@ def test_a_failover_that_is_due_waits_for_the_operation_and_is_done_then(site: T
         assert caught.value.code == "recovery_running"
     site.kill()
     time.sleep(0.7)
-    assert not site.failover.calls, "a failover beside an operation"
+    assert not site.failover.calls, "a failover ran during an operation"
     site.done.go_on.set()
-    other.join(PATIENCE)
+    other.join(TIMEOUT)
     assert results[0]["outcome"] == "done"
     site.until(lambda: site.failover.calls, "the failover that was due")
-    assert any("take_out of db3, asked for by ann: new disk" in line for line in site.lines)
+    assert any("take_out of db3, requested by ann: new disk" in line for line in site.lines)
 
 
-def test_a_name_that_is_no_members_and_a_cluster_that_is_none(site: Tended) -> None:
+def test_unknown_member_and_cluster_are_rejected(site: MaintenanceSite) -> None:
     site.start()
     for cluster, member, code in (("ledger", "db9", "unknown_member"), ("nope", "db3", "unknown_cluster")):
         with pytest.raises(HaError) as caught:
@@ -221,18 +221,18 @@ def test_a_name_that_is_no_members_and_a_cluster_that_is_none(site: Tended) -> N
     assert not site.manager.recoveries()
 
 
-def test_an_interrupted_operation_is_no_failover_to_be_taken_up(site: Tended) -> None:
+def test_interrupted_operation_is_not_resumed_as_failover(site: MaintenanceSite) -> None:
     state = History(site.config.state_directory)
     begun = {**maintenance.entry(site.config.clusters[0], CAUSE, "maintenance", "running", 1.0)}
     state.begin({**begun, **dataclasses.asdict(ASKED)})
     state.close()
     site.start()
-    site.all_well()
+    site.wait_until_healthy()
     time.sleep(0.7)
     assert not site.failover.calls
     (entry,) = site.manager.recoveries()
     assert (entry["outcome"], entry["codes"]) == ("failed", ["interrupted"])
-    assert any("take_out of db3" in line and "ask for it again" in line for line in site.lines)
+    assert any("take_out of db3" in line and "run it again" in line for line in site.lines)
 
 
 @pytest.mark.parametrize("outcome", ["done", "refused", "failed", "running"])
@@ -247,14 +247,14 @@ def test_the_policy_does_not_count_operations(outcome: str, code: str) -> None:
     assert policy.cooldown(Rules(), attempts) is None
 
 
-def test_the_policy_would_count_the_same_had_the_manager_begun_it() -> None:
+def test_policy_counts_same_outcome_of_automatic_recovery() -> None:
     now = 1e9
     found = verdict.Verdict(verdict.DEAD, ("because",), "db1", "uuid-1")
     attempt = policy.Attempt("automatic", "failed", "uuid-1", 4, now - 0.1, codes=("lock_lost",))
     assert not isinstance(decide(found, Rules(), policy.Situation(attempts=[attempt], term=4), now), policy.Act)
 
 
-# --- who is out of service -------------------------------------------------------------------------------------------
+# --- members out of service ------------------------------------------------------------------------------------------
 def taken_out(story: Story, name: str) -> None:
     assert story.term is not None
     members = tuple(
@@ -268,10 +268,10 @@ def taken_out(story: Story, name: str) -> None:
     ("out", "n", "required", "expected"),
     [(True, 2, 1, verdict.DEAD_OR_ISOLATED), (False, 3, 2, verdict.CONTROLLER_CUT)],
 )
-def test_a_member_out_of_service_is_no_acknowledger_for_the_verdict(
+def test_verdict_does_not_count_out_of_service_member_as_semi_sync(
     out: bool, n: int, required: int, expected: str
 ) -> None:
-    """db4 is silent all the time, and db3 when the primary hangs: had db4 been counted, db2 alone would be too few."""
+    """db4 is always unreachable, and db3 when the primary hangs: if db4 counted, db2 alone would be too few."""
     story = Story(size=4, k=2)
     if out:
         taken_out(story, "db4")
@@ -291,7 +291,7 @@ def test_a_member_out_of_service_is_no_acknowledger_for_the_verdict(
 
 
 @pytest.mark.parametrize("reachable", [True, False])
-def test_the_status_says_who_is_out_of_service_and_why(reachable: bool) -> None:
+def test_status_shows_out_of_service_members_with_reason(reachable: bool) -> None:
     story = Story(size=3)
     story.advance(0.5)
     story.tick()

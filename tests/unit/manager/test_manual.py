@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The manual page of ``mysql-ha`` and its completion are made of its parser: run this with LOSSLESS_REWRITE=1."""
+"""The man page and bash completion of ``mysql-ha`` are generated from its parser: run with LOSSLESS_REWRITE=1."""
 
 from __future__ import annotations
 
@@ -17,13 +17,15 @@ COMPLETION = "bash-completion/completions/mysql-ha"
 
 
 def manual(parser):
-    page = Manpage(parser, _data={"project_name": "lossless.mysql_ha", "description": "ask and tell the manager"})
+    page = Manpage(
+        parser, _data={"project_name": "lossless.mysql_ha", "description": "control the MySQL failover manager"}
+    )
     page.date = ""
     return str(page)
 
 
 @pytest.mark.parametrize(("name", "make"), [("man/man1/mysql-ha.1", manual), (COMPLETION, shtab.complete)])
-def test_it_is_what_the_parser_says(name, make, monkeypatch):
+def test_generated_file_matches_parser(name, make, monkeypatch):
     monkeypatch.setenv("COLUMNS", "100")
     made = make(cli.parser()).rstrip() + "\n"
     if os.environ.get("LOSSLESS_REWRITE"):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The metrics, read by a parser that is stricter than Prometheus: what it does not expect, it refuses."""
+"""The metrics, checked by a parser that is stricter than Prometheus and rejects anything unexpected."""
 
 from __future__ import annotations
 
@@ -23,13 +23,13 @@ Labels = tuple[tuple[str, str], ...]
 
 
 class Malformed(Exception):
-    """Text that is no exposition of format 0.0.4."""
+    """The text is not valid exposition format 0.0.4."""
 
 
 def parse(text: str) -> dict[str, dict[Labels, float]]:
-    """The samples by family. HELP, TYPE, then the samples of that family, each once, and nothing else."""
+    """Parse the samples by family. Only HELP, TYPE and then that family's unique samples are allowed."""
     if not text.endswith("\n"):
-        raise Malformed("the last line does not end")
+        raise Malformed("the last line has no newline")
     found: dict[str, dict[Labels, float]] = {}
     helped, typed = "", ""
     for line in text.removesuffix("\n").split("\n"):
@@ -108,12 +108,12 @@ def of(found: dict[str, dict[Labels, float]], name: str, **labels: str) -> float
         "# HELP a x\n# TYPE a gauge\n\na 1\n",
     ],
 )
-def test_the_parser_can_refuse(text: str) -> None:
+def test_parser_rejects_malformed_text(text: str) -> None:
     with pytest.raises(Malformed):
         parse(text)
 
 
-def test_operations_on_members_are_no_recoveries() -> None:
+def test_member_operations_are_not_counted_as_recoveries() -> None:
     members = {"db1": member(1), "db2": member(2, "db1"), "db3": member(3, "db1", out_of_service="disk")}
     found = parse(metrics.render(status({"ledger": cluster(members=members)}), [maintenance(outcome="refused")], NOW))
     assert of(found, "mysql_ha_recoveries", cluster="ledger", outcome="refused") == 0
@@ -122,7 +122,7 @@ def test_operations_on_members_are_no_recoveries() -> None:
     assert of(found, "mysql_ha_cluster_needs_attention", cluster="ledger") == 0
 
 
-def test_what_one_cluster_says() -> None:
+def test_metrics_of_one_cluster() -> None:
     found = parse(metrics.render(status({"ledger": STATES["promoted"]}), HISTORY, NOW))
     assert of(found, "mysql_ha_cluster_members", cluster="ledger") == 3
     assert of(found, "mysql_ha_cluster_members_answering", cluster="ledger") == 2
@@ -145,7 +145,7 @@ def test_what_one_cluster_says() -> None:
     assert of(found, "mysql_ha_manager_info", version="0.2.0", host="ha1") == 1
 
 
-def test_exactly_one_verdict_and_one_action_hold() -> None:
+def test_exactly_one_verdict_and_one_action_are_set() -> None:
     for name, found in {**STATES, "odd": cluster(verdict="made_up", action=None)}.items():
         samples = parse(metrics.render(status({name: found}), [], NOW))
         for family, words in (("verdict", verdict.VERDICTS), ("action", urgency.ACTIONS)):
@@ -154,7 +154,7 @@ def test_exactly_one_verdict_and_one_action_hold() -> None:
     assert of(samples, "mysql_ha_cluster_verdict", cluster="odd", verdict="unknown") == 1
 
 
-def test_what_is_not_known_gives_no_sample() -> None:
+def test_unknown_value_produces_no_sample() -> None:
     found = parse(metrics.render(status({"a": STATES["unknown"]}, tick_late_s=None), [], NOW))
     for name in (
         "mysql_ha_cluster_term",
@@ -170,13 +170,13 @@ def test_what_is_not_known_gives_no_sample() -> None:
     assert of(more, "mysql_ha_cluster_semi_sync_clients", cluster="a") == 2
 
 
-def test_a_loop_that_stands_still_is_not_up() -> None:
+def test_stalled_loop_is_not_up() -> None:
     found = parse(metrics.render(status({"a": STATES["healthy"]}), [], NOW + 60))
     assert of(found, "mysql_ha_manager_up") == 0
     assert of(found, "mysql_ha_tick_late_seconds") > 59
 
 
-def test_every_name_says_its_unit_and_its_collection() -> None:
+def test_every_metric_name_has_prefix_and_unit() -> None:
     for name in parse(metrics.render(status(many(300)), HISTORY, NOW)):
         assert name.startswith("mysql_ha_")
         assert not re.search(r"_(ms|s|minutes|hours|bytes_seconds)$", name)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The page: well-formed, self-contained, nothing unescaped, nothing told by colour alone."""
+"""The status page: well-formed, self-contained, fully escaped, and no state shown by colour alone."""
 
 from __future__ import annotations
 
@@ -19,12 +19,12 @@ from hypothesis import strategies as st
 from .face_samples import EXPLAINED, HISTORY, NOW, STATES, cluster, maintenance, many, member, recovery, status
 
 VOID = {"meta", "link", "input", "br", "hr", "img"}
-# Elements that HTML closes by itself, and that we close all the same.
+# Elements whose end tag is optional in HTML; the page closes them anyway.
 SHAPES = {"path", "circle", "rect", "use"}
 
 
 class Reader(html.parser.HTMLParser):
-    """Follows the tags; a tag that closes what is not open is an error. Collects text, links, and what is loaded."""
+    """An HTML parser that checks tag nesting, and collects text, links and loaded resources."""
 
     def __init__(self) -> None:
         super().__init__(convert_charrefs=True)
@@ -58,7 +58,7 @@ class Reader(html.parser.HTMLParser):
             self.text.append(data)
 
     @property
-    def said(self) -> str:
+    def visible_text(self) -> str:
         return " ".join(" ".join(self.text).split())
 
 
@@ -71,20 +71,20 @@ def read(document: str) -> Reader:
 
 
 def every_page() -> dict[str, str]:
-    said = status(dict(STATES))
+    shown = status(dict(STATES))
     return {
-        "all": page.overview(said, HISTORY, NOW),
+        "all": page.overview(shown, HISTORY, NOW),
         "many": page.overview(status(many(300)), HISTORY * 5, NOW),
         "none": page.overview(status({}), [], NOW),
-        "found": page.overview(said, HISTORY, NOW, find="refu"),
+        "found": page.overview(shown, HISTORY, NOW, find="refu"),
         "dry": page.overview(status({"a": STATES["would_act"]}, dry_run=True, tick_late_s=9.0), [], NOW),
-        "gone": page.nothing_there("x", said, NOW),
-        **{name: page.cluster(name, said, HISTORY, EXPLAINED, NOW) for name in STATES},
+        "gone": page.nothing_there("x", shown, NOW),
+        **{name: page.cluster(name, shown, HISTORY, EXPLAINED, NOW) for name in STATES},
     }
 
 
 @pytest.mark.parametrize("name", every_page())
-def test_it_is_well_formed_and_loads_nothing(name: str) -> None:
+def test_page_is_well_formed_and_loads_no_external_resource(name: str) -> None:
     document = every_page()[name]
     reader = read(document)
     for tag, attributes in reader.tags:
@@ -96,13 +96,13 @@ def test_it_is_well_formed_and_loads_nothing(name: str) -> None:
     assert not re.search(r"https?:|@import|url\(", document)
 
 
-def test_the_reader_can_fail() -> None:
+def test_html_checker_detects_errors() -> None:
     for bad in ("<p><b></p></b>", "</p>", "<p>", "<div/>"):
         with pytest.raises(AssertionError):
             read(bad)
 
 
-def test_the_policy_allows_exactly_the_style_and_the_script_of_the_page() -> None:
+def test_csp_allows_exactly_the_page_style_and_script() -> None:
     reader = read(every_page()["all"])
     assert len(reader.scripts) == len(reader.styles) == 1
     for directive, content in (("script-src", reader.scripts[0]), ("style-src", reader.styles[0])):
@@ -112,20 +112,24 @@ def test_the_policy_allows_exactly_the_style_and_the_script_of_the_page() -> Non
     assert page.CONTENT_SECURITY_POLICY.startswith("default-src 'none'")
 
 
-def test_it_renews_itself_without_javascript_too() -> None:
+def test_page_refreshes_without_javascript() -> None:
     assert '<noscript><meta http-equiv="refresh" content="5"></noscript>' in every_page()["all"]
 
 
-# --- what it says ----------------------------------------------------------------------------------------------------
-def test_those_that_need_a_person_come_first_and_in_full() -> None:
-    said = read(page.overview(status(many(300)), HISTORY, NOW)).said
-    assert said.index("2 of 300 clusters need a person") < said.index("Needs a person 2") < said.index("Well 293")
-    assert said.index("shop-007") < said.index("shop-001")
-    assert "Bring back db3, then run mysql-ha explain." in said
-    assert "Paused by anna until 2026-01-31 04:00:00 UTC: storage migration." in said
+# --- content ---------------------------------------------------------------------------------------------------------
+def test_critical_clusters_come_first_and_in_full() -> None:
+    shown = read(page.overview(status(many(300)), HISTORY, NOW)).visible_text
+    assert (
+        shown.index("CRITICAL: 2 of 300 clusters need an operator")
+        < shown.index("CRITICAL: action required 2")
+        < shown.index("OK: healthy 293")
+    )
+    assert shown.index("shop-007") < shown.index("shop-001")
+    assert "Bring back db3, then run mysql-ha explain." in shown
+    assert "Paused by anna until 2026-01-31 04:00:00 UTC: storage migration." in shown
 
 
-def test_hundreds_are_all_there_and_only_the_urgent_are_opened() -> None:
+def test_hundreds_of_clusters_are_listed_and_only_urgent_ones_expanded() -> None:
     document = page.overview(status(many(300)), [], NOW)
     for name in many(300):
         assert f'href="/?cluster={name}"' in document
@@ -133,91 +137,100 @@ def test_hundreds_are_all_there_and_only_the_urgent_are_opened() -> None:
     assert len(document) < 200_000
 
 
-def test_a_storm_does_not_open_everything() -> None:
+def test_expanded_cards_are_limited_in_mass_outage() -> None:
     found = {f"c{number}": STATES["refused"] for number in range(100)}
     document = page.overview(status(found), [], NOW)
     assert document.count("<article") == page.OPENED
     assert all(f'href="/?cluster={name}"' in document for name in found)
 
 
-def test_a_cluster_says_who_hangs_on_whom() -> None:
-    said = read(page.cluster("lagging", status(dict(STATES)), [], EXPLAINED, NOW)).said
-    for words in ("db1", "primary", "attached", "follows db2", "5 min behind", "one / b", "disk is full", "read-only"):
-        assert words in said
+def test_cluster_card_shows_replication_topology() -> None:
+    shown = read(page.cluster("lagging", status(dict(STATES)), [], EXPLAINED, NOW)).visible_text
+    for words in (
+        "db1",
+        "primary",
+        "replicating",
+        "wrong source db2",
+        "lag 5 min",
+        "one / b",
+        "disk is full",
+        "read-only",
+    ):
+        assert words in shown
 
 
-def test_who_may_acknowledge_is_said_where_it_is_known() -> None:
+def test_semi_sync_role_is_shown_when_known() -> None:
     members = {
         "db1": member(1),
         "db2": member(2, "db1", acknowledges=True),
         "db3": member(3, "db1", acknowledges=False),
     }
-    said = read(page.overview(status({"a": cluster(members=members)}), [], NOW)).said
-    assert "acknowledger" in said and "does not acknowledge" in said
+    shown = read(page.overview(status({"a": cluster(members=members)}), [], NOW)).visible_text
+    assert shown.count("semi-sync") > shown.count("not semi-sync") > 0
 
 
-def test_the_history_says_outcome_proof_outage_and_phases() -> None:
-    said = read(page.overview(status({"ledger": STATES["healthy"]}), HISTORY, NOW)).said
+def test_history_shows_outcome_proof_outage_and_phases() -> None:
+    shown = read(page.overview(status({"ledger": STATES["healthy"]}), HISTORY, NOW)).visible_text
     for words in (
         "promoted",
-        "refused: nothing promoted",
-        "failed on the way",
+        "refused: no replica promoted",
+        "failed before completion",
         "proven",
         "742 ms",
         "address 333 ms",
         "mysql-ha ack r-42",
         "ben",
         "after awx: ok in 120 ms",
-        "Fewer acknowledgers answer",
+        "Too few semi-sync replicas are reachable",
     ):
-        assert words in said, words
+        assert words in shown, words
 
 
-def test_an_operation_on_a_member_says_who_asked_what_was_done_and_what_may_die() -> None:
+def test_member_operation_shows_requester_steps_and_fault_tolerance() -> None:
     members = {"db1": member(1), "db2": member(2, "db1"), "db3": member(3, answer="refused", out_of_service="new disk")}
-    said = read(page.overview(status({"ledger": cluster(members=members)}), [maintenance()], NOW)).said
+    shown = read(page.overview(status({"ledger": cluster(members=members)}), [maintenance()], NOW)).visible_text
     for words in ("db3 taken out of service", "new disk (anna)", "lock lossless_repl_3 on db1", "k=1 of n=1"):
-        assert words in said
-    assert "out of service" in said and "needs a person" in said
+        assert words in shown
+    assert "out of service" in shown and "CRITICAL: action required" in shown
     refusal = maintenance(outcome="refused", refusal=["db3 is the primary."])
-    said = read(page.overview(status({}), [refusal], NOW)).said
-    assert "db3 not taken out of service: refused" in said and "Why it was not done" in said
+    shown = read(page.overview(status({}), [refusal], NOW)).visible_text
+    assert "db3 not taken out of service: refused" in shown and "Why it was not done" in shown
 
 
-def test_a_hook_that_failed_is_seen_without_opening_anything() -> None:
+def test_failed_hook_is_visible_without_expanding() -> None:
     hooks = [{"name": "awx", "when": "after", "ok": False, "message": "status 500", "duration_ms": 10.0}]
-    said = read(page.overview(status({"a": STATES["healthy"]}), [recovery(hooks=hooks)], NOW)).said
-    assert "details, 1 hook failed" in said and "after awx: failed in 10 ms, status 500" in said
+    shown = read(page.overview(status({"a": STATES["healthy"]}), [recovery(hooks=hooks)], NOW)).visible_text
+    assert "details, 1 hook failed" in shown and "after awx: failed in 10 ms, status 500" in shown
 
 
-def test_a_late_manager_and_a_dry_run_are_said_on_top() -> None:
-    said = read(every_page()["dry"]).said
-    assert "All is well" not in said and "Look when you can 1" in said
+def test_delayed_polling_and_dry_run_are_shown_on_top() -> None:
+    shown = read(every_page()["dry"]).visible_text
+    assert shown.count("OK: healthy") == shown.count("0 OK: healthy") == 1 and "WARNING: needs attention 1" in shown
     assert (
-        said.index("The manager is late: this may be history")
-        < said.index("9.0 s late")
-        < said.index("Dry run:")
-        < said.index("Why")
+        shown.index("WARNING: polling is delayed, this status may be stale")
+        < shown.index("9.0 s late")
+        < shown.index("Dry run:")
+        < shown.index("Why")
     )
 
 
-def test_finding_shows_only_what_was_looked_for() -> None:
+def test_search_shows_only_matching_clusters() -> None:
     document = page.overview(status(many(300)), HISTORY, NOW, find='SHOP-00"')
-    assert 'value="SHOP-00&quot;"' in document and "0 of 300" in read(document).said
-    some = read(page.overview(status(many(300)), HISTORY, NOW, find="SHOP-00")).said
+    assert 'value="SHOP-00&quot;"' in document and "0 of 300" in read(document).visible_text
+    some = read(page.overview(status(many(300)), HISTORY, NOW, find="SHOP-00")).visible_text
     assert "9 of 300" in some and "shop-010" not in some and "r-40" not in some
 
 
 @pytest.mark.parametrize("level", urgency.LEVELS)
-def test_each_level_has_a_shape_and_a_word(level: str) -> None:
-    """Colour is never the only sign."""
+def test_each_level_has_icon_and_label(level: str) -> None:
+    """Colour is never the only indicator."""
     assert f'<symbol id="{level}"' in page_style.SIGNS
     shapes = re.findall(r"<symbol id=\"\w+\" viewBox=\"0 0 16 16\">(.*?)</symbol>", page_style.SIGNS)
     assert len(set(shapes)) == len(urgency.LEVELS)
-    assert urgency.LEVELS[level] in read(every_page()["all"]).said
+    assert urgency.LEVELS[level] in read(every_page()["all"]).visible_text
 
 
-def test_light_and_dark_name_the_same_colours() -> None:
+def test_light_and_dark_themes_define_same_colours() -> None:
     light, dark = page_style.STYLE.split("@media (prefers-color-scheme:dark)", 1)
     names = re.compile(r"--[\w-]+(?=:)")
     assert set(names.findall(light)) == set(names.findall(dark.split("}}")[0]))
@@ -231,8 +244,8 @@ def _luminance(colour: str) -> float:
 
 
 @pytest.mark.parametrize("mode", ["light", "dark"])
-def test_everything_can_be_read(mode: str) -> None:
-    """WCAG AA: 4.5 to 1 between words and what they stand on."""
+def test_text_contrast_is_sufficient(mode: str) -> None:
+    """WCAG AA requires 4.5 to 1 between text and background."""
     light, dark = page_style.STYLE.split("@media (prefers-color-scheme:dark)", 1)
     colours = dict(re.findall(r"--([\w-]+):#([0-9a-f]{3,6})", light if mode == "light" else dark.split("}}")[0]))
     pairs = [(ink, ground) for ink in ("ink", "soft") for ground in ("paper", "card")]
@@ -244,18 +257,18 @@ def test_everything_can_be_read(mode: str) -> None:
 
 
 @given(st.text(min_size=1))
-def test_the_address_of_a_cluster_is_its_name(name: str) -> None:
-    address = page._address(name)
+def test_cluster_url_encodes_its_name(name: str) -> None:
+    address = page._cluster_url(name)
     assert urllib.parse.parse_qs(urllib.parse.urlsplit(address).query) == {"cluster": [name]}
     assert re.fullmatch(r"/\?cluster=[A-Za-z0-9._~%-]+", address)
 
 
-# --- what comes from elsewhere ---------------------------------------------------------------------------------------
+# --- untrusted text --------------------------------------------------------------------------------------------------
 EVIL = "<script>alert('&amp;\"x')</script>"
 
 
 def _poisoned(value: Any, evil: str) -> Any:
-    """Every text in a structure, keys of named things too, replaced."""
+    """Replace every string in a structure, including the keys that are names."""
     if isinstance(value, dict):
         return {key: _poisoned(entry, evil) for key, entry in value.items()}
     if isinstance(value, (list, tuple)):
@@ -263,18 +276,18 @@ def _poisoned(value: Any, evil: str) -> Any:
     return evil if isinstance(value, str) else value
 
 
-def test_nothing_gets_in_unescaped() -> None:
+def test_every_value_is_escaped() -> None:
     states = {f"{EVIL}{number}": _poisoned(found, EVIL) for number, found in enumerate(STATES.values())}
     for keep in ("verdict", "action"):
         for found, original in zip(states.values(), STATES.values(), strict=True):
             found[keep] = original[keep]
-    said = status(states, version=EVIL, host=EVIL)
+    shown = status(states, version=EVIL, host=EVIL)
     history = [{**_poisoned(entry, EVIL), "outcome": entry["outcome"]} for entry in HISTORY]
     for document in (
-        page.overview(said, history, NOW),
-        page.overview(said, history, NOW, find=EVIL),
-        page.cluster(next(iter(states)), said, history, _poisoned(EXPLAINED, EVIL), NOW),
-        page.nothing_there(EVIL, said, NOW),
+        page.overview(shown, history, NOW),
+        page.overview(shown, history, NOW, find=EVIL),
+        page.cluster(next(iter(states)), shown, history, _poisoned(EXPLAINED, EVIL), NOW),
+        page.nothing_there(EVIL, shown, NOW),
     ):
         assert len(read(document).scripts) == 1
         assert "<script>alert" not in document
@@ -294,14 +307,14 @@ _ANYTHING = st.recursive(
     st.dictionaries(st.sampled_from(sorted(recovery())), _ANYTHING),
     st.text(),
 )
-def test_any_text_and_any_shape_stays_a_page(
+def test_arbitrary_input_renders_valid_page(
     name: str, changes: dict[str, Any], past: dict[str, Any], find: str
 ) -> None:
-    said = status({name: STATES["refused"]})
-    said["clusters"][name] = cluster(**changes)
+    shown = status({name: STATES["refused"]})
+    shown["clusters"][name] = cluster(**changes)
     history = [recovery(**past)]
     for document in (
-        page.overview(said, history, NOW, find=find),
-        page.cluster(name, said, history, {**EXPLAINED, "would": find, "plan": past.get("reasons")}, NOW),
+        page.overview(shown, history, NOW, find=find),
+        page.cluster(name, shown, history, {**EXPLAINED, "would": find, "plan": past.get("reasons")}, NOW),
     ):
         assert len(read(document).scripts) == 1

@@ -47,7 +47,7 @@ def attempt(outcome: str, ago: float = 30.0, **changes: Any) -> Attempt:
     return Attempt(outcome=outcome, ended_at=NOW - ago, **{**values, **changes})
 
 
-def asked(what: str = verdict.DEAD, rules: Rules = RULES, **situation: Any) -> policy.Decision:
+def decide_for(what: str = verdict.DEAD, rules: Rules = RULES, **situation: Any) -> policy.Decision:
     return decide(seen(what), rules, Situation(**{"term": 2, **situation}), NOW)
 
 
@@ -64,11 +64,11 @@ def asked(what: str = verdict.DEAD, rules: Rules = RULES, **situation: Any) -> p
         (verdict.UNKNOWN, NONE),
     ],
 )
-def test_what_each_verdict_leads_to(what: str, action: str) -> None:
-    assert asked(what).action == action
+def test_action_for_each_verdict(what: str, action: str) -> None:
+    assert decide_for(what).action == action
 
 
-def test_every_verdict_is_in_that_table() -> None:
+def test_action_table_covers_every_verdict() -> None:
     assert len(verdict.VERDICTS) == 8
 
 
@@ -85,10 +85,8 @@ def test_every_verdict_is_in_that_table() -> None:
         (False, False, [attempt(FAILED, codes=("lock_lost",))], NONE),
     ],
 )
-def test_a_failover_that_was_left_half_done_is_brought_to_its_end(
-    closed: bool, turned: bool, attempts: list[Attempt], action: str
-) -> None:
-    """Its old primary answers again, or still, and is neither dead nor cut off."""
+def test_unfinished_failover_is_completed(closed: bool, turned: bool, attempts: list[Attempt], action: str) -> None:
+    """The old primary is reachable (again), and neither dead nor partitioned."""
     found = seen(verdict.DEGRADED, closed=closed, turned=turned)
     assert decide(found, RULES, Situation(attempts=attempts, term=2), NOW).action == action
     held = Situation(attempts=attempts, term=2, pause=Pause("ann", "upgrade", NOW - 5))
@@ -107,15 +105,15 @@ HOLDS: dict[str, tuple[Rules, dict[str, Any], str]] = {
 
 
 @pytest.mark.parametrize("why", HOLDS)
-def test_holds_and_each_says_why(why: str) -> None:
+def test_each_hold_gives_its_reason(why: str) -> None:
     rules, situation, says = HOLDS[why]
-    found = asked(rules=rules, **situation)
+    found = decide_for(rules=rules, **situation)
     assert found.action == HELD and any(says in reason for reason in found.reasons), found
-    assert asked(verdict.CONTROLLER_CUT, rules, **situation).action == NONE
+    assert decide_for(verdict.CONTROLLER_CUT, rules, **situation).action == NONE
 
 
-def test_all_holds_are_said_at_once() -> None:
-    found = asked(
+def test_all_hold_reasons_are_reported_together() -> None:
+    found = decide_for(
         verdict.REPLICATION_CUT,
         Rules(automatic=False, act_on_cut=False, maintenance=(Window("m", 0, 2 * NOW),)),
         pause=Pause("a", "b", 0),
@@ -124,82 +122,86 @@ def test_all_holds_are_said_at_once() -> None:
     assert len(found.reasons) == 5
 
 
-def test_what_has_ended_does_not_hold() -> None:
-    assert asked(pause=Pause("ann", "x", NOW - 5, NOW - 1)).action == ACTING
-    assert asked(rules=Rules(maintenance=(Window("disks", NOW - 9, NOW - 1),))).action == ACTING
+def test_expired_pause_or_window_does_not_hold() -> None:
+    assert decide_for(pause=Pause("ann", "x", NOW - 5, NOW - 1)).action == ACTING
+    assert decide_for(rules=Rules(maintenance=(Window("disks", NOW - 9, NOW - 1),))).action == ACTING
 
 
 @pytest.mark.parametrize("what", [verdict.DEAD, verdict.DEAD_OR_ISOLATED])
 @pytest.mark.parametrize("ago", [0.0, 1.0, 599.0, 601.0])
-def test_a_second_death_after_a_proven_failover_is_acted_on_at_once(what: str, ago: float) -> None:
-    assert asked(what, attempts=[attempt(PROMOTED, ago)]).action == ACTING
+def test_second_death_after_proven_failover_is_acted_on_immediately(what: str, ago: float) -> None:
+    assert decide_for(what, attempts=[attempt(PROMOTED, ago)]).action == ACTING
 
 
-def test_after_a_proven_failover_a_cut_has_to_wait_for_the_cooldown() -> None:
-    assert asked(verdict.REPLICATION_CUT, attempts=[attempt(PROMOTED, 599.0)]).action == HELD
-    assert asked(verdict.REPLICATION_CUT, attempts=[attempt(PROMOTED, 601.0)]).action == ACTING
-    assert asked(verdict.REPLICATION_CUT, attempts=[attempt(PROMOTED, 5.0, acknowledged=True)]).action == ACTING
-    assert asked(verdict.DISK_FULL, attempts=[attempt(PROMOTED, 5.0)]).action == ACTING, "no link that comes and goes"
+def test_partition_after_proven_failover_waits_for_cooldown() -> None:
+    assert decide_for(verdict.REPLICATION_CUT, attempts=[attempt(PROMOTED, 599.0)]).action == HELD
+    assert decide_for(verdict.REPLICATION_CUT, attempts=[attempt(PROMOTED, 601.0)]).action == ACTING
+    assert decide_for(verdict.REPLICATION_CUT, attempts=[attempt(PROMOTED, 5.0, acknowledged=True)]).action == ACTING
+    assert decide_for(verdict.DISK_FULL, attempts=[attempt(PROMOTED, 5.0)]).action == ACTING, (
+        "a full disk does not flap"
+    )
     assert policy.cooldown(RULES, [attempt(PROMOTED, 5.0)]) == NOW + 595.0
     assert policy.cooldown(RULES, [attempt(PROMOTED, 5.0, trigger=SWITCHOVER)]) is None
 
 
 @pytest.mark.parametrize("bad", [attempt(PROMOTED, 9e6, zero_loss="unproven"), attempt(FAILED, 9e6, term=1)])
-def test_after_one_that_was_not_proven_or_failed_only_an_acknowledgement_helps(bad: Attempt) -> None:
-    assert asked(attempts=[bad]).action == HELD
-    assert asked(attempts=[dataclasses.replace(bad, acknowledged=True)]).action == ACTING
-    assert asked(attempts=[bad, attempt(PROMOTED)]).action == ACTING, "a proven one has come after it"
+def test_unproven_or_failed_failover_requires_acknowledgement(bad: Attempt) -> None:
+    assert decide_for(attempts=[bad]).action == HELD
+    assert decide_for(attempts=[dataclasses.replace(bad, acknowledged=True)]).action == ACTING
+    assert decide_for(attempts=[bad, attempt(PROMOTED)]).action == ACTING, "a proven failover followed it"
 
 
-def test_a_refusal_is_tried_again_later_and_later() -> None:
+def test_refusal_is_retried_with_backoff() -> None:
     refused = [attempt(REFUSED, ago, codes=("too_few_acknowledgers",)) for ago in (100.0, 50.0, 3.0)]
-    assert asked(attempts=refused[:1]).action == ACTING
-    found = asked(attempts=refused)
+    assert decide_for(attempts=refused[:1]).action == ACTING
+    found = decide_for(attempts=refused)
     assert isinstance(found, policy.Wait) and found.until == NOW - 3.0 + 8.0
-    assert asked(attempts=refused * 10).action == WAITING
-    assert asked(attempts=[*refused * 10, attempt(REFUSED, 31.0)]).action == ACTING, "never longer than 30 s"
+    assert decide_for(attempts=refused * 10).action == WAITING
+    assert decide_for(attempts=[*refused * 10, attempt(REFUSED, 31.0)]).action == ACTING, "never longer than 30 s"
 
 
-def test_an_interrupted_one_says_nothing() -> None:
-    assert asked(attempts=[attempt(FAILED, 0.1, codes=("interrupted",))] * 9).action == ACTING
-    assert asked(attempts=[attempt(FAILED, 0.1, codes=("interrupted",), term=1)]).action == ACTING
+def test_interrupted_attempt_is_ignored() -> None:
+    assert decide_for(attempts=[attempt(FAILED, 0.1, codes=("interrupted",))] * 9).action == ACTING
+    assert decide_for(attempts=[attempt(FAILED, 0.1, codes=("interrupted",), term=1)]).action == ACTING
 
 
-def test_a_failure_is_tried_again_a_few_times() -> None:
+def test_failure_is_retried_limited_times() -> None:
     failed = [attempt(FAILED, 200.0 - 10 * n, codes=("elected_lost",)) for n in range(policy.ATTEMPTS)]
-    assert asked(attempts=failed[:-1]).action == ACTING
-    found = asked(attempts=failed)
+    assert decide_for(attempts=failed[:-1]).action == ACTING
+    found = decide_for(attempts=failed)
     assert found.action == HELD and "acknowledge" in found.reasons[0]
-    assert asked(attempts=[*failed[:-1], dataclasses.replace(failed[-1], acknowledged=True)]).action == ACTING
+    assert decide_for(attempts=[*failed[:-1], dataclasses.replace(failed[-1], acknowledged=True)]).action == ACTING
 
 
-def test_who_holds_the_lock_is_left_to_it() -> None:
+def test_manager_yields_to_lock_holder() -> None:
     locked = attempt(YIELDED, 1.0, codes=("locked",))
-    assert asked(attempts=[locked]).action == WAITING
-    assert asked(attempts=[dataclasses.replace(locked, ended_at=NOW - 3.1)]).action == ACTING
-    assert asked(attempts=[dataclasses.replace(locked, ended_at=NOW - 3.1)] * 20).action == ACTING
-    assert asked(attempts=[dataclasses.replace(locked, term=1)]).action == ACTING, "another one's success is no failure"
+    assert decide_for(attempts=[locked]).action == WAITING
+    assert decide_for(attempts=[dataclasses.replace(locked, ended_at=NOW - 3.1)]).action == ACTING
+    assert decide_for(attempts=[dataclasses.replace(locked, ended_at=NOW - 3.1)] * 20).action == ACTING
+    assert decide_for(attempts=[dataclasses.replace(locked, term=1)]).action == ACTING, (
+        "another run's success is no failure"
+    )
 
 
-def test_a_clock_that_was_set_back_does_not_make_it_wait_for_longer() -> None:
-    assert asked(attempts=[attempt(REFUSED, -86400.0)]).action == ACTING
-    assert asked(attempts=[attempt(YIELDED, -86400.0, codes=("locked",))]).action == ACTING
+def test_clock_set_back_does_not_extend_wait() -> None:
+    assert decide_for(attempts=[attempt(REFUSED, -86400.0)]).action == ACTING
+    assert decide_for(attempts=[attempt(YIELDED, -86400.0, codes=("locked",))]).action == ACTING
 
 
-def test_a_recovery_that_runs_is_waited_for() -> None:
-    for found in (asked(running=True), decide(seen(verdict.HEALTHY), RULES, Situation(running=True), NOW)):
+def test_running_recovery_is_awaited() -> None:
+    for found in (decide_for(running=True), decide(seen(verdict.HEALTHY), RULES, Situation(running=True), NOW)):
         assert found.action == ACTING and not isinstance(found, Act)
-    assert asked(busy=True).action == WAITING
+    assert decide_for(busy=True).action == WAITING
     assert decide(seen(verdict.UNKNOWN, suspected=verdict.DEAD_OR_ISOLATED), RULES, Situation(), NOW).action == WAITING
 
 
-def test_a_dry_run_says_it_once() -> None:
+def test_dry_run_is_recorded_once_per_incident() -> None:
     rules = Rules(dry_run=True)
-    found = asked(rules=rules)
-    assert isinstance(found, Act) and found.only_say
-    assert asked(rules=rules, attempts=[attempt(WOULD_ACT)]).action == NONE
-    assert asked(rules=rules, attempts=[attempt(WOULD_ACT, term=1)]).action == ACTING, "another incident"
-    assert asked(attempts=[attempt(WOULD_ACT)]).action == ACTING, "it is no dry run any more"
+    found = decide_for(rules=rules)
+    assert isinstance(found, Act) and found.dry_run
+    assert decide_for(rules=rules, attempts=[attempt(WOULD_ACT)]).action == NONE
+    assert decide_for(rules=rules, attempts=[attempt(WOULD_ACT, term=1)]).action == ACTING, "another incident"
+    assert decide_for(attempts=[attempt(WOULD_ACT)]).action == ACTING, "dry run is now off"
 
 
 @pytest.mark.parametrize(
@@ -210,12 +212,12 @@ def test_a_dry_run_says_it_once() -> None:
         ("INTERRUPTED", "", {"attempts": [attempt(FAILED, 300.0, term=1, codes=("interrupted",))]}),
     ],
 )
-def test_mutant_a_rule_that_is_broken_is_seen(
+def test_mutant_with_broken_rule_is_detected(
     name: str, broken: Any, situation: dict[str, Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    assert asked(**situation).action == ACTING
+    assert decide_for(**situation).action == ACTING
     monkeypatch.setattr(policy, name, broken)
-    assert asked(**situation).action != ACTING
+    assert decide_for(**situation).action != ACTING
 
 
 @pytest.mark.parametrize(
@@ -251,10 +253,10 @@ OUTCOMES = st.builds(
 
 
 @given(st.lists(OUTCOMES, max_size=6), st.sampled_from(verdict.VERDICTS), st.booleans(), st.booleans())
-def test_nothing_is_ever_done_without_a_verdict_against_a_pause_or_unwritten(
+def test_no_action_without_verdict_or_while_paused_or_history_unwritable(
     attempts: list[Attempt], what: str, paused: bool, unwritable: bool
 ) -> None:
-    found = asked(
+    found = decide_for(
         what,
         attempts=attempts,
         pause=Pause("ann", "x", NOW) if paused else None,

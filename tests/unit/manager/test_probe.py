@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""One statement, in each server's words, and its row as a sample."""
+"""The poll query for each server version, and the conversion of its row to a sample."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ VARIABLES = (
 )
 
 
-def asked(names: Dialect, known: set[str] | None = None) -> str:
+def query_for(names: Dialect, known: set[str] | None = None) -> str:
     own = {names.semi_sync_variable(name) for name in VARIABLES} if names.semi_sync_generation else set()
     return probe.statement(names, own if known is None else known)
 
@@ -32,8 +32,8 @@ def row(number: int, **changes: str | None) -> list[bytes | None]:
 
 
 @pytest.mark.parametrize("names", [NEW, OLD, NONE])
-def test_it_is_one_statement_that_changes_nothing(names: Dialect) -> None:
-    sql = asked(names)
+def test_poll_is_one_read_only_statement(names: Dialect) -> None:
+    sql = query_for(names)
     assert sql.startswith("SELECT ") and ";" not in sql
     assert not re.search(r"\b(INSERT|UPDATE|DELETE|SET|CALL|FOR UPDATE|LOCK|GET_LOCK|SLEEP|SHOW)\b", sql)
     columns_of_it = sql.split(" FROM (SELECT 1 AS one)")[0]
@@ -41,19 +41,19 @@ def test_it_is_one_statement_that_changes_nothing(names: Dialect) -> None:
     assert len(sql) < 3000
 
 
-def test_each_server_is_asked_in_its_words() -> None:
-    assert "@@GLOBAL.rpl_semi_sync_source_wait_for_replica_count" in asked(NEW)
-    assert "'Rpl_semi_sync_source_wait_sessions'" in asked(NEW)
-    old = asked(OLD)
+def test_query_uses_variable_names_of_server_version() -> None:
+    assert "@@GLOBAL.rpl_semi_sync_source_wait_for_replica_count" in query_for(NEW)
+    assert "'Rpl_semi_sync_source_wait_sessions'" in query_for(NEW)
+    old = query_for(OLD)
     assert "@@GLOBAL.rpl_semi_sync_master_wait_for_slave_count" in old and "'Rpl_semi_sync_master_clients'" in old
     assert "semi_sync_source" not in old and "semi_sync_replica" not in old
-    assert "semi_sync" not in asked(NONE)
-    assert "global_status" not in asked(NONE)
+    assert "semi_sync" not in query_for(NONE)
+    assert "global_status" not in query_for(NONE)
 
 
-def test_tables_that_cost_are_read_by_their_keys() -> None:
-    """Every table has a condition on its key; global_status is read behind the switch of the source side only."""
-    sql = asked(NEW)
+def test_expensive_tables_are_read_by_key() -> None:
+    """Every table has a condition on its key; global_status is read only if source-side semi-sync is on."""
+    sql = query_for(NEW)
     assert re.search(r"IF\(@@GLOBAL\.rpl_semi_sync_source_enabled, \(SELECT .*global_status.*\), NULL\)", sql)
     for table in ("lossless_ha.term AS t ON t.revision =", "heartbeat AS h ON h.server_uuid ="):
         assert table in sql
@@ -63,8 +63,8 @@ def test_tables_that_cost_are_read_by_their_keys() -> None:
     )
 
 
-def test_a_plugin_that_is_missing_is_not_asked() -> None:
-    sql = asked(NEW, {"rpl_semi_sync_replica_enabled"})
+def test_variables_of_missing_plugin_are_not_queried() -> None:
+    sql = query_for(NEW, {"rpl_semi_sync_replica_enabled"})
     assert "@@GLOBAL.rpl_semi_sync_replica_enabled" in sql
     assert "semi_sync_source" not in sql and "global_status" not in sql
 
@@ -84,7 +84,7 @@ def test_rows_become_samples() -> None:
 
 
 @pytest.mark.parametrize("change", ["heartbeats", "last_queued", "queueing", "relay_bytes", "source_uuid"])
-def test_everything_that_shows_that_the_source_was_heard_is_progress(change: str) -> None:
+def test_any_data_from_source_counts_as_progress(change: str) -> None:
     reader = probe.Reader("db2")
     before = reader.read(row(2), 1.0, 1.1)
     assert reader.read(row(2, **{change: "8888"}), 2.0, 2.1).progress != before.progress
@@ -92,7 +92,7 @@ def test_everything_that_shows_that_the_source_was_heard_is_progress(change: str
     assert same.progress == before.progress and same.beat != before.beat
 
 
-def test_the_term_row_is_parsed_when_it_changes() -> None:
+def test_membership_record_is_parsed_only_when_changed() -> None:
     reader = probe.Reader("db2")
     first = reader.read(row(2), 1.0, 1.1).term
     assert reader.read(row(2), 2.0, 2.1).term is first
@@ -111,7 +111,7 @@ def test_the_term_row_is_parsed_when_it_changes() -> None:
         [*row(1)[:7], b"[{}]", *row(1)[8:]],
     ],
 )
-def test_a_row_that_is_none_is_a_value_error(bad: list[bytes | None]) -> None:
-    """Then the connection is given up, and nothing is made of it."""
+def test_malformed_row_raises_value_error(bad: list[bytes | None]) -> None:
+    """The connection is then closed, and the row is not used."""
     with pytest.raises(ValueError):
         probe.Reader("db1").read(bad, 1.0, 1.1)

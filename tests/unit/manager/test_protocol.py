@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Answers in any number of pieces come out whole; what is no answer ends the connection."""
+"""Fragmented responses are reassembled; protocol violations close the connection."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ CELLS = st.lists(st.one_of(st.none(), st.text(max_size=400)), min_size=1, max_si
 
 
 @given(st.lists(CELLS, min_size=1, max_size=4), st.integers(1, 5000))
-def test_whatever_the_pieces_the_row_comes_out(rows: list[list[str | None]], size: int) -> None:
+def test_row_is_parsed_from_any_fragmentation(rows: list[list[str | None]], size: int) -> None:
     parser = AnswerParser()
     for row in rows:
         data = result([f"c{n}" for n in range(len(row))], [row])
@@ -24,7 +24,7 @@ def test_whatever_the_pieces_the_row_comes_out(rows: list[list[str | None]], siz
         assert answers[-1] == [None if cell is None else cell.encode() for cell in row]
 
 
-def test_errors_at_both_places_and_answers_without_a_row() -> None:
+def test_error_packets_and_empty_results_are_parsed() -> None:
     parser = AnswerParser()
     found = parser.feed(failure(1146, "no such table"))
     assert isinstance(found, Failed) and (found.errno, found.message) == (1146, "no such table")
@@ -51,20 +51,20 @@ def test_errors_at_both_places_and_answers_without_a_row() -> None:
         + packet(5, b"\xfe"),
     ],
 )
-def test_what_no_server_sends_is_refused(data: bytes) -> None:
+def test_protocol_violation_is_rejected(data: bytes) -> None:
     with pytest.raises(ValueError):
         AnswerParser().feed(data)
 
 
 @given(st.binary(max_size=200))
-def test_no_bytes_end_in_anything_else(data: bytes) -> None:
+def test_arbitrary_bytes_raise_only_value_error(data: bytes) -> None:
     try:
         AnswerParser().feed(data)
     except ValueError:
         return
 
 
-def test_a_command() -> None:
+def test_query_packet_encoding() -> None:
     assert query("SELECT 1") == b"\x09\0\0\0\x03SELECT 1"
     with pytest.raises(ValueError):
         query("x" * 0xFFFFFF)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What the manager does about read replicas, and what it says of them."""
+"""How the manager repairs read replicas and reports their status."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ from ansible_collections.lossless.mysql_ha.tests.unit.topology.situations import
 DELAYED = registered(3, acknowledges=False, read_replica=True, replication_delay=3600)
 TERM = TermRow(2, 2, uuid(1), (registered(1), registered(2), DELAYED), 1)
 MEMBERS = tuple(member(n) for n in (1, 2, 3))
-"""A configuration that is older than the term row."""
+"""A configuration that is older than the membership record."""
 FOLLOWS = Sample("db3", 100.0, 100.0, uuid(3), False, receiver="ON", source_uuid=uuid(1), beat_sequence=1)
 
 
@@ -36,7 +36,7 @@ def config(members: Any = MEMBERS) -> ClusterConfig:
     return ClusterConfig("ledger", members, Login("manager"), ReplicationLogin("repl_", "canary"))
 
 
-def test_a_read_replica_is_not_registered_again_by_an_older_configuration() -> None:
+def test_outdated_config_does_not_register_read_replica_as_semi_sync() -> None:
     assert returning.returned(TERM, {"db3": FOLLOWS}, MEMBERS) == ()
 
 
@@ -54,11 +54,11 @@ def test_a_read_replica_is_not_registered_again_by_an_older_configuration() -> N
         ({"source_uuid": uuid(9), "server_uuid": uuid(2)}, False),
     ],
 )
-def test_who_has_strayed(changes: dict[str, Any], found: bool) -> None:
+def test_read_replicas_that_need_repointing_are_selected(changes: dict[str, Any], found: bool) -> None:
     assert bool(returning.strayed(TERM, {"db3": dataclasses.replace(FOLLOWS, **changes)})) == found
 
 
-def test_it_is_tried_after_a_pause_and_the_loop_does_not_wait_for_it() -> None:
+def test_repointing_is_delayed_and_does_not_block_loop() -> None:
     now, lines, tried, release = [0.0], [], threading.Semaphore(0), threading.Event()
 
     def follow(name: str) -> str:
@@ -76,11 +76,11 @@ def test_it_is_tried_after_a_pause_and_the_loop_does_not_wait_for_it() -> None:
     release.set()
     replicas.close()
     assert not tried.acquire(blocking=False)
-    assert lines == ["ledger: read replica db3 does not follow the primary: it is ahead"]
+    assert lines == ["ledger: read replica db3 is not replicating from the primary: it is ahead"]
 
 
 def status(replica: Sample, behind: float, survey: Survey | None = None) -> dict[str, Any]:
-    """The replica has applied nothing for 100 s."""
+    """Return the status when the replica has applied nothing for 100 s."""
     primary = Sample("db1", 100.0, 100.0, uuid(1), True, beat_sequence=9, beat_written_at=behind)
     marks = {
         "db1": Mark(primary, primary, quiet_from=100.0, beat_from=100.0),
@@ -97,18 +97,18 @@ def test_a_delayed_replica_within_its_delay_raises_no_alarm() -> None:
     assert list(standing.loose(cluster, 100.0)) == []
 
 
-def test_a_delayed_replica_that_stands_still_beyond_its_delay_does() -> None:
+def test_delayed_replica_stalled_beyond_its_delay_raises_alarm() -> None:
     shown = status(FOLLOWS, 3700.0)["members"]["db3"]
     assert (shown["lag_s"], shown["applies_nothing_s"]) == (100.0, 100.0)
 
 
-def test_the_status_names_the_command_for_one_that_is_ahead() -> None:
+def test_status_names_rejoin_command_for_errant_read_replica() -> None:
     cluster = status(dataclasses.replace(FOLLOWS, receiver="OFF"), 0.0, Survey(0.0, 2, errant={"db3": "a:1"}))
     (advice,) = standing.loose(cluster, 100.0)
     assert advice.endswith("lossless.mysql_ha.rejoin -e mysql_ha_returning=db3")
 
 
-def test_the_dry_run_of_a_failover_does_not_count_a_read_replica_as_an_acknowledger() -> None:
+def test_failover_dry_run_does_not_count_read_replica_as_semi_sync() -> None:
     cluster = Cluster(3, 1, db3={"acknowledges": False})
     found = rehearse(config(cluster.members), cluster.observe())
     assert [reason.code for reason in found.reasons] == ["too_few_acknowledgers_left"]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Whether writes are possible, and whether a failover would be: told by what happens to a cluster, tick by tick."""
+"""Write availability and failover readiness of a simulated cluster, tick by tick."""
 
 from __future__ import annotations
 
@@ -18,15 +18,15 @@ from .story import Story
 
 
 class Told(Story):
-    """A story of which the outlook is kept, as the loop keeps it. ``changes``: what single members say otherwise."""
+    """A simulation that also tracks the write state, like the loop. ``changes``: overrides for single members."""
 
     def __init__(self, size: int = 3, k: int = 1) -> None:
         super().__init__(size, k)
         self.outlook = Outlook()
         self.changes: dict[str, dict[str, Any]] = {}
 
-    def look(self) -> dict[str, Any]:
-        found = super().look()
+    def poll(self) -> dict[str, Any]:
+        found = super().poll()
         for name, answer in found.items():
             if isinstance(answer, Sample):
                 common = {"wait_count": self.term.k if self.term else 0, "clients": len(self.replicas)}
@@ -48,58 +48,58 @@ class Told(Story):
 
 
 @pytest.fixture
-def told() -> Told:
+def cluster() -> Told:
     story = Told()
     story.watch(5)
     assert story.outlook.writes == "open" and not story.obstacles
     return story
 
 
-def test_a_primary_that_is_back_and_read_only_serves_nobody_since_it_died(told: Told) -> None:
-    told.kill()
-    told.watch(3)
-    assert told.outlook.writes == "closed"
-    told.revive()
-    told.writable = False
-    told.watch(3)
-    assert told.verdict.verdict == "degraded"
-    assert told.outlook.writes == "closed" and 5.5 <= told.lasted <= 7.5
-    told.writable = True
-    told.watch(3)
-    assert told.outlook.writes == "open" and told.lasted < 3.5
+def test_outage_continues_when_primary_returns_read_only(cluster: Told) -> None:
+    cluster.kill()
+    cluster.watch(3)
+    assert cluster.outlook.writes == "closed"
+    cluster.revive()
+    cluster.writable = False
+    cluster.watch(3)
+    assert cluster.verdict.verdict == "degraded"
+    assert cluster.outlook.writes == "closed" and 5.5 <= cluster.lasted <= 7.5
+    cluster.writable = True
+    cluster.watch(3)
+    assert cluster.outlook.writes == "open" and cluster.lasted < 3.5
 
 
 @pytest.mark.parametrize("change", [{"writable": False}, {"offline": True}])
-def test_who_takes_no_writes_is_closed(told: Told, change: dict[str, Any]) -> None:
-    told.changes["db1"] = change
-    told.tick()
-    assert told.outlook.writes == "closed"
+def test_read_only_or_offline_primary_is_closed(cluster: Told, change: dict[str, Any]) -> None:
+    cluster.changes["db1"] = change
+    cluster.tick()
+    assert cluster.outlook.writes == "closed"
 
 
-def test_commits_that_do_not_return_are_no_writes_whoever_holds_them_up(told: Told) -> None:
-    told.disk = False
-    told.watch(4)
-    assert told.outlook.writes == "waiting" and 3 <= told.lasted <= 5
-    # A manager that was not there for a moment has not seen a commit return.
-    told.tick(late=True)
-    assert told.outlook.writes == "waiting"
-    told.advance(0.5)
-    told.tick()
-    assert told.outlook.writes == "waiting" and told.lasted > 3
+def test_blocked_commits_mean_writes_unavailable(cluster: Told) -> None:
+    cluster.disk = False
+    cluster.watch(4)
+    assert cluster.outlook.writes == "waiting" and 3 <= cluster.lasted <= 5
+    # A late tick is no evidence that a commit completed.
+    cluster.tick(late=True)
+    assert cluster.outlook.writes == "waiting"
+    cluster.advance(0.5)
+    cluster.tick()
+    assert cluster.outlook.writes == "waiting" and cluster.lasted > 3
 
 
-def test_an_answer_that_is_missing_in_between_is_no_commit(told: Told) -> None:
-    """A primary that is busy with a large transaction answers now and then."""
-    told.disk = False
-    told.watch(4)
+def test_missing_response_is_no_evidence_of_commit(cluster: Told) -> None:
+    """A primary that is busy with a large transaction responds only intermittently."""
+    cluster.disk = False
+    cluster.watch(4)
     for reachable in (False, True, False, True):
-        told.reachable = reachable
-        told.tick()
-        assert told.outlook.writes == "waiting" and told.lasted > 3
-        told.advance(0.5)
+        cluster.reachable = reachable
+        cluster.tick()
+        assert cluster.outlook.writes == "waiting" and cluster.lasted > 3
+        cluster.advance(0.5)
 
 
-def test_commits_that_wait_for_acknowledgements_are_no_writes() -> None:
+def test_commits_waiting_for_acknowledgements_mean_writes_unavailable() -> None:
     story = Told(size=3, k=2)
     story.watch(5)
     story.replicas["db3"].reachable = story.replicas["db3"].path = False
@@ -108,52 +108,55 @@ def test_commits_that_wait_for_acknowledgements_are_no_writes() -> None:
 
 
 @pytest.mark.parametrize("change", [{"source_enabled": False}, {"source_active": False}, {"wait_count": 0}])
-def test_commits_that_nobody_acknowledges_are_not_safe(told: Told, change: dict[str, Any]) -> None:
-    told.changes["db1"] = change
-    told.watch(1)
-    assert told.outlook.writes == "unsafe" and told.lasted <= 1.5
-    told.changes.clear()
-    told.watch(1)
-    assert told.outlook.writes == "open"
+def test_unacknowledged_commits_are_unsafe(cluster: Told, change: dict[str, Any]) -> None:
+    cluster.changes["db1"] = change
+    cluster.watch(1)
+    assert cluster.outlook.writes == "unsafe" and cluster.lasted <= 1.5
+    cluster.changes.clear()
+    cluster.watch(1)
+    assert cluster.outlook.writes == "open"
 
 
-def test_a_large_transaction_is_told_from_a_full_disk(told: Told) -> None:
-    told.disk = False
+def test_large_transaction_is_distinguished_from_full_disk(cluster: Told) -> None:
+    cluster.disk = False
     for _number in range(12):
-        received = {"queueing": f"{uuid_of(1)}:77", "relay_bytes": int(told.now * 1e6)}
-        told.changes["db2"] = told.changes["db3"] = received
-        told.tick()
-        told.advance(0.5)
-    assert told.outlook.writes == "waiting" and told.outlook.large == f"{uuid_of(1)}:77"
-    assert told.outlook.wake_after > 1
-    told.disk = True
-    told.changes.clear()
-    told.watch(2)
-    assert (told.outlook.writes, told.outlook.large, told.outlook.wake_after) == ("open", "", 1)
+        received = {"queueing": f"{uuid_of(1)}:77", "relay_bytes": int(cluster.now * 1e6)}
+        cluster.changes["db2"] = cluster.changes["db3"] = received
+        cluster.tick()
+        cluster.advance(0.5)
+    assert cluster.outlook.writes == "waiting" and cluster.outlook.large == f"{uuid_of(1)}:77"
+    assert cluster.outlook.wake_after > 1
+    cluster.disk = True
+    cluster.changes.clear()
+    cluster.watch(2)
+    assert (cluster.outlook.writes, cluster.outlook.large, cluster.outlook.wake_after) == ("open", "", 1)
 
 
-def test_many_small_transactions_are_no_large_one(told: Told) -> None:
-    told.disk = False
+def test_many_small_transactions_are_not_reported_as_large(cluster: Told) -> None:
+    cluster.disk = False
     for number in range(12):
-        told.changes["db2"] = {"queueing": f"{uuid_of(1)}:{number}", "relay_bytes": number}
-        told.tick()
-        told.advance(0.5)
-    assert told.outlook.writes == "waiting" and not told.outlook.large
+        cluster.changes["db2"] = {"queueing": f"{uuid_of(1)}:{number}", "relay_bytes": number}
+        cluster.tick()
+        cluster.advance(0.5)
+    assert cluster.outlook.writes == "waiting" and not cluster.outlook.large
 
 
-def test_applications_that_write_show_that_it_is_possible_where_no_keeper_does(told: Told) -> None:
-    told.disk = False
+def test_application_commits_prove_availability_without_keeper(cluster: Told) -> None:
+    cluster.disk = False
     for number in range(24):
-        told.changes["db2"] = told.changes["db3"] = {"last_queued": f"{uuid_of(1)}:{number}", "relay_bytes": number}
-        told.tick()
-        told.advance(0.5)
-    assert told.verdict.verdict == "degraded" and told.outlook.writes == "open"
-    # Then nobody's commit comes through, and who knows whether one would.
-    told.watch(12)
-    assert told.outlook.writes == "waiting"
+        cluster.changes["db2"] = cluster.changes["db3"] = {
+            "last_queued": f"{uuid_of(1)}:{number}",
+            "relay_bytes": number,
+        }
+        cluster.tick()
+        cluster.advance(0.5)
+    assert cluster.verdict.verdict == "degraded" and cluster.outlook.writes == "open"
+    # Once no commits arrive either, there is no evidence that one would complete.
+    cluster.watch(12)
+    assert cluster.outlook.writes == "waiting"
 
 
-def test_what_piles_up_behind_missing_acknowledgers_is_no_commit() -> None:
+def test_transactions_queued_without_enough_semi_sync_replicas_are_not_commits() -> None:
     story = Told(size=3, k=2)
     story.watch(5)
     story.replicas["db3"].reachable = story.replicas["db3"].path = False
@@ -164,38 +167,40 @@ def test_what_piles_up_behind_missing_acknowledgers_is_no_commit() -> None:
     assert story.outlook.writes == "waiting"
 
 
-def test_a_manager_that_is_cut_off_sees_by_the_replicas_that_commits_return(told: Told) -> None:
-    told.reachable = False
-    told.watch(6)
-    assert told.verdict.verdict == "controller_cut"
-    assert told.outlook.writes == "open"
-    for replica in told.replicas.values():
+def test_partitioned_manager_infers_availability_from_replicas(cluster: Told) -> None:
+    cluster.reachable = False
+    cluster.watch(6)
+    assert cluster.verdict.verdict == "controller_cut"
+    assert cluster.outlook.writes == "open"
+    for replica in cluster.replicas.values():
         replica.reachable = False
-    told.watch(3)
-    assert told.outlook.writes == "unknown"
+    cluster.watch(3)
+    assert cluster.outlook.writes == "unknown"
 
 
-def test_a_new_primary_is_open_at_its_first_commit(told: Told) -> None:
-    told.kill()
-    told.watch(2)
-    assert told.outlook.writes == "closed"
-    assert told.term is not None
-    told.term = dataclasses.replace(told.term, term=3, revision=4, primary_uuid=uuid_of(2))
-    told.changes["db2"] = {
+def test_new_primary_is_open_at_first_commit(cluster: Told) -> None:
+    cluster.kill()
+    cluster.watch(2)
+    assert cluster.outlook.writes == "closed"
+    assert cluster.term is not None
+    cluster.term = dataclasses.replace(cluster.term, term=3, revision=4, primary_uuid=uuid_of(2))
+    cluster.changes["db2"] = {
         "writable": True, "receiver": "", "source_uuid": "", "beat_term": 3, "beat_sequence": 1,
         "source_enabled": True, "source_active": True,
     }  # fmt: skip
-    told.tick()
-    assert told.outlook.writes == "open" and told.verdict.primary == "db2"
+    cluster.tick()
+    assert cluster.outlook.writes == "open" and cluster.verdict.primary == "db2"
 
 
 # --- the next failover -----------------------------------------------------------------------------------------------
-def test_a_replica_whose_disk_is_full_is_attached_and_counts_for_nothing(told: Told) -> None:
-    told.changes["db3"] = {"no_space": True}
-    told.tick()
-    assert told.outlook.writes == "open"
-    assert readiness.stuck_members(told.watched, "db1") == {"db3": readiness.NO_SPACE}
-    assert told.obstacles == ("db3 cannot be stopped while it waits for disk space, and 2 have to be",)
+def test_replica_with_full_disk_is_connected_but_blocks_failover(cluster: Told) -> None:
+    cluster.changes["db3"] = {"no_space": True}
+    cluster.tick()
+    assert cluster.outlook.writes == "open"
+    assert readiness.stuck_members(cluster.watched, "db1") == {"db3": readiness.NO_SPACE}
+    assert cluster.obstacles == (
+        "the receiver of db3 cannot be stopped while it waits for disk space, and a failover must stop 2 receivers",
+    )
     # With four members one is left, and k may be lowered to it.
     story = Told(size=4, k=2)
     story.changes["db3"] = {"no_space": True}
@@ -203,27 +208,27 @@ def test_a_replica_whose_disk_is_full_is_attached_and_counts_for_nothing(told: T
     assert story.obstacles and not readiness.obstacles(story.watched, story.verdict, "to_remaining")
 
 
-def test_a_receiver_that_hears_nothing_while_others_do_is_stuck(told: Told) -> None:
-    told.replicas["db3"].path = False
-    told.watch(3)
-    assert not readiness.stuck_members(told.watched, "db1")
-    told.watch(4)
-    assert readiness.stuck_members(told.watched, "db1") == {"db3": "its receiver hears nothing"}
+def test_receiver_idle_while_others_receive_is_stuck(cluster: Told) -> None:
+    cluster.replicas["db3"].path = False
+    cluster.watch(3)
+    assert not readiness.stuck_members(cluster.watched, "db1")
+    cluster.watch(4)
+    assert readiness.stuck_members(cluster.watched, "db1") == {"db3": "its receiver gets no events or heartbeats"}
 
 
-def test_a_dead_primary_makes_nobody_else_ill(told: Told) -> None:
-    told.hang()
-    told.watch(8)
-    assert not readiness.stuck_members(told.watched, "db1") and not told.obstacles
+def test_dead_primary_does_not_mark_replicas_stuck(cluster: Told) -> None:
+    cluster.hang()
+    cluster.watch(8)
+    assert not readiness.stuck_members(cluster.watched, "db1") and not cluster.obstacles
 
 
-def test_a_silent_acknowledger_is_missed_by_the_next_failover(told: Told) -> None:
-    told.replicas["db3"].reachable = False
-    told.tick()
-    assert "1 of 2 acknowledgers answer, and 2 have to: db3 does not" in told.obstacles
+def test_unreachable_semi_sync_replica_blocks_failover(cluster: Told) -> None:
+    cluster.replicas["db3"].reachable = False
+    cluster.tick()
+    assert "1 of 2 semi-sync replicas are reachable, 2 required (missing: db3)" in cluster.obstacles
 
 
-def test_four_acknowledgers_can_spare_one() -> None:
+def test_four_semi_sync_replicas_tolerate_one_missing() -> None:
     story = Told(size=5, k=2)
     story.watch(3)
     story.replicas["db5"].reachable = False
@@ -231,10 +236,12 @@ def test_four_acknowledgers_can_spare_one() -> None:
     assert not story.obstacles
 
 
-def test_who_hangs_loose_is_known_with_the_time(told: Told) -> None:
-    told.replicas["db3"].receiver = OFF
-    told.watch(3)
-    assert set(told.outlook.loose) == {"db3"} and 2.5 <= told.wall + told.now - told.outlook.loose["db3"] <= 4
-    told.replicas["db3"].receiver = CONNECTING
-    told.watch(2)
-    assert not told.outlook.loose
+def test_disconnected_replica_is_tracked_with_time(cluster: Told) -> None:
+    cluster.replicas["db3"].receiver = OFF
+    cluster.watch(3)
+    assert (
+        set(cluster.outlook.loose) == {"db3"} and 2.5 <= cluster.wall + cluster.now - cluster.outlook.loose["db3"] <= 4
+    )
+    cluster.replicas["db3"].receiver = CONNECTING
+    cluster.watch(2)
+    assert not cluster.outlook.loose

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A recovery and what it tells: every way it can end is in the history, and hooks prevent only what they must."""
+"""Recoveries and their hooks: every outcome is recorded, and only required hooks can block a failover."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.refusal import R
 
 from .samples import cluster_file, manager_file
 
-CAUSE = Cause("dead", ("db1 gives no answer",), "db1", "uuid-1", 2, {"uuid-2": 7}, silent=True)
+CAUSE = Cause("dead", ("db1 is unreachable",), "db1", "uuid-1", 2, {"uuid-2": 7}, silent=True)
 
 
 @pytest.fixture
@@ -44,7 +44,7 @@ def cluster() -> ClusterConfig:
 
 
 class Procedure:
-    """Stands in for the failover: what it was asked, and what it ends with."""
+    """A stand-in for the failover that records its calls and returns a given result."""
 
     def __init__(self, ends: HaError | None = None, ended_elsewhere: str = "") -> None:
         self.ends = ends
@@ -68,7 +68,7 @@ def refusal() -> Refused:
     return Refused(Refusal(reasons), Report("r", EMERGENCY, phases=[{"name": "observe"}]))
 
 
-def test_a_promotion_is_written_down(cluster: ClusterConfig, history: History) -> None:
+def test_promotion_is_recorded(cluster: ClusterConfig, history: History) -> None:
     do = Procedure()
     entry = Recovery(cluster, history, "/journal", do=do).automatic(CAUSE, last_good=999.0)
     assert history.entries() == [entry]
@@ -81,12 +81,12 @@ def test_a_promotion_is_written_down(cluster: ClusterConfig, history: History) -
     assert (entry["outage_ms"], entry["verdict"], entry["run_id"]) == (2500.0, "dead", entry["id"])
     ((request, journal, run_id, silent),) = do.asked
     assert (request.mode, request.never, request.quiet, request.cut) == (EMERGENCY, ("db3",), {"uuid-2": 7}, False)
-    assert (request.accept_data_loss, request.primary) == ("", "auto"), "it accepts no loss by itself"
+    assert (request.accept_data_loss, request.primary) == ("", "auto"), "an automatic failover accepts no loss"
     assert (journal, run_id, silent) == ("/journal", entry["id"], "db1")
     assert "canary" not in json.dumps(entry)
 
 
-def test_a_cut_is_not_silent(cluster: ClusterConfig, history: History) -> None:
+def test_partitioned_primary_is_not_treated_as_unreachable(cluster: ClusterConfig, history: History) -> None:
     do = Procedure()
     Recovery(cluster, history, "/journal", do=do).automatic(dataclasses.replace(CAUSE, silent=False, cut=True))
     assert do.asked[0][0].cut and do.asked[0][3] == ""
@@ -99,7 +99,7 @@ def test_a_cut_is_not_silent(cluster: ClusterConfig, history: History) -> None:
         (HaError("lock_lost", "gone", next_step="again"), "failed", ["lock_lost"]),
     ],
 )
-def test_how_else_it_ends_is_written_down(
+def test_other_outcomes_are_recorded(
     cluster: ClusterConfig, history: History, ends: HaError, outcome: str, codes: list[str]
 ) -> None:
     entry = Recovery(cluster, history, "/journal", do=Procedure(ends)).automatic(CAUSE)
@@ -110,26 +110,26 @@ def test_how_else_it_ends_is_written_down(
     assert (attempt.old_primary_uuid, attempt.term, attempt.codes) == ("uuid-1", 2, tuple(codes))
 
 
-def test_what_another_manager_has_ended_is_no_refusal_and_nobody_is_told(
+def test_failover_completed_by_another_manager_is_no_refusal_and_runs_no_hooks(
     cluster: ClusterConfig, history: History, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    told: list[str] = []
-    monkeypatch.setattr(recover.hooks, "tell", lambda hook, _facts: told.append(hook.name) or recover.hooks.Told())
+    output: list[str] = []
+    monkeypatch.setattr(recover.hooks, "tell", lambda hook, _facts: output.append(hook.name) or recover.hooks.Told())
     hooked = with_hooks(cluster, [], [Hook("after", run=("/bin/true",))])
     recovery = Recovery(hooked, history, "/journal", do=Procedure(ended_elsewhere="run-a"))
     entry = recovery.automatic(CAUSE)
-    recovery.tell()
+    recovery.run_after_hooks()
     assert (entry["outcome"], entry["new_primary"], entry["old_primary"]) == ("superseded", "db2", CAUSE.old_primary)
-    assert (entry["refusal"], entry["codes"], told) == ([], [], [])
+    assert (entry["refusal"], entry["codes"], output) == ([], [], [])
     assert not urgency.is_open(entry)
-    assert urgency.result_said(entry) == "nothing left to do: another manager ended it"
+    assert urgency.result_said(entry) == "already completed by another manager"
     mutant = Recovery(hooked, history, "/journal", do=Procedure())
     assert urgency.is_open(mutant.automatic(CAUSE))
-    mutant.tell()
-    assert told == ["after"]
+    mutant.run_after_hooks()
+    assert output == ["after"]
 
 
-def test_what_can_not_be_written_down_is_not_done(
+def test_failover_is_not_started_if_history_is_unwritable(
     cluster: ClusterConfig, history: History, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def full(*_arguments: Any) -> None:
@@ -141,19 +141,19 @@ def test_what_can_not_be_written_down_is_not_done(
     assert do.asked == [] and entry["outcome"] == "failed" and entry["codes"] == ["history_unwritable"]
 
 
-def test_a_switchover_says_who_asked_and_raises_its_refusal(cluster: ClusterConfig, history: History) -> None:
+def test_switchover_records_requester_and_raises_refusal(cluster: ClusterConfig, history: History) -> None:
     do = Procedure()
     entry = Recovery(cluster, history, "/journal", do=do).switchover("db2", "ann", CAUSE)
-    assert (entry["trigger"], entry["outcome"], entry["reasons"]) == ("switchover", "promoted", ["asked for by ann"])
+    assert (entry["trigger"], entry["outcome"], entry["reasons"]) == ("switchover", "promoted", ["requested by ann"])
     assert (do.asked[0][0].mode, do.asked[0][0].primary) == (PLANNED, "db2")
     with pytest.raises(Refused):
         Recovery(cluster, history, "/journal", do=Procedure(refusal())).switchover("auto", "ann", CAUSE)
     assert history.entries()[0]["outcome"] == "refused"
 
 
-def test_a_dry_run_is_only_said(cluster: ClusterConfig, history: History) -> None:
-    said = recover.say(history, cluster, CAUSE, 5.0)
-    assert history.entries() == [said] and (said["outcome"], said["ended_at"]) == ("would_act", 5.0)
+def test_dry_run_is_only_recorded(cluster: ClusterConfig, history: History) -> None:
+    recorded = recover.say(history, cluster, CAUSE, 5.0)
+    assert history.entries() == [recorded] and (recorded["outcome"], recorded["ended_at"]) == ("would_act", 5.0)
 
 
 # --- hooks -----------------------------------------------------------------------------------------------------------
@@ -168,22 +168,22 @@ def script(place: Path, name: str, body: str) -> tuple[str, ...]:
     return (str(path), "an argument; with $(no) meaning")
 
 
-def test_programs_find_the_facts_in_their_environment_and_nothing_else(
+def test_hook_program_gets_only_the_event_in_its_environment(
     cluster: ClusterConfig, history: History, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("CANARY", "of the manager's own environment")
-    told = tmp_path / "told"
-    before = Hook("before", script(tmp_path, "one", f'env > {told}.before; printf %s "$1" > {told}.argument'))
-    after = Hook("after", script(tmp_path, "two", f"env > {told}.after"))
+    output = tmp_path / "output"
+    before = Hook("before", script(tmp_path, "one", f'env > {output}.before; printf %s "$1" > {output}.argument'))
+    after = Hook("after", script(tmp_path, "two", f"env > {output}.after"))
     recovery = Recovery(with_hooks(cluster, [before], [after]), history, "/journal", do=Procedure())
     recovery.automatic(CAUSE)
-    assert not Path(f"{told}.after").exists(), "those after a recovery are told apart"
-    recovery.tell()
-    first, last = Path(f"{told}.before").read_text(), Path(f"{told}.after").read_text()
+    assert not Path(f"{output}.after").exists(), "after hooks run in a separate step"
+    recovery.run_after_hooks()
+    first, last = Path(f"{output}.before").read_text(), Path(f"{output}.after").read_text()
     assert "LOSSLESS_MYSQL_HA_CLUSTER=ledger" in first and "LOSSLESS_MYSQL_HA_NEW_PRIMARY=\n" in first
     assert "LOSSLESS_MYSQL_HA_NEW_PRIMARY=db2" in last and "LOSSLESS_MYSQL_HA_OUTCOME=promoted" in last
     assert "CANARY" not in first and "canary" not in first + last
-    assert Path(f"{told}.argument").read_text() == "an argument; with $(no) meaning"
+    assert Path(f"{output}.argument").read_text() == "an argument; with $(no) meaning"
     assert [(h["name"], h["when"], h["ok"]) for h in history.entries()[0]["hooks"]] == [
         ("before", "before", True),
         ("after", "after", True),
@@ -193,9 +193,9 @@ def test_programs_find_the_facts_in_their_environment_and_nothing_else(
 @pytest.mark.parametrize("must", [True, False])
 @pytest.mark.parametrize(
     ("body", "says"),
-    [("echo no; exit 3", "ended with 3: no"), ("sleep 30 & sleep 30", "did not end within")],
+    [("echo no; exit 3", "exited with status 3: no"), ("sleep 30 & sleep 30", "timed out after")],
 )
-def test_a_hook_that_fails_prevents_only_what_it_must(
+def test_failed_hook_blocks_failover_only_with_must_succeed(
     cluster: ClusterConfig, history: History, tmp_path: Path, must: bool, body: str, says: str
 ) -> None:
     hook = Hook("veto", script(tmp_path, "veto", body), timeout=0.3, must_succeed=must)
@@ -210,7 +210,7 @@ def test_a_hook_that_fails_prevents_only_what_it_must(
         assert entry["codes"] == ["hook_failed"]
 
 
-def test_a_program_that_is_not_there_is_a_failure(cluster: ClusterConfig, history: History) -> None:
+def test_missing_hook_program_is_a_failure(cluster: ClusterConfig, history: History) -> None:
     hook = Hook("gone", ("/no/such/program",))
     entry = Recovery(with_hooks(cluster, [hook], []), history, "/journal", do=Procedure()).automatic(CAUSE)
     assert entry["outcome"] == "promoted" and not entry["hooks"][0]["ok"]
@@ -237,35 +237,35 @@ def receiver() -> Iterator[tuple[str, list[Any], Callable[[int], None]]]:
     server.server_close()
 
 
-def test_addresses_receive_json(cluster: ClusterConfig, history: History, receiver: Any) -> None:
+def test_url_hooks_receive_json(cluster: ClusterConfig, history: History, receiver: Any) -> None:
     url, got, set_status = receiver
     recovery = Recovery(with_hooks(cluster, [], [Hook("awx", url=url)]), history, "/journal", do=Procedure())
     recovery.automatic(CAUSE)
-    recovery.tell()
+    recovery.run_after_hooks()
     ((kind, facts),) = got
     assert kind == "application/json"
     assert (facts["when"], facts["cluster"], facts["new_primary"]) == ("after", "ledger", "db2")
     set_status(500)
     recovery = Recovery(with_hooks(cluster, [], [Hook("awx", url=url)]), history, "/journal", do=Procedure(refusal()))
     recovery.automatic(CAUSE)
-    recovery.tell()
+    recovery.run_after_hooks()
     hook = history.entries()[0]["hooks"][0]
-    assert (hook["ok"], hook["message"]) == (False, "answered 500")
+    assert (hook["ok"], hook["message"]) == (False, "returned status 500")
     assert got[1][1]["outcome"] == "refused"
 
 
-def test_a_refusal_that_repeats_itself_is_told_once(cluster: ClusterConfig, history: History, receiver: Any) -> None:
+def test_repeated_refusal_triggers_hooks_once(cluster: ClusterConfig, history: History, receiver: Any) -> None:
     url, got, _set_status = receiver
     config = with_hooks(cluster, [], [Hook("awx", url=url)])
     locked = HaError("locked", "by another")
     for ends in (refusal(), refusal(), refusal(), locked, refusal(), None, None):
         recovery = Recovery(config, history, "/journal", do=Procedure(ends))
         recovery.automatic(CAUSE)
-        recovery.tell()
+        recovery.run_after_hooks()
     assert [facts["outcome"] for _kind, facts in got] == ["refused", "refused", "promoted", "promoted"]
 
 
-def test_the_failover_is_called_as_it_wants_to_be(cluster: ClusterConfig, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_failover_procedure_gets_configured_arguments(cluster: ClusterConfig, monkeypatch: pytest.MonkeyPatch) -> None:
     wanted = inspect.signature(run.fail_over)
     called: list[Any] = []
     monkeypatch.setattr(recover, "fail_over", lambda *a, **k: called.append(wanted.bind(*a, **k).arguments))
@@ -276,10 +276,10 @@ def test_the_failover_is_called_as_it_wants_to_be(cluster: ClusterConfig, monkey
     assert {m.name: m.priority for m in given["members"]}["db2"] > 200, "without the preferred zone"
 
 
-def test_an_address_where_nobody_is_costs_nothing_but_a_line(cluster: ClusterConfig, history: History) -> None:
+def test_unreachable_hook_url_is_only_recorded(cluster: ClusterConfig, history: History) -> None:
     hook = Hook("awx", url="http://127.0.0.1:1/canary-path", timeout=1.0)
     recovery = Recovery(with_hooks(cluster, [], [hook]), history, "/journal", do=Procedure())
     assert recovery.automatic(CAUSE)["outcome"] == "promoted"
-    recovery.tell()
-    said = history.entries()[0]["hooks"][0]
-    assert not said["ok"] and said["message"] and "canary" not in said["message"]
+    recovery.run_after_hooks()
+    recorded = history.entries()[0]["hooks"][0]
+    assert not recorded["ok"] and recorded["message"] and "canary" not in recorded["message"]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The manager's recovery on a simulated cluster: killed at every boundary and started again, it converges."""
+"""The manager's recovery on a simulated cluster converges after a kill and restart at every step boundary."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ RUNS = iter(range(10**9))
 
 
 def on(cluster: Cluster, **effects: Any) -> Callable[..., Report]:
-    """The real procedure, with a simulated cluster behind its verbs."""
+    """Return the real failover procedure, with its effects applied to a simulated cluster."""
 
     def do(config: ClusterConfig, request: Request, journal: str, run_id: str, silent: str) -> Report:
         made = LiveEffects(cluster, **effects)
@@ -48,7 +48,7 @@ def settings() -> ClusterConfig:
 
 
 @pytest.mark.parametrize("what", ["crash", "replication cut"])
-def test_a_manager_that_is_killed_anywhere_and_started_again_converges(
+def test_recovery_converges_after_manager_is_killed_at_any_step(
     tmp_path: Path, settings: ClusterConfig, what: str
 ) -> None:
     cut = what != "crash"

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The next failover, rehearsed: what would be refused then is said now."""
+"""The failover dry run predicts what a real failover would refuse."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ TERM = situations.term(3, 1)
 HEALTHY = situations.healthy(TERM)
 
 
-def rehearsed(observation: Observation, **more: Any) -> Rehearsal:
+def dry_run(observation: Observation, **more: Any) -> Rehearsal:
     config = ClusterConfig("ledger", observation.members, Login("x"), ReplicationLogin("r", ""))
     return rehearse(config, observation, **more)
 
@@ -31,7 +31,7 @@ def codes(found: Rehearsal) -> list[str]:
 
 
 def changed(number: int, **values: Any) -> Observation:
-    """The healthy cluster, but for one server."""
+    """Return the healthy cluster with one server changed."""
     return situations.replaced(HEALTHY, dataclasses.replace(HEALTHY.states[f"db{number}"], **values))
 
 
@@ -42,51 +42,53 @@ def received(number: int, **values: Any) -> Observation:
 
 
 def test_a_healthy_cluster_would_fail_over() -> None:
-    found = rehearsed(HEALTHY)
+    found = dry_run(HEALTHY)
     assert found.elected in ("db2", "db3") and not found.reasons and found.plan and found.durability
 
 
-def test_a_replica_without_disk_space_can_not_be_held() -> None:
-    """It answers, it is attached, it receives nothing, and MySQL does not stop it."""
-    assert codes(rehearsed(received(3, no_space=True))) == ["too_few_frozen"]
+def test_receiver_without_disk_space_cannot_be_stopped() -> None:
+    """The replica is reachable and connected but receives nothing, and MySQL cannot stop its receiver."""
+    assert codes(dry_run(received(3, no_space=True))) == ["too_few_frozen"]
 
 
-def test_a_replica_that_hears_nothing_acknowledges_no_new_primary() -> None:
-    assert codes(rehearsed(HEALTHY, stuck={"db2": "its receiver hears nothing"})) == ["too_few_acknowledgers_left"]
+def test_stuck_replica_cannot_acknowledge_new_primary() -> None:
+    assert codes(dry_run(HEALTHY, stuck={"db2": "its receiver gets no events or heartbeats"})) == [
+        "too_few_acknowledgers_left"
+    ]
 
 
-def test_a_setting_on_which_the_proof_rests_is_missed_before_it_is_needed() -> None:
+def test_unsafe_setting_is_found_before_failover() -> None:
     drifted = {**situations.GOOD_SETTINGS, "relay_log_recovery": "ON"}
-    assert "unsafe_settings" in codes(rehearsed(changed(2, settings=drifted)))
+    assert "unsafe_settings" in codes(dry_run(changed(2, settings=drifted)))
 
 
-def test_a_primary_that_testifies_nothing_could_not_be_replaced_with_proof() -> None:
+def test_primary_without_reported_semi_sync_state_cannot_be_replaced_with_proof() -> None:
     beats = (situations.beat(TERM, written_at=situations.NOW - 60),)
-    assert "semi_sync_unobserved" in codes(rehearsed(changed(1, heartbeats=beats)))
+    assert "semi_sync_unobserved" in codes(dry_run(changed(1, heartbeats=beats)))
     beats = (situations.beat(TERM, no_tx=7),)
-    assert "semi_sync_had_degraded" in codes(rehearsed(changed(1, heartbeats=beats)))
+    assert "semi_sync_had_degraded" in codes(dry_run(changed(1, heartbeats=beats)))
 
 
-def test_a_replica_that_lags_is_no_obstacle() -> None:
-    """What it received is applied before it is promoted."""
+def test_replication_lag_does_not_block_failover() -> None:
+    """The replica applies what it received before it is promoted."""
     behind = changed(2, executed=situations.gtids("1:1-10"), heartbeats=())
-    assert rehearsed(behind).elected
+    assert dry_run(behind).elected
 
 
-def test_appliers_that_are_broken_can_not_be_promoted() -> None:
+def test_replica_with_broken_applier_cannot_be_promoted() -> None:
     broken = Applier(OFF, error_number=1062, error="Duplicate entry")
     one = changed(2, applier=broken)
-    assert rehearsed(one).elected == "db3"
+    assert dry_run(one).elected == "db3"
     both = situations.replaced(one, dataclasses.replace(HEALTHY.states["db3"], applier=broken))
-    assert codes(rehearsed(both)) == ["no_able_candidate"]
+    assert codes(dry_run(both)) == ["no_able_candidate"]
 
 
 @pytest.mark.parametrize("number", [2, 3])
-def test_a_silent_acknowledger_is_missed(number: int) -> None:
-    assert codes(rehearsed(situations.replaced(HEALTHY, situations.no_answer(number)))) == ["too_few_acknowledgers"]
+def test_unreachable_semi_sync_replica_blocks_failover(number: int) -> None:
+    assert codes(dry_run(situations.replaced(HEALTHY, situations.no_answer(number)))) == ["too_few_acknowledgers"]
 
 
-def test_what_no_tick_sees_is_a_risk() -> None:
+def test_full_check_reports_risks_that_polling_cannot_see() -> None:
     assert risks(diagnose(HEALTHY)) == ()
     errant = changed(3, executed=situations.gtids("1:1-100,3:1-2"))
     assert any("only this server has" in risk for risk in risks(diagnose(errant)))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Which members the manager registers again by itself, and which it leaves alone."""
+"""Which members the manager repairs automatically, and which it leaves alone."""
 
 from __future__ import annotations
 
@@ -21,8 +21,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
 from ansible_collections.lossless.mysql_ha.tests.unit.topology.situations import member, registered, uuid
 
 MEMBERS = tuple(member(n) for n in (1, 2, 3))
-DEPOSED = registered(1, acknowledges=False)
-TERM = TermRow(2, 2, uuid(2), (DEPOSED, registered(2), registered(3)), 1)
+OLD_PRIMARY = registered(1, acknowledges=False)
+TERM = TermRow(2, 2, uuid(2), (OLD_PRIMARY, registered(2), registered(3)), 1)
 BACK = Sample("db1", 0.0, 0.1, uuid(1), False, receiver="ON", source_uuid=uuid(2))
 OTHERS = {
     "db2": Sample("db2", 0.0, 0.1, uuid(2), True),
@@ -34,7 +34,7 @@ def found(answer: Any = BACK, term: TermRow = TERM, members: Any = MEMBERS) -> t
     return returned(term, {"db1": answer, **OTHERS}, members)
 
 
-def test_a_deposed_server_that_follows_is_counted_again() -> None:
+def test_rejoined_old_primary_is_registered_again() -> None:
     assert found() == ("db1",)
 
 
@@ -51,22 +51,22 @@ def test_a_deposed_server_that_follows_is_counted_again() -> None:
         dataclasses.replace(BACK, server_uuid=uuid(2)),
     ],
 )
-def test_one_that_is_not_back_is_left_alone(answer: Any) -> None:
+def test_server_that_has_not_rejoined_is_not_registered(answer: Any) -> None:
     assert found(answer) == ()
 
 
 @pytest.mark.parametrize(
-    "entry", [registered(1), dataclasses.replace(DEPOSED, out="new disk"), registered(1, acknowledges=True)]
+    "entry", [registered(1), dataclasses.replace(OLD_PRIMARY, out="new disk"), registered(1, acknowledges=True)]
 )
-def test_who_counts_already_or_was_taken_out_is_left_alone(entry: Any) -> None:
+def test_registered_or_out_of_service_member_is_not_registered(entry: Any) -> None:
     assert found(term=dataclasses.replace(TERM, members=(entry, *TERM.members[1:]))) == ()
 
 
-def test_who_shall_not_acknowledge_is_left_alone() -> None:
+def test_member_not_configured_as_semi_sync_is_not_registered() -> None:
     assert found(members=(member(1, acknowledges=False), *MEMBERS[1:])) == ()
 
 
-def test_refused_it_is_tried_again_less_and_less_often() -> None:
+def test_refused_repair_is_retried_with_backoff() -> None:
     waits = [pause(n) for n in range(1, 12)]
     assert waits[0] == FIRST
     assert waits == sorted(waits)
@@ -91,11 +91,11 @@ FOLLOWS = Sample("db3", 0.0, 0.1, uuid(3), False, receiver="ON", source_uuid=uui
         (CLOSED, dataclasses.replace(FOLLOWS, server_uuid=uuid(1)), False),
     ],
 )
-def test_a_closed_primary_may_open_once_k_follow_it(primary: Any, replica: Any, opens: bool) -> None:
+def test_read_only_primary_may_become_writable_with_k_replicas(primary: Any, replica: Any, opens: bool) -> None:
     assert may_open(TERM, {"db2": primary, "db3": replica}) is opens
 
 
-# --- receivers that somebody stopped ---------------------------------------------------------------------------------
+# --- manually stopped receivers --------------------------------------------------------------------------------------
 STOPPED = dataclasses.replace(FOLLOWS, receiver="OFF")
 
 
@@ -110,13 +110,13 @@ STOPPED = dataclasses.replace(FOLLOWS, receiver="OFF")
         (STOPPED, {"db1": dataclasses.replace(STOPPED, name="db1", server_uuid=uuid(1))}, ("db1", "db3")),
     ],
 )
-def test_one_that_was_stopped_is_started_when_nobody_can_write(replica: Any, others: Any, started: Any) -> None:
+def test_stopped_receiver_is_started_when_writes_are_unavailable(replica: Any, others: Any, started: Any) -> None:
     everybody = dataclasses.replace(TERM, members=tuple(registered(n) for n in (1, 2, 3)))
     primary = dataclasses.replace(CLOSED, writable=True)
     assert stopped(everybody, {"db2": primary, "db3": replica, **others}) == started
 
 
-# --- replicas that wait as if they were the primary -------------------------------------------------------------------
+# --- replicas with source-side semi-sync enabled ---------------------------------------------------------------------
 ARMED = dataclasses.replace(FOLLOWS, source_enabled=True, wait_count=1, clients=0)
 
 
@@ -131,6 +131,6 @@ ARMED = dataclasses.replace(FOLLOWS, source_enabled=True, wait_count=1, clients=
         (dataclasses.replace(ARMED, server_uuid=uuid(9)), ()),
     ],
 )
-def test_a_replica_that_waits_for_acknowledgements_is_freed(replica: Any, freed: Any) -> None:
+def test_replica_with_source_semi_sync_is_selected_for_repair(replica: Any, freed: Any) -> None:
     primary = dataclasses.replace(CLOSED, writable=True, source_enabled=True, wait_count=1, clients=0)
     assert armed(TERM, {"db2": primary, "db3": replica}) == freed

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What somebody reads of a cluster in every state that it can be in: a table of what happened, level and headline.
+"""The level and headline for every cluster state, as a table.
 
-From the members' answers to the words: the tick's verdict, the policy's decision, the status, the glance.
+Each case runs from the poll results through verdict, policy decision and status to the displayed text.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ from .test_readiness import Told
 
 
 class Scene(Told):
-    """A cluster, what was done about it, and what the manager's face makes of it."""
+    """A simulated cluster, the manager's actions on it, and the status that the UI shows."""
 
     def __init__(self, size: int = 3, k: int = 1) -> None:
         super().__init__(size, k)
@@ -53,13 +53,13 @@ class Scene(Told):
         return self.wall + self.now
 
     def registered(self, name: str, **changes: Any) -> None:
-        """The term row says something else of that member."""
+        """Change a member's entry in the membership record."""
         assert self.term is not None
         members = tuple(dataclasses.replace(m, **changes) if m.name == name else m for m in self.term.members)
         self.term = dataclasses.replace(self.term, revision=self.term.revision + 1, members=members)
 
     def refuse(self) -> None:
-        """The failover from db1 has just been refused."""
+        """Record that the failover from db1 has just been refused."""
         self.last = refused(at=self.clock - 1, ended_at=self.clock - 0.5)
         self.attempts = (
             Attempt("automatic", "refused", uuid_of(1), 2, self.clock - 0.5, codes=("too_few_acknowledgers",)),
@@ -83,10 +83,10 @@ class Scene(Told):
             after_death=decide(death, self.rules, situation, self.clock),
             survey=self.survey,
         )
-        # Whatever the state, the whole face can show it.
-        said = {"manager": {"now": self.clock, "tick_s": 0.5, "tick_late_s": 0.0}, "clusters": {"ledger": found}}
-        assert page.overview(said, [], self.clock) and terminal.status(said, terminal.Pen())
-        text = metrics.render(said, [], self.clock)
+        # Every part of the UI must be able to render every state.
+        state = {"manager": {"now": self.clock, "tick_s": 0.5, "tick_late_s": 0.0}, "clusters": {"ledger": found}}
+        assert page.overview(state, [], self.clock) and terminal.status(state, terminal.Pen())
+        text = metrics.render(state, [], self.clock)
         level = urgency.look("ledger", found, self.clock).level
         assert f'mysql_ha_cluster_needs_person{{cluster="ledger"}} {int(level == "person")}\n' in text
         return found
@@ -98,7 +98,7 @@ def dead(scene: Scene, seconds: float = 1.0) -> None:
 
 
 def read_only(scene: Scene, seconds: float = 3.0) -> None:
-    """mysqld of the primary crashed and was started again: it is back, and read-only."""
+    """Simulate a primary that crashed and restarted read-only."""
     dead(scene)
     scene.revive()
     scene.writable = False
@@ -131,7 +131,7 @@ def no_space(scene: Scene) -> None:
 
 
 def idle(scene: Scene, *names: str) -> None:
-    """Their data lie on a full disk: they receive, and their appliers wait without an error."""
+    """Simulate replicas with a full data disk: they receive, and their appliers wait without an error."""
     for name in names:
         scene.changes[name] = {"beat_sequence": scene.beat}
     scene.watch(40)
@@ -143,7 +143,7 @@ def asynchronous(scene: Scene, seconds: float = 1.0) -> None:
 
 
 def replaced(scene: Scene, *, follows: bool, seconds: float = 1.0) -> None:
-    """db3 was the primary once, came back, and does not count yet."""
+    """Simulate db3 as an old primary that is back but not yet a semi-sync replica."""
     scene.registered("db3", acknowledges=False)
     scene.replicas["db3"].receiver = "ON" if follows else OFF
     scene.watch(seconds)
@@ -159,8 +159,8 @@ def cut_off(scene: Scene, seconds: float = 3.0) -> None:
     scene.watch(seconds)
 
 
-def blind(scene: Scene) -> None:
-    """Nobody is reached."""
+def all_unreachable(scene: Scene) -> None:
+    """Make all members unreachable."""
     scene.reachable = False
     for replica in scene.replicas.values():
         replica.reachable = False
@@ -212,90 +212,100 @@ REGISTERING = maintenance(outcome="running", operation="bring_back", member="db3
 DRIFTED = (Reason("unsafe_settings", "db2 may not have kept what it acknowledged: relay_log_recovery=ON"),)
 
 TABLE: Sequence[tuple[str, Callable[[Scene], None], str, str]] = (
-    ("all is well", nothing, "well", "healthy"),
-    # --- nobody can write
-    ("dead, to be replaced", dead, "acting", "nobody can write: primary dead, failing over now"),
+    ("healthy", nothing, "well", "healthy"),
+    # --- writes are unavailable
+    ("dead, to be replaced", dead, "acting", "write outage: primary dead, failover in progress"),
     (
         "being replaced",
         doing(dead, RUNNING),
         "acting",
-        "nobody can write: primary dead, failing over now",
+        "write outage: primary dead, failover in progress",
     ),
     (
         "being replaced for too long",
         doing(lambda s: dead(s, 40), RUNNING),
         "person",
-        "nobody can write: primary dead, failing over now",
+        "write outage: primary dead, failover in progress",
     ),
     (
         "refused, and tried again",
         then(dead, Scene.refuse),
         "acting",
-        "nobody can write: primary dead, not replaced, will try again",
+        "write outage: primary dead, failover unsuccessful, will retry",
     ),
     (
         "refused again and again",
         then(lambda s: dead(s, 40), Scene.refuse),
         "person",
-        "nobody can write: primary dead, not replaced, will try again",
+        "write outage: primary dead, failover unsuccessful, will retry",
     ),
-    ("dead and paused", then(dead, paused), "person", "nobody can write: primary dead, no action: held"),
-    ("dead, automatic off", then(dead, automatic_off), "person", "nobody can write: primary dead, no action: held"),
-    ("back, just read-only", read_only, "acting", "nobody can write: the primary takes no writes"),
+    ("dead and paused", then(dead, paused), "person", "write outage: primary dead, failover on hold"),
+    (
+        "dead, automatic off",
+        then(dead, automatic_off),
+        "person",
+        "write outage: primary dead, failover on hold",
+    ),
+    ("back, just read-only", read_only, "acting", "write outage: the primary is not writable"),
     (
         "back, being opened",
         doing(read_only, OPENING),
         "acting",
-        "nobody can write: the primary takes no writes, db1 is being opened for writes again",
+        "write outage: the primary is not writable, db1 is being made writable again",
     ),
     (
         "back, about to be opened",
         doing(read_only, recovery(acknowledged={"by": "anna"})),
         "acting",
-        "nobody can write: the primary takes no writes, seeing whether db1 can be opened again",
+        "write outage: the primary is not writable, checking whether db1 can be made writable",
     ),
     (
         "back, read-only for long",
         lambda s: read_only(s, 40),
         "person",
-        "nobody can write: the primary takes no writes",
+        "write outage: the primary is not writable",
     ),
     (
         "read-only in a window",
         then(lambda s: read_only(s, 40), window),
         "person",
-        "nobody can write: the primary takes no writes, in maintenance",
+        "write outage: the primary is not writable, in maintenance",
     ),
-    ("the primary's disk is full", full_disk, "acting", "nobody can write: commits wait"),
-    ("and stays full", lambda s: full_disk(s, 40), "person", "nobody can write: commits wait"),
-    ("no acknowledger is left", without_k, "acting", "nobody can write: commits wait, no failover possible"),
+    ("the primary's disk is full", full_disk, "acting", "write outage: commits are blocked"),
+    ("and stays full", lambda s: full_disk(s, 40), "person", "write outage: commits are blocked"),
+    (
+        "no semi-sync replica is left",
+        without_k,
+        "acting",
+        "write outage: commits are blocked, no failover possible",
+    ),
     (
         "and none comes",
         lambda s: without_k(s, 40),
         "person",
-        "nobody can write: commits wait, no failover possible",
+        "write outage: commits are blocked, no failover possible",
     ),
-    ("a large transaction", large, "acting", "nobody can write: commits wait for a large transaction"),
+    ("a large transaction", large, "acting", "write outage: commits wait for a large transaction"),
     (
         "a very large one",
         lambda s: large(s, 400),
         "person",
-        "nobody can write: commits wait for a large transaction",
+        "write outage: commits wait for a large transaction",
     ),
-    # --- writes are possible, and not safe
+    # --- writes are available but unsafe
     (
         "semi-sync is off",
         asynchronous,
         "acting",
-        "commits are not safe: they do not wait for acknowledgements",
+        "commits at risk: the primary does not wait for semi-sync acknowledgements",
     ),
     (
         "and stays off",
         lambda s: asynchronous(s, 40),
         "person",
-        "commits are not safe: they do not wait for acknowledgements",
+        "commits at risk: the primary does not wait for semi-sync acknowledgements",
     ),
-    # --- writes are possible, and no failover would be
+    # --- writes are available, but failover is not possible
     ("a replica's disk is full", no_space, "notice", "healthy, no failover possible"),
     (
         "a replica is gone",
@@ -307,9 +317,9 @@ TABLE: Sequence[tuple[str, Callable[[Scene], None], str, str]] = (
     ("no replica applies", lambda s: idle(s, "db2", "db3"), "notice", "healthy, no failover possible"),
     ("not provable", lambda s: surveyed(s, reasons=DRIFTED), "notice", "healthy, no failover possible"),
     ("a setting drifted", lambda s: surveyed(s, elected="db2", risks=("db2: x is 1, not 0",)), "notice", "healthy"),
-    ("looked at in full", lambda s: surveyed(s, elected="db2"), "well", "healthy"),
-    # --- something is done
-    ("switchover", doing(nothing, SWITCHOVER), "acting", "healthy, switching over now"),
+    ("full check passed", lambda s: surveyed(s, elected="db2"), "well", "healthy"),
+    # --- an operation is in progress
+    ("switchover", doing(nothing, SWITCHOVER), "acting", "healthy, switchover in progress"),
     (
         "a member is registered",
         doing(lambda s: replaced(s, follows=True), REGISTERING),
@@ -317,19 +327,19 @@ TABLE: Sequence[tuple[str, Callable[[Scene], None], str, str]] = (
         "healthy, db3 is being brought back into service",
     ),
     (
-        "whether it can be is seen",
+        "registration is being checked",
         doing(lambda s: replaced(s, follows=True), recovery(acknowledged={"by": "anna"})),
         "acting",
-        "healthy, seeing whether db3 can be counted again",
+        "healthy, checking whether db3 can be a semi-sync replica again",
     ),
     ("a member comes back", lambda s: replaced(s, follows=False), "notice", "healthy, no failover possible"),
-    # --- held back on purpose
+    # --- paused or in maintenance
     ("paused", paused, "quiet", "healthy, paused"),
     ("in a window", window, "quiet", "healthy, in maintenance"),
     ("automatic is off", automatic_off, "quiet", "healthy, no automatic failover"),
     ("out of service", out, "quiet", "healthy, db3 out of service, no failover possible"),
     # --- what the manager cannot see
-    ("the manager is cut off", cut_off, "notice", "this manager is cut off"),
+    ("the manager is partitioned", cut_off, "notice", "primary unreachable from this manager"),
     ("the refusal is over", Scene.refuse, "notice", "healthy"),
 )
 
@@ -348,44 +358,48 @@ def why(happens: Callable[[Scene], Any]) -> str:
     return "\n".join(urgency.look("ledger", scene.status(), scene.clock).why)
 
 
-def test_who_is_on_the_way_back_is_not_sent_for() -> None:
-    assert "its own host brings it back" in why(lambda s: replaced(s, follows=False))
+def test_rejoining_server_needs_no_operator_at_first() -> None:
+    assert "its host is rejoining it automatically" in why(lambda s: replaced(s, follows=False))
     assert "lossless.mysql_ha.site" not in why(lambda s: replaced(s, follows=False, seconds=90))
-    assert "its log says why" in why(lambda s: replaced(s, follows=False, seconds=90))
-    assert "db3 follows the primary and does not count yet" in why(
+    assert "run journalctl -u lossless-mysql-ha-rejoin on its host" in why(
+        lambda s: replaced(s, follows=False, seconds=90)
+    )
+    assert "db3 replicates from the primary but is not a semi-sync replica yet" in why(
         then(lambda s: replaced(s, follows=True), Scene.refuse)
     )
 
 
-def test_who_is_cloned_or_compared_is_said_to_be() -> None:
+def test_running_clone_or_consistency_check_is_shown() -> None:
     cloned = {"db3": "is being cloned from 10.0.0.2:3306, 43 %"}
     found = why(then(lambda s: replaced(s, follows=False), lambda s: surveyed(s, doing=cloned)))
-    assert "db3 is being cloned from 10.0.0.2:3306, 43 %: it follows the primary by itself" in found
+    assert "db3 is being cloned from 10.0.0.2:3306, 43 %: it will replicate from the primary automatically" in found
 
 
-def test_a_stopped_replica_is_given_time_before_anybody_is_sent_for() -> None:
+def test_stopped_replica_gets_grace_period_before_advice() -> None:
     def stop(scene: Scene, seconds: float) -> None:
         scene.replicas["db3"].receiver = OFF
         scene.watch(seconds)
 
-    assert "it may be on its way back" in why(lambda s: stop(s, 5))
-    assert "db3 does not follow the primary: run the playbook lossless.mysql_ha.site." in why(lambda s: stop(s, 70))
+    assert "it may be reconnecting" in why(lambda s: stop(s, 5))
+    assert "db3 is not replicating from the primary: run the playbook lossless.mysql_ha.site." in why(
+        lambda s: stop(s, 70)
+    )
 
 
-def test_since_when_and_whether_somebody_has_to_come_is_said() -> None:
-    assert "somebody is woken" in why(read_only)
-    assert "it did not end by itself" in why(lambda s: read_only(s, 40))
-    assert "nobody has to come for it now" in why(Scene.refuse)
+def test_outage_start_and_escalation_are_shown() -> None:
+    assert "This becomes CRITICAL" in why(read_only)
+    assert "It has not recovered automatically" in why(lambda s: read_only(s, 40))
+    assert "no immediate action is needed" in why(Scene.refuse)
     assert "no disk space is left for its relay log" in why(no_space)
 
 
-def test_what_would_hold_the_manager_back_is_said_before_it_matters() -> None:
+def test_automatic_failover_blockers_are_shown_in_advance() -> None:
     scene = Scene()
     automatic_off(scene)
     assert urgency.holds(scene.status()) == ("automatic failover is off for this cluster",)
 
 
-def test_what_counts_is_a_metric() -> None:
+def test_write_and_failover_state_are_exported_as_metrics() -> None:
     def shown(happens: Callable[[Scene], Any]) -> str:
         scene = Scene()
         happens(scene)
@@ -394,7 +408,7 @@ def test_what_counts_is_a_metric() -> None:
     of = '{cluster="ledger"}'
     assert f"mysql_ha_cluster_writable{of} 1\n" in shown(nothing)
     assert f"mysql_ha_cluster_writable{of} 0\n" in shown(read_only)
-    assert "mysql_ha_cluster_writable{" not in shown(blind), "nobody knows"
+    assert "mysql_ha_cluster_writable{" not in shown(all_unreachable), "an unknown state has no sample"
     assert f"mysql_ha_cluster_failover_possible{of} 1\n" in shown(lambda s: surveyed(s, elected="db2"))
     assert f"mysql_ha_cluster_failover_possible{of} 0\n" in shown(no_space)
     assert 'mysql_ha_member_attached{cluster="ledger",member="db3"} 0\n' in shown(no_space)

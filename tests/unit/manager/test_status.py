@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What the manager shows of a cluster, by tables: who acknowledges, who is attached, how old the heartbeat is."""
+"""Table tests of the cluster status: semi-sync role, connected replicas and heartbeat age."""
 
 from __future__ import annotations
 
@@ -21,11 +21,11 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
 from .peer import uuid_of
 
 NOW = 1000.0
-"""By the manager's monotonic clock. The primary's own clock says 50 at the same moment, that of the others 90."""
+"""On the manager's monotonic clock. At the same moment the primary's clock reads 50 and the others' 90."""
 
 
 def sample(number: int, **changes: Any) -> Sample:
-    """A healthy answer, half a second ago; the primary's heartbeat row was written 0.2 s before that."""
+    """Build a healthy sample from half a second ago; the primary wrote its heartbeat row 0.2 s before that."""
     primary = number == 1
     values: dict[str, Any] = {
         "server_uuid": uuid_of(number),
@@ -43,7 +43,7 @@ def sample(number: int, **changes: Any) -> Sample:
 
 
 def shown(*marks: Mark, term: bool = True, registered: tuple[int, ...] = (1, 2, 3)) -> dict[str, Any]:
-    """The cluster's status as the face gets it."""
+    """Return the cluster's status as the UI receives it."""
     members = tuple(Member(f"db{n}", f"10.0.0.{n}") for n in (1, 2, 3))
     row = TermRow(
         3,
@@ -63,8 +63,8 @@ def mark(number: int, **changes: Any) -> Mark:
     return Mark(found, found)
 
 
-def silent(number: int, **changes: Any) -> Mark:
-    """It answered once, and does not any more."""
+def unreachable(number: int, **changes: Any) -> Mark:
+    """Build the state of a member that responded once and is now unreachable."""
     return Mark(Silence(f"db{number}", NOW - 0.4, NOW - 0.1, TIMED_OUT, "no answer"), sample(number, **changes))
 
 
@@ -82,13 +82,13 @@ ALL = (mark(1), mark(2), mark(3))
         (shown(mark(1), mark(2), mark(3, replica_enabled=False)), [None, True, False]),
         (shown(*ALL, registered=(1, 2)), [None, True, False]),
         (shown(mark(1), mark(2), mark(3, server_uuid=uuid_of(9))), [None, True, False]),
-        (shown(mark(1), mark(2), silent(3)), [None, True, None]),
+        (shown(mark(1), mark(2), unreachable(3)), [None, True, None]),
         (shown(mark(1), mark(2)), [None, True, None]),
         (shown(*ALL, term=False), [None, None, None]),
     ],
-    ids=["all", "switched off", "not registered", "another server", "no answer", "not asked", "no term row"],
+    ids=["all", "switched off", "not registered", "another server", "no answer", "not asked", "no membership record"],
 )
-def test_who_acknowledges(status: dict[str, Any], expected: list[Any]) -> None:
+def test_member_semi_sync_role(status: dict[str, Any], expected: list[Any]) -> None:
     assert [m["acknowledges"] for m in status["members"].values()] == expected
 
 
@@ -98,13 +98,13 @@ def test_who_acknowledges(status: dict[str, Any], expected: list[Any]) -> None:
         (shown(*ALL), 2),
         (shown(mark(1, clients=0), mark(2)), 0),
         (shown(mark(1, clients=None), mark(2)), None),
-        (shown(silent(1), mark(2)), None),
+        (shown(unreachable(1), mark(2)), None),
         (shown(never(1), mark(2)), None),
         (shown(), None),
     ],
-    ids=["both", "none", "semi-sync is off", "no answer", "never an answer", "nobody asked"],
+    ids=["both", "none", "semi-sync is off", "no answer", "never an answer", "not polled"],
 )
-def test_how_many_are_attached_is_what_the_primary_says_now(status: dict[str, Any], expected: Any) -> None:
+def test_semi_sync_clients_come_from_latest_primary_response(status: dict[str, Any], expected: Any) -> None:
     assert status["semi_sync_clients"] == expected
 
 
@@ -114,26 +114,26 @@ def test_how_many_are_attached_is_what_the_primary_says_now(status: dict[str, An
         (shown(*ALL), 0.7),
         (shown(mark(2), mark(1), mark(3)), 0.7),
         (shown(mark(1, beat_sequence=8, beat_written_at=49.4), mark(2)), 0.6),
-        # What a replica shows of a primary that is silent, by the replica's clock, which is 40 s ahead.
-        (shown(silent(1), mark(2, beat_sequence=8, beat_written_at=49.9)), 40.1),
-        # A new primary's term counts from the start, and its rows with it.
-        (shown(silent(1, beat_sequence=900), mark(2, beat_term=3, beat_sequence=1, beat_written_at=89.4)), 0.6),
-        # A clock that is behind the one that wrote the row makes no age below what has passed since the answer.
+        # The primary is unreachable: the age comes from a replica, whose clock is 40 s ahead.
+        (shown(unreachable(1), mark(2, beat_sequence=8, beat_written_at=49.9)), 40.1),
+        # A new primary's term and its heartbeat rows take precedence immediately.
+        (shown(unreachable(1, beat_sequence=900), mark(2, beat_term=3, beat_sequence=1, beat_written_at=89.4)), 0.6),
+        # With a clock behind the writer's, the age is still at least the time since the response.
         (shown(mark(2, beat_written_at=95.0)), 0.5),
         (shown(mark(1, beat_sequence=-1), mark(2, beat_sequence=-1)), None),
         (shown(never(1)), None),
         (shown(), None),
     ],
 )
-def test_how_old_the_newest_heartbeat_is(status: dict[str, Any], expected: Any) -> None:
+def test_heartbeat_age(status: dict[str, Any], expected: Any) -> None:
     assert status["heartbeat_age_s"] == expected
 
 
-def test_the_face_shows_what_the_core_delivers() -> None:
+def test_ui_shows_fields_of_status() -> None:
     found = shown(mark(1), mark(2), mark(3, replica_enabled=False))
     text = metrics.render({"manager": {"tick_duration_s": 0.03}, "clusters": {"ledger": found}}, [], NOW)
     assert 'mysql_ha_cluster_semi_sync_clients{cluster="ledger"} 2\n' in text
     assert 'mysql_ha_cluster_heartbeat_age_seconds{cluster="ledger"} 0.7\n' in text
     assert "mysql_ha_tick_duration_seconds 0.03\n" in text
     drawn = page._topology(found)
-    assert drawn.count("acknowledger") == 1 and drawn.count("does not acknowledge") == 1
+    assert drawn.count("semi-sync") == 2 and drawn.count("not semi-sync") == 1

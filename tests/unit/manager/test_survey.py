@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""When the manager looks at a cluster in full."""
+"""When the manager runs a full check of a cluster."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
 
 from .test_readiness import Told
 
-PATIENCE = 10.0
+TIMEOUT = 10.0
 
 
 def view_of(story: Told, **config: Any) -> View:
@@ -31,8 +31,8 @@ def view_of(story: Told, **config: Any) -> View:
     return View(known, story.watched, story.verdict, Rest(), 0.0, 0.0, story.outlook)
 
 
-class Looking:
-    """Full looks by a clock that the test sets. ``found``: what the next one says."""
+class Checker:
+    """Full checks on a fake clock. ``found``: the result of the next one."""
 
     def __init__(self) -> None:
         self.now = 1000.0
@@ -55,7 +55,7 @@ class Looking:
         return Survey(self.now, 3, **self.found)
 
     def pass_time(self, seconds: float, **config: Any) -> int:
-        """Ticks for that long; how many looks there were."""
+        """Tick for that long and return the number of full checks."""
         before, end = len(self.looks), self.now + seconds
         while self.now < end:
             self.now += 0.5
@@ -65,97 +65,97 @@ class Looking:
 
 
 def until(holds: Callable[[], bool]) -> None:
-    ends = time.monotonic() + PATIENCE
+    ends = time.monotonic() + TIMEOUT
     while not holds():
         assert time.monotonic() < ends
         time.sleep(0.001)
 
 
-def test_a_healthy_cluster_is_looked_at_in_full_now_and_then() -> None:
-    looking = Looking()
-    assert looking.pass_time(10) == 1
-    assert looking.pass_time(280) == 0 and looking.pass_time(30) == 1
-    found = looking.surveys.of("ledger")
+def test_healthy_cluster_gets_periodic_full_check() -> None:
+    checker = Checker()
+    assert checker.pass_time(10) == 1
+    assert checker.pass_time(280) == 0 and checker.pass_time(30) == 1
+    found = checker.surveys.of("ledger")
     assert found is not None and found.elected == "db2"
 
 
-def test_soon_after_something_has_changed_it_is_looked_at_again() -> None:
-    looking = Looking()
-    looking.pass_time(20)
-    looking.story.replicas["db3"].receiver = "OFF"
-    looking.story.tick()
-    assert looking.pass_time(1) == 1 and looking.pass_time(60) == 0
-    looking.story.replicas["db3"].receiver = "ON"
-    looking.story.tick()
-    assert looking.pass_time(1) == 1
+def test_change_triggers_early_full_check() -> None:
+    checker = Checker()
+    checker.pass_time(20)
+    checker.story.replicas["db3"].receiver = "OFF"
+    checker.story.tick()
+    assert checker.pass_time(1) == 1 and checker.pass_time(60) == 0
+    checker.story.replicas["db3"].receiver = "ON"
+    checker.story.tick()
+    assert checker.pass_time(1) == 1
 
 
-def test_a_filter_that_somebody_sets_is_a_change() -> None:
-    looking = Looking()
-    looking.pass_time(20)
-    looking.story.changes["db3"] = {"filters": 1}
-    looking.story.tick()
-    assert looking.pass_time(1) == 1 and looking.pass_time(60) == 0
+def test_new_replication_filter_counts_as_change() -> None:
+    checker = Checker()
+    checker.pass_time(20)
+    checker.story.changes["db3"] = {"filters": 1}
+    checker.story.tick()
+    assert checker.pass_time(1) == 1 and checker.pass_time(60) == 0
 
 
-def test_what_was_found_is_not_held_against_it_for_long() -> None:
-    looking = Looking()
-    looking.found = {"reasons": (Reason("unsafe_settings", "x"),)}
-    assert looking.pass_time(10) == 1 and looking.surveys.of("ledger") is None, "a busy moment"
-    assert looking.pass_time(SOON) == 1
-    found = looking.surveys.of("ledger")
+def test_finding_needs_confirmation_and_clears_soon() -> None:
+    checker = Checker()
+    checker.found = {"reasons": (Reason("unsafe_settings", "x"),)}
+    assert checker.pass_time(10) == 1 and checker.surveys.of("ledger") is None, "a busy moment"
+    assert checker.pass_time(SOON) == 1
+    found = checker.surveys.of("ledger")
     assert found is not None and found.reasons
-    looking.found = {"elected": "db2"}
-    assert looking.pass_time(3 * SOON + 1) == 1
-    found = looking.surveys.of("ledger")
+    checker.found = {"elected": "db2"}
+    assert checker.pass_time(3 * SOON + 1) == 1
+    found = checker.surveys.of("ledger")
     assert found is not None and not found.reasons
 
 
-def test_a_look_that_fails_is_said_and_made_again() -> None:
-    looking = Looking()
-    looking.found = {"error": "no"}
-    assert looking.pass_time(10) == 1 and looking.trouble == ["no [failed]"]
-    assert looking.surveys.of("ledger") is None
-    assert looking.pass_time(SOON) == 1
+def test_failed_check_is_logged_and_retried() -> None:
+    checker = Checker()
+    checker.found = {"error": "no"}
+    assert checker.pass_time(10) == 1 and checker.trouble == ["no [failed]"]
+    assert checker.surveys.of("ledger") is None
+    assert checker.pass_time(SOON) == 1
 
 
-def test_no_look_while_the_primary_is_silent_or_where_none_is_wanted() -> None:
-    looking = Looking()
-    assert looking.pass_time(400, survey_every=0.0) == 0
-    looking.story.reachable = False
-    looking.story.tick()
-    assert looking.pass_time(400) == 0
-    looking.story.reachable, looking.story.disk = True, False
-    looking.story.watch(4)
-    assert looking.pass_time(400) == 0, "commits that hang testify nothing"
+def test_no_check_while_primary_is_unreachable_or_checks_are_disabled() -> None:
+    checker = Checker()
+    assert checker.pass_time(400, survey_every=0.0) == 0
+    checker.story.reachable = False
+    checker.story.tick()
+    assert checker.pass_time(400) == 0
+    checker.story.reachable, checker.story.disk = True, False
+    checker.story.watch(4)
+    assert checker.pass_time(400) == 0, "blocked commits report no semi-sync state"
 
 
-def test_a_primary_that_clients_cannot_reach_pages_within_half_a_minute_and_no_longer_than_it_lasts() -> None:
-    looking = Looking()
-    looking.story.changes["db1"] = {"keeper_ok": True}
-    looking.story.tick()
-    looking.pass_time(20)
+def test_client_routing_outage_is_critical_within_30_seconds_and_clears() -> None:
+    checker = Checker()
+    checker.story.changes["db1"] = {"keeper_ok": True}
+    checker.story.tick()
+    checker.pass_time(20)
 
     def shown() -> tuple[urgency.Look, str]:
-        survey = dataclasses.replace(looking.surveys.of("ledger"), revision=looking.story.watched.term.revision)
-        cluster = cluster_status(view_of(looking.story), None, None, (), looking.now, 0.0, survey=survey)
-        cluster["updated_at"] = looking.now
-        text = metrics.render({"clusters": {"ledger": cluster}}, (), looking.now)
-        return urgency.look("ledger", cluster, looking.now), text
+        survey = dataclasses.replace(checker.surveys.of("ledger"), revision=checker.story.watched.term.revision)
+        cluster = cluster_status(view_of(checker.story), None, None, (), checker.now, 0.0, survey=survey)
+        cluster["updated_at"] = checker.now
+        text = metrics.render({"clusters": {"ledger": cluster}}, (), checker.now)
+        return urgency.look("ledger", cluster, checker.now), text
 
-    looking.found["outages"] = ("db1: write port 3307: `nft` failed",)
-    looking.story.changes["db1"] = {"keeper_ok": False}
-    looking.story.tick()
-    looking.pass_time(2 * SOON)
+    checker.found["outages"] = ("db1: write port 3307: `nft` failed",)
+    checker.story.changes["db1"] = {"keeper_ok": False}
+    checker.story.tick()
+    checker.pass_time(2 * SOON)
     look, text = shown()
-    assert (look.level, look.headline) == (urgency.PERSON, "nobody can write: clients cannot reach the primary")
+    assert (look.level, look.headline) == (urgency.PERSON, "write outage: clients cannot reach the primary")
     assert "db1: write port 3307: `nft` failed." in look.why and "mysql-ha switchover" in look.next_step
     assert 'mysql_ha_cluster_writable{cluster="ledger"} 0' in text
-    since = looking.surveys.of("ledger").outage_since
-    assert looking.pass_time(90) and looking.surveys.of("ledger").outage_since == since
+    since = checker.surveys.of("ledger").outage_since
+    assert checker.pass_time(90) and checker.surveys.of("ledger").outage_since == since
 
-    del looking.found["outages"]
-    looking.story.changes["db1"] = {"keeper_ok": True}
-    looking.story.tick()
-    looking.pass_time(SOON + 1)
+    del checker.found["outages"]
+    checker.story.changes["db1"] = {"keeper_ok": True}
+    checker.story.tick()
+    checker.pass_time(SOON + 1)
     assert shown()[0].level == urgency.WELL

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Who needs a person, and the words for it. Each rule has a cluster that only it decides."""
+"""The severity and headline of a cluster. Each rule has a test cluster that only this rule decides."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ SEEN = {"by": "anna", "at": NOW}
         (STATES["promoted"], "notice"),
         (STATES["replication_cut"], "acting"),
         (STATES["controller_cut"], "notice"),
-        # Reached by somebody, or by nobody at all: it is the manager's own trouble.
+        # Whether some replica or none is reachable, the fault is on the manager's side.
         (cluster(verdict="controller_cut", heard_by=["db2"]), "notice"),
         ({**STATES["controller_cut"], "heard_by": []}, "notice"),
         (cluster(verdict="controller_cut", heard_by=[]), "person"),
@@ -78,49 +78,49 @@ def test_level(found: dict[str, Any], level: str) -> None:
 @pytest.mark.parametrize(
     ("found", "doing"),
     [
-        (cluster(last_recovery=recovery(outcome="running", trigger="switchover")), "switching over now"),
+        (cluster(last_recovery=recovery(outcome="running", trigger="switchover")), "switchover in progress"),
         (cluster(action="acting", last_recovery=maintenance(outcome="running")), "db3 is being taken out of service"),
         (cluster(members={"db1": member(1), "db2": member(2, "db1", out_of_service="disk")}), "db2 out of service"),
-        (cluster(verdict="dead", action="waiting", last_recovery=recovery(outcome="running")), "failing over now"),
-        (cluster(verdict="dead", action="waiting", last_recovery=refused()), "not replaced, will try again"),
-        (cluster(verdict="dead", action="waiting"), "waiting to be sure"),
-        (cluster(verdict="dead", action="held"), "no action: held"),
+        (cluster(verdict="dead", action="waiting", last_recovery=recovery(outcome="running")), "failover in progress"),
+        (cluster(verdict="dead", action="waiting", last_recovery=refused()), "failover unsuccessful, will retry"),
+        (cluster(verdict="dead", action="waiting"), "confirming the failure"),
+        (cluster(verdict="dead", action="held"), "failover on hold"),
         (cluster(paused=SEEN, maintenance=SEEN), "paused, in maintenance"),
         (cluster(), ""),
     ],
 )
-def test_what_is_done_about_it(found: dict[str, Any], doing: str) -> None:
+def test_action_text(found: dict[str, Any], doing: str) -> None:
     assert urgency.look("ledger", found, NOW).doing == doing
 
 
-def test_what_holds_it_is_not_said_twice() -> None:
+def test_hold_reason_is_not_repeated() -> None:
     found = cluster(verdict="unknown", action="waiting", reasons=["db1 is late."], held_by=["db1 is late.", "Wait."])
     assert urgency.holds(found) == ("Wait.",)
 
 
-def test_a_pause_hides_no_dead_primary() -> None:
-    """Held is why nobody acts, not that nothing is wrong."""
+def test_pause_does_not_hide_dead_primary() -> None:
+    """A pause explains why the manager does not act; it does not make the cluster healthy."""
     assert urgency.look("a", {**STATES["dead"], "action": "held", "paused": SEEN}, NOW).level == "person"
 
 
-def test_a_silent_member_of_a_paused_cluster_is_expected() -> None:
+def test_unreachable_member_of_paused_cluster_is_expected() -> None:
     members = {"db1": member(1), "db2": member(2, "db1", answer="refused")}
     assert urgency.look("a", cluster(members=members, paused={"by": "anna"}), NOW).level == "quiet"
 
 
-def test_what_was_refused_and_what_to_do_is_said_where_somebody_looks_first() -> None:
+def test_refusal_and_next_step_are_in_status() -> None:
     look = urgency.look("orders", STATES["refused"], NOW)
-    assert "Fewer acknowledgers answer than have to be held: 1 of 2. db3 is silent." in look.why
+    assert "Too few semi-sync replicas are reachable: 1 of 2. db3 is unreachable." in look.why
     assert look.next_step == "Bring back db3, then run mysql-ha explain."
     assert look.commands == ("mysql-ha explain orders", "mysql-ha ack r-42")
 
 
-def test_a_command_can_be_pasted_whatever_the_cluster_is_called() -> None:
+def test_commands_quote_cluster_name() -> None:
     look = urgency.look("a; rm -rf /", STATES["held"], NOW)
     assert look.commands == ("mysql-ha explain 'a; rm -rf /'", "mysql-ha resume 'a; rm -rf /'")
 
 
-def test_the_most_urgent_come_first_and_numbers_count_as_numbers() -> None:
+def test_clusters_sort_by_severity_then_naturally() -> None:
     found = {"b10": STATES["healthy"], "b2": STATES["healthy"], "z": STATES["refused"], "y": STATES["acting"]}
     assert [row.name for row in urgency.rows(status(found), NOW)] == ["z", "y", "b2", "b10"]
 
@@ -128,18 +128,18 @@ def test_the_most_urgent_come_first_and_numbers_count_as_numbers() -> None:
 @pytest.mark.parametrize(
     ("found", "sentence"),
     [
-        ({}, "No cluster is watched"),
-        ({"a": STATES["healthy"]}, "All is well"),
-        ({"a": STATES["paused"]}, "Well, and held back"),
-        ({"a": STATES["refused"]}, "This cluster needs a person"),
-        ({"a": STATES["acting"]}, "The manager is at work"),
-        ({"a": STATES["lagging"]}, "Look when you can"),
-        (many(6), "All 6 clusters are well"),
-        (many(7), "1 of 7 clusters needs a person"),
-        (many(300), "2 of 300 clusters need a person"),
-        ({**many(6), "z": STATES["acting"]}, "The manager is at work on 1 of 7 clusters"),
-        ({**many(6), "z": STATES["lagging"]}, "1 of 7 clusters wants a look"),
-        ({**many(6), "z": STATES["paused"]}, "All 7 clusters are well, 1 held back"),
+        ({}, "No clusters are monitored"),
+        ({"a": STATES["healthy"]}, "OK: healthy"),
+        ({"a": STATES["paused"]}, "OK: healthy; paused or in maintenance"),
+        ({"a": STATES["refused"]}, "CRITICAL: this cluster needs an operator"),
+        ({"a": STATES["acting"]}, "WARNING: recovery or operation in progress"),
+        ({"a": STATES["lagging"]}, "WARNING: this cluster needs attention"),
+        (many(6), "OK: all 6 clusters are healthy"),
+        (many(7), "CRITICAL: 1 of 7 clusters needs an operator"),
+        (many(300), "CRITICAL: 2 of 300 clusters need an operator"),
+        ({**many(6), "z": STATES["acting"]}, "WARNING: recovery or operation in progress on 1 of 7 clusters"),
+        ({**many(6), "z": STATES["lagging"]}, "WARNING: 1 of 7 clusters needs attention"),
+        ({**many(6), "z": STATES["paused"]}, "OK: all 7 clusters are healthy; 1 paused or in maintenance"),
     ],
 )
 def test_summary(found: dict[str, Any], sentence: str) -> None:
@@ -149,14 +149,14 @@ def test_summary(found: dict[str, Any], sentence: str) -> None:
 @pytest.mark.parametrize(
     ("of_member", "kind", "words"),
     [
-        (member(2, "db1"), "on", "attached"),
+        (member(2, "db1"), "on", "replicating"),
         (member(2, "db1", receiver="CONNECTING"), "trying", "connecting"),
         (member(2, "db1", receiver="OFF"), "off", "stopped"),
         (member(2, "uuid-1", receiver="CONNECTING"), "trying", "connecting"),
-        (member(2, "uuid-9"), "astray", "follows uuid-9"),
-        (member(2, "db3"), "astray", "follows db3"),
+        (member(2, "uuid-9"), "astray", "wrong source uuid-9"),
+        (member(2, "db3"), "astray", "wrong source db3"),
         (member(2, ""), "none", "no source"),
-        (member(2, "", answer="refused"), "none", "not known"),
+        (member(2, "", answer="refused"), "none", "unknown"),
     ],
 )
 def test_link(of_member: dict[str, Any], kind: str, words: str) -> None:
@@ -166,18 +166,21 @@ def test_link(of_member: dict[str, Any], kind: str, words: str) -> None:
 
 def test_recovery_lines() -> None:
     assert urgency.recovery_line(recovery()) == (
-        "2026-01-31 03:02:04 UTC: db1 to db2, zero loss proven, outage 742 ms, nobody has acknowledged it."
+        "2026-01-31 03:02:04 UTC: db1 to db2, zero loss proven, outage 742 ms, not yet acknowledged."
     )
     assert urgency.recovery_line(HISTORY[2]) == "2026-01-27 03:12:04 UTC: db1 to db2, zero loss proven, outage 96 ms."
     assert "db1 was not replaced: refused" in urgency.recovery_line(refused())
     assert "db1 is being replaced." in urgency.recovery_line(recovery(outcome="running"))
 
 
-def test_nothing_is_said_to_be_well_when_nobody_looks() -> None:
-    said = status({"a": STATES["healthy"]})
-    assert urgency.title(said, urgency.rows(said, NOW), NOW) == "All is well"
+def test_stale_status_is_never_titled_ok() -> None:
+    state = status({"a": STATES["healthy"]})
+    assert urgency.title(state, urgency.rows(state, NOW), NOW) == "OK: healthy"
     later = NOW + 5
-    assert urgency.title(said, urgency.rows(said, later), later) == "The manager is late: this may be history"
+    assert (
+        urgency.title(state, urgency.rows(state, later), later)
+        == "WARNING: polling is delayed, this status may be stale"
+    )
 
 
 # --- the health of the loop ------------------------------------------------------------------------------------------
@@ -188,28 +191,28 @@ def test_nothing_is_said_to_be_well_when_nobody_looks() -> None:
         ({"tick_late_s": 0.9}, 0.0, False),
         ({"tick_late_s": 1.1}, 0.0, True),
         ({"tick_s": 5.0, "tick_late_s": 9.0}, 0.0, False),
-        # A loop that hangs says of itself what was true before.
+        # A hung loop still reports its last, outdated figures.
         ({}, 1.2, False),
         ({}, 5.0, True),
         ({"tick_late_s": None}, 0.0, False),
     ],
 )
-def test_a_loop_that_is_late_or_stands_still_is_said_to_be(changes: Any, later: float, late: bool) -> None:
+def test_delayed_or_stalled_loop_is_reported(changes: Any, later: float, late: bool) -> None:
     assert bool(urgency.trouble(status({"a": STATES["healthy"]}, **changes), NOW + later)) is late
 
 
 def test_a_manager_that_has_not_ticked_yet_is_not_healthy() -> None:
-    assert urgency.trouble(status({}, tick_late_s=None), NOW) == "no tick has ended yet"
+    assert urgency.trouble(status({}, tick_late_s=None), NOW) == "no poll has completed yet"
 
 
-def test_one_cluster_that_is_not_looked_at_does_not_stop_the_loop() -> None:
-    """The loop is judged by the newest; the old one is told at its cluster."""
+def test_one_stale_cluster_does_not_mark_loop_stalled() -> None:
+    """The loop is judged by the newest update; a stale cluster is flagged in its own status."""
     found = {"a": STATES["healthy"], "b": cluster(updated_at=NOW - 100)}
     assert urgency.trouble(status(found), NOW) == ""
     assert urgency.look("b", found["b"], NOW).level == "notice"
 
 
-# --- words -----------------------------------------------------------------------------------------------------------
+# --- formatting ------------------------------------------------------------------------------------------------------
 @pytest.mark.parametrize(
     ("value", "words"),
     [
@@ -235,8 +238,8 @@ def test_milliseconds_and_counts() -> None:
 
 
 @given(st.sets(st.text()))
-def test_every_name_has_a_place_in_the_order(names: set[str]) -> None:
-    """Which is the same whatever order they come in."""
+def test_natural_order_is_total(names: set[str]) -> None:
+    """The result does not depend on the input order."""
     there = sorted(names, key=phrases.natural)
     back = there[::-1]
     back.sort(key=phrases.natural)
@@ -251,8 +254,8 @@ _ANYTHING = st.recursive(
 
 
 @given(st.dictionaries(st.sampled_from(sorted(cluster())), _ANYTHING))
-def test_a_cluster_of_any_shape_gets_a_level(changes: dict[str, Any]) -> None:
-    """The face is the last to fall over: it is what somebody looks at when something is wrong."""
+def test_malformed_cluster_still_gets_level(changes: dict[str, Any]) -> None:
+    """The UI must not fail: operators rely on it exactly when something is wrong."""
     look = urgency.look("ledger", cluster(**changes), NOW)
     assert look.level in urgency.LEVELS and look.headline
 
@@ -263,31 +266,31 @@ def test_a_cluster_of_any_shape_gets_a_level(changes: dict[str, Any]) -> None:
     [
         (maintenance(), "db3 taken out of service"),
         (maintenance(operation="bring_back"), "db3 brought back into service"),
-        (maintenance(operation="repoint"), "db3 pointed at the primary"),
-        (maintenance(operation="start", changed=False), "db3 started already"),
+        (maintenance(operation="repoint"), "db3 repointed to the primary"),
+        (maintenance(operation="start", changed=False), "db3 already started"),
         (maintenance(operation="stop", outcome="refused"), "db3 not stopped: refused"),
-        (maintenance(outcome="failed"), "db3 not taken out of service: failed on the way"),
+        (maintenance(outcome="failed"), "db3 not taken out of service: failed before completion"),
         (maintenance(outcome="running"), "db3 is being taken out of service"),
         (recovery(), "promoted"),
     ],
 )
-def test_what_came_of_an_entry(found: dict[str, Any], words: str) -> None:
+def test_history_entry_result_text(found: dict[str, Any], words: str) -> None:
     assert urgency.result_said(found) == words
 
 
-def test_an_operation_says_who_asked_and_why_and_is_not_open() -> None:
+def test_member_operation_shows_requester_and_needs_no_acknowledgement() -> None:
     line = urgency.recovery_line(maintenance())
     assert line == "2026-01-31 03:02:04 UTC: db3 taken out of service, new disk (anna)."
     assert not urgency.is_open(maintenance(outcome="failed"))
-    assert urgency.asked_for(maintenance(reason="")) == "asked for by anna"
+    assert urgency.asked_for(maintenance(reason="")) == "requested by anna"
 
 
-def test_who_is_out_of_service_is_said_with_what_that_means_and_how_to_end_it() -> None:
+def test_out_of_service_member_is_shown_with_consequence_and_command() -> None:
     found = cluster(n=1, members={"db1": member(1), "db2": member(2, "db1"), "db3": member(3, out_of_service="disk")})
     look = urgency.look("the ledger", found, NOW)
     assert look.why == (
         "db3 is out of service: disk.",
-        "Until then a new primary would have 0 acknowledgers and wait for 1: no failover.",
+        "No failover until then: a new primary would have 0 semi-sync replicas and need 1.",
     )
     assert look.commands == ("mysql-ha member bring-back 'the ledger' db3",)
     assert len(urgency.look("ledger", {**found, "n": 2}, NOW).why) == 1

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Verdicts: each situation has its own, none is given too early, and none for a reason that is this process's own."""
+"""Each fault gets its own verdict, never too early, and never because of the manager's own delays."""
 
 from __future__ import annotations
 
@@ -42,8 +42,8 @@ DEATHS = (DEAD, DEAD_OR_ISOLATED)
 ACTED_ON = (*DEATHS, REPLICATION_CUT, DISK_FULL)
 
 
-def well(size: int = 3, k: int = 1, **options: Any) -> Story:
-    """A cluster that has been watched for a while."""
+def healthy_cluster(size: int = 3, k: int = 1, **options: Any) -> Story:
+    """Return a healthy cluster that has been polled for a while."""
     story = Story(size, k, **options)
     assert set(story.watch(3.0)) == {HEALTHY}
     return story
@@ -51,16 +51,16 @@ def well(size: int = 3, k: int = 1, **options: Any) -> Story:
 
 # --- each situation has its verdict ----------------------------------------------------------------------------------
 @pytest.mark.parametrize(("size", "k"), [(2, 1), (3, 1), (3, 2), (4, 2), (6, 3)])
-def test_a_crash_is_seen_in_the_first_look_after_it(size: int, k: int) -> None:
-    story = well(size, k)
+def test_crash_is_detected_in_first_poll(size: int, k: int) -> None:
+    story = healthy_cluster(size, k)
     story.advance(0.13)
     story.kill()
     assert story.tick().verdict == DEAD
     assert story.verdict.primary == "db1" and story.verdict.primary_uuid == uuid_of(1)
 
 
-def test_receivers_that_have_not_noticed_yet_are_looked_at_soon() -> None:
-    story = well()
+def test_receivers_still_connected_trigger_early_poll() -> None:
+    story = healthy_cluster()
     story.kill()
     story.replicas["db3"].receiver = ON
     found = story.tick()
@@ -70,20 +70,20 @@ def test_receivers_that_have_not_noticed_yet_are_looked_at_soon() -> None:
     assert story.tick().verdict == DEAD
 
 
-def test_a_receiver_that_fell_before_is_not_one_that_fell_with_the_primary() -> None:
-    story = well(4, 1)
+def test_receiver_that_disconnected_earlier_is_no_evidence_of_crash() -> None:
+    story = healthy_cluster(4, 1)
     story.replicas["db4"].receiver = OFF
     story.watch(1.0)
     story.kill()
-    assert story.tick().verdict == UNKNOWN, "two of three fell, three have to"
+    assert story.tick().verdict == UNKNOWN, "two of three disconnected, but three are required"
     assert story.until(DEAD_OR_ISOLATED, 4.0) >= 1.85
 
 
 @pytest.mark.parametrize("how", ["hang", "isolated", "refused, and the receivers seem connected"])
 @pytest.mark.parametrize(("size", "k"), [(2, 1), (3, 1), (4, 2)])
-def test_a_hang_is_seen_after_the_silence_and_not_before(size: int, k: int, how: str) -> None:
+def test_hang_is_detected_after_silence_threshold_and_not_before(size: int, k: int, how: str) -> None:
     for offset in range(10):
-        story = well(size, k)
+        story = healthy_cluster(size, k)
         story.advance(offset * 0.05)
         last = max(r.heard_at for r in story.replicas.values())
         story.hang()
@@ -97,27 +97,27 @@ def test_a_hang_is_seen_after_the_silence_and_not_before(size: int, k: int, how:
         assert HEALTHY not in story.watch(2.0)
 
 
-def test_a_crash_that_a_manager_finds_when_it_starts_is_seen_after_the_silence() -> None:
+def test_crash_before_manager_start_is_detected_after_silence_threshold() -> None:
     story = Story()
     story.kill()
     assert 2.0 <= story.until(DEAD_OR_ISOLATED, 4.0) <= 3.0
 
 
 @pytest.mark.parametrize("hearing", [1, 2, 3])
-def test_a_cut_between_manager_and_primary_is_never_acted_on(hearing: int) -> None:
-    story = well(4, 2)
+def test_partition_between_manager_and_primary_is_never_acted_on(hearing: int) -> None:
+    story = healthy_cluster(4, 2)
     story.reachable = False
     for name in list(story.replicas)[hearing:]:
         story.cut_replication(name)
     seen = story.watch(60.0)
     assert not set(seen) & set(ACTED_ON)
     assert CONTROLLER_CUT in seen[:6] and seen[-1] == CONTROLLER_CUT
-    assert "heard it meanwhile" in story.verdict.reasons[1]
+    assert "still received from it" in story.verdict.reasons[1]
     assert len(story.verdict.evidence["heard_by"]) == hearing
 
 
-def test_a_manager_that_is_cut_off_from_everybody_says_so() -> None:
-    story = well()
+def test_fully_partitioned_manager_reports_controller_cut() -> None:
+    story = healthy_cluster()
     story.reachable = False
     for replica in story.replicas.values():
         replica.reachable = False
@@ -127,8 +127,8 @@ def test_a_manager_that_is_cut_off_from_everybody_says_so() -> None:
 @pytest.mark.parametrize(
     ("size", "k", "gone", "verdict"), [(3, 1, 1, CONTROLLER_CUT), (4, 2, 1, DEAD), (4, 2, 2, CONTROLLER_CUT)]
 )
-def test_too_few_acknowledgers_are_no_proof(size: int, k: int, gone: int, verdict: str) -> None:
-    story = well(size, k)
+def test_too_few_semi_sync_replicas_are_no_proof_of_death(size: int, k: int, gone: int, verdict: str) -> None:
+    story = healthy_cluster(size, k)
     for name in list(story.replicas)[:gone]:
         story.replicas[name].reachable = False
     story.tick()
@@ -139,9 +139,9 @@ def test_too_few_acknowledgers_are_no_proof(size: int, k: int, gone: int, verdic
     assert verdict == DEAD or not set(story.watch(20.0)) & set(DEATHS)
 
 
-def test_a_primary_whose_host_says_that_it_is_down_is_dead_though_too_few_answer_to_replace_it() -> None:
-    """The failover will be refused, with a reason for a person; nobody would be told of a cut that seems to be ours."""
-    story = well()
+def test_primary_refusing_connections_is_dead_even_with_too_few_replicas() -> None:
+    """The failover is refused with a reason for the operator; a supposed manager partition would alert no operator."""
+    story = healthy_cluster()
     story.replicas["db2"].reachable = False
     story.tick()
     story.kill()
@@ -149,51 +149,51 @@ def test_a_primary_whose_host_says_that_it_is_down_is_dead_though_too_few_answer
     assert (first.verdict, first.look_again) == (CONTROLLER_CUT, Timing().fallen)
     story.advance(0.05)
     assert story.tick().verdict == DEAD
-    assert "1 of 2 acknowledgers answer, 2 are needed" in " ".join(story.verdict.reasons)
-    silent = well()
+    assert "1 of 2 semi-sync replicas are reachable, 2 are required" in " ".join(story.verdict.reasons)
+    silent = healthy_cluster()
     silent.replicas["db2"].reachable = False
     silent.tick()
     silent.hang()
-    assert not set(silent.watch(20.0)) & set(DEATHS), "no answer at all may be our own cut"
+    assert not set(silent.watch(20.0)) & set(DEATHS), "a timeout may be the manager's own partition"
     assert silent.verdict.evidence["heard_by"] == []
 
 
 @pytest.mark.parametrize("kind", [LOGIN_FAILED, TLS_FAILED, FAILED])
-def test_a_primary_that_does_not_let_us_in_lives(kind: str) -> None:
-    story = well()
+def test_primary_that_rejects_login_is_alive(kind: str) -> None:
+    story = healthy_cluster()
     story.hang()
     story.kind = kind
     assert set(story.watch(20.0)) == {UNKNOWN}
 
 
 @pytest.mark.parametrize("receivers", [CONNECTING, ON])
-def test_a_cut_replication_is_seen_after_its_time(receivers: str) -> None:
-    story = well(4, 2)
+def test_replication_partition_is_detected_after_threshold(receivers: str) -> None:
+    story = healthy_cluster(4, 2)
     story.cut_replication()
     for replica in story.replicas.values():
         replica.receiver = receivers
     assert 3.0 <= story.until(REPLICATION_CUT, 7.0) + 0.5 <= 4.5
-    assert "wait" in story.verdict.reasons[0] and story.verdict.evidence["wait_sessions"] == 3
+    assert "acknowledgements, but" in story.verdict.reasons[0] and story.verdict.evidence["wait_sessions"] == 3
 
 
-def test_the_policy_says_how_long() -> None:
-    story = well(cut_after=10.0)
+def test_replication_partition_threshold_is_configurable() -> None:
+    story = healthy_cluster(cut_after=10.0)
     story.cut_replication()
     assert REPLICATION_CUT not in story.watch(9.0)
     assert REPLICATION_CUT in story.watch(3.0)
 
 
-def test_one_that_still_hears_it_is_not_enough_for_k_of_two() -> None:
-    story = well(4, 2)
+def test_one_receiving_replica_is_not_enough_for_k_of_two() -> None:
+    story = healthy_cluster(4, 2)
     story.cut_replication("db3", "db4")
     story.until(REPLICATION_CUT, 7.0)
-    story = well(5, 2)
+    story = healthy_cluster(5, 2)
     story.cut_replication("db4", "db5")
     assert set(story.watch(20.0)) == {HEALTHY}
 
 
-def test_stopped_receivers_are_no_cut() -> None:
-    story = well()
+def test_stopped_receivers_are_not_a_partition() -> None:
+    story = healthy_cluster()
     for replica in story.replicas.values():
         replica.receiver = OFF
     seen = story.watch(20.0)
@@ -202,11 +202,11 @@ def test_stopped_receivers_are_no_cut() -> None:
 
 
 @pytest.mark.parametrize(("gone", "how", "verdict"), [((), Story.hang, DEAD_OR_ISOLATED), (("db2",), Story.kill, DEAD)])
-def test_after_a_power_cut_the_primary_has_time_to_start_and_then_nobody_waits_for_it(
+def test_primary_gets_limited_time_to_start_after_power_failure(
     gone: tuple[str, ...], how: Callable[[Story], None], verdict: str
 ) -> None:
-    """No receiver runs: that would be over as soon as the primary is there, and until then nobody can write."""
-    story = well()
+    """No receiver is running. That ends when the primary is back, and writes are unavailable until then."""
+    story = healthy_cluster()
     how(story)
     for name, replica in story.replicas.items():
         replica.receiver = OFF
@@ -214,63 +214,63 @@ def test_after_a_power_cut_the_primary_has_time_to_start_and_then_nobody_waits_f
     assert story.until(verdict, STARTS_WITHIN + 2.0) >= STARTS_WITHIN
 
 
-def test_one_that_answers_is_not_replaced_because_its_receivers_were_stopped() -> None:
-    story = well()
+def test_reachable_primary_is_not_replaced_for_stopped_receivers() -> None:
+    story = healthy_cluster()
     for replica in story.replicas.values():
         replica.receiver = OFF
     assert not set(story.watch(20.0)) & set(DEATHS)
 
 
 @pytest.mark.parametrize(
-    ("damage", "says"),
+    ("damage", "expected"),
     [
         (lambda s: setattr(s, "disk", False), "disk"),
         (lambda s: setattr(s, "writable", False), "read-only"),
     ],
 )
-def test_a_primary_that_does_not_do_its_work_is_degraded(damage: Callable[[Story], None], says: str) -> None:
-    story = well()
+def test_malfunctioning_primary_is_degraded(damage: Callable[[Story], None], expected: str) -> None:
+    story = healthy_cluster()
     damage(story)
     seen = story.watch(20.0)
     assert not set(seen) & set(ACTED_ON) and seen[-1] == DEGRADED
-    assert says in story.verdict.reasons[0]
+    assert expected in story.verdict.reasons[0]
 
 
-def test_a_primary_that_does_not_wait_is_degraded(monkeypatch: pytest.MonkeyPatch) -> None:
-    story = well()
-    look = story.look
+def test_primary_without_semi_sync_is_degraded(monkeypatch: pytest.MonkeyPatch) -> None:
+    story = healthy_cluster()
+    poll = story.poll
 
     def without() -> dict[str, Any]:
-        answers = look()
+        answers = poll()
         return {**answers, "db1": dataclasses.replace(answers["db1"], source_enabled=False)}
 
-    monkeypatch.setattr(story, "look", without)
+    monkeypatch.setattr(story, "poll", without)
     assert story.tick().verdict == DEGRADED
 
 
-def test_a_member_that_has_become_another_server_is_said_and_is_not_the_primary() -> None:
-    story = well()
+def test_changed_server_uuid_is_reported_and_not_treated_as_primary() -> None:
+    story = healthy_cluster()
     story.uuids["db1"] = uuid_of(77)
     found = story.tick()
     assert found.verdict == UNKNOWN
-    assert any("db1 is another server than before" in note for note in found.notes)
+    assert any("db1 is now a different server" in note for note in found.notes)
     assert set(story.watch(10.0)) == {UNKNOWN}
-    story = well()
+    story = healthy_cluster()
     story.uuids["db2"] = uuid_of(78)
     story.kill()
-    assert story.tick().verdict == CONTROLLER_CUT, "a stranger was counted as an acknowledger"
+    assert story.tick().verdict == CONTROLLER_CUT, "an unregistered server was counted as a semi-sync replica"
 
 
-def test_a_second_server_that_takes_writes_is_said(monkeypatch: pytest.MonkeyPatch) -> None:
-    story = well()
+def test_second_writable_server_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
+    story = healthy_cluster()
     assert story.verdict.notes == ()
-    look = story.look
-    monkeypatch.setattr(story, "look", lambda: {**look(), "db3": dataclasses.replace(look()["db3"], writable=True)})
+    poll = story.poll
+    monkeypatch.setattr(story, "poll", lambda: {**poll(), "db3": dataclasses.replace(poll()["db3"], writable=True)})
     found = story.tick()
-    assert found.verdict == HEALTHY and found.notes == ("db3 takes writes, and is not the primary of term 2",)
+    assert found.verdict == HEALTHY and found.notes == ("db3 is writable but is not the primary of term 2",)
 
 
-def test_without_a_term_row_nobody_is_primary() -> None:
+def test_primary_is_unknown_without_membership_record() -> None:
     story = Story()
     story.term = None
     assert set(story.watch(5.0)) == {UNKNOWN}
@@ -281,7 +281,7 @@ def test_without_a_term_row_nobody_is_primary() -> None:
 
 
 def test_after_a_failover_the_new_primary_is_judged() -> None:
-    story = well()
+    story = healthy_cluster()
     story.kill()
     story.tick()
     assert story.term is not None
@@ -290,41 +290,41 @@ def test_after_a_failover_the_new_primary_is_judged() -> None:
     assert not story.watched.attached
 
 
-# --- mysqld is told to shut down -------------------------------------------------------------------------------------
-@pytest.mark.parametrize(("says_so", "within"), [(True, 1.05), (False, 1.75)])
+# --- mysqld shutdown -------------------------------------------------------------------------------------------------
+@pytest.mark.parametrize(("reports_shutdown", "within"), [(True, 1.05), (False, 1.75)])
 @pytest.mark.parametrize(("size", "k"), [(2, 1), (3, 1), (4, 2)])
-def test_a_shutdown_is_seen_while_the_last_heartbeat_still_testifies(
-    size: int, k: int, says_so: bool, within: float
+def test_shutdown_is_detected_while_last_heartbeat_is_still_fresh(
+    size: int, k: int, reports_shutdown: bool, within: float
 ) -> None:
     for offset in range(10):
-        story = well(size, k)
+        story = healthy_cluster(size, k)
         story.advance(offset * 0.05)
-        story.shut_down(says_so=says_so)
+        story.shut_down(reports_shutdown=reports_shutdown)
         assert story.until(DEAD, 4.0) <= within
         assert "shutting down" in story.verdict.reasons[1]
         assert CONTROLLER_CUT not in story.watch(2.0)
 
 
-def test_a_commit_that_is_under_way_at_a_shutdown_is_left_to_its_end() -> None:
-    story = well()
+def test_commit_in_progress_at_shutdown_may_finish() -> None:
+    story = healthy_cluster()
     story.commit_large("send")
-    story.shut_down(says_so=True)
+    story.shut_down(reports_shutdown=True)
     assert not set(story.watch(3.5)) & set(ACTED_ON)
     story.commit_large("")
     assert story.until(DEAD, 1.5) <= 1.05
 
 
-def test_a_network_that_refuses_in_its_place_is_a_cut() -> None:
+def test_network_rejecting_connections_is_a_partition() -> None:
     for offset in range(10):
-        story = well()
+        story = healthy_cluster()
         story.advance(offset * 0.05)
         story.reachable, story.kind = False, REFUSED
         seen = story.watch(60.0)
         assert not set(seen) & set(ACTED_ON) and seen[-1] == CONTROLLER_CUT
 
 
-def test_commits_that_stand_still_behind_such_a_network_are_no_shutdown() -> None:
-    story = well()
+def test_stalled_commits_behind_rejecting_network_are_not_a_shutdown() -> None:
+    story = healthy_cluster()
     story.reachable, story.kind = False, REFUSED
     story.watch(10.0)
     story.commit_large("write")
@@ -332,8 +332,8 @@ def test_commits_that_stand_still_behind_such_a_network_are_no_shutdown() -> Non
 
 
 @pytest.mark.parametrize(("size", "k"), [(3, 1), (3, 2), (5, 2)])
-def test_a_full_disk_is_a_reason_once_it_has_lasted(size: int, k: int) -> None:
-    story = well(size, k)
+def test_full_disk_verdict_needs_threshold(size: int, k: int) -> None:
+    story = healthy_cluster(size, k)
     story.full = True
     assert 3.0 <= story.until(DISK_FULL, 7.0) + 0.5 <= 4.5
     assert "db1 is full" in story.verdict.reasons[0] and story.verdict.primary == "db1"
@@ -341,16 +341,16 @@ def test_a_full_disk_is_a_reason_once_it_has_lasted(size: int, k: int) -> None:
     assert story.watch(2.0)[-1] == HEALTHY
 
 
-def test_a_full_disk_is_none_where_too_few_hear_the_primary_to_be_taken_from_it() -> None:
-    story = well(3, 1)
+def test_no_full_disk_verdict_with_too_few_replicas_to_fence() -> None:
+    story = healthy_cluster(3, 1)
     story.full = True
     for replica in story.replicas.values():
         replica.receiver = OFF
     assert not set(story.watch(20.0)) & set(ACTED_ON)
 
 
-def test_without_a_keeper_a_network_that_refuses_is_a_cut() -> None:
-    story = well()
+def test_rejecting_network_without_keeper_is_a_partition() -> None:
+    story = healthy_cluster()
     story.disk = False
     story.watch(5.0)
     story.reachable, story.kind = False, REFUSED
@@ -359,25 +359,27 @@ def test_without_a_keeper_a_network_that_refuses_is_a_cut() -> None:
 
 # --- a large transaction ---------------------------------------------------------------------------------------------
 @pytest.mark.parametrize(
-    ("where", "waits", "says"),
+    ("where", "waits", "expected"),
     [
         ("write", "waiting for handler commit", "large transaction is being written"),
         ("write", "Waiting for global read lock", "Waiting for global read lock"),
         ("send", "waiting for handler commit", "db2, db3 are receiving a large transaction"),
     ],
 )
-def test_commits_behind_a_large_transaction_or_a_lock_are_no_cut(where: str, waits: str, says: str) -> None:
-    story = well()
+def test_commits_blocked_by_large_transaction_or_lock_are_not_a_partition(
+    where: str, waits: str, expected: str
+) -> None:
+    story = healthy_cluster()
     story.commit_large(where)
     story.waits = waits
     seen = story.watch(60.0)
     assert not set(seen) & set(ACTED_ON) and seen[-1] == DEGRADED
-    assert says in story.verdict.reasons[0]
+    assert expected in story.verdict.reasons[0]
 
 
-def test_a_large_event_that_is_read_before_it_is_sent_is_no_cut() -> None:
-    """Seen on 9.7.4: for seconds nothing comes and nothing is being queued, and a receiver may connect anew over it."""
-    story = well()
+def test_large_event_read_before_sending_is_not_a_partition() -> None:
+    """On MySQL 9.7.4 nothing arrives or is queued for seconds, and a receiver may reconnect meanwhile."""
+    story = healthy_cluster()
     story.commit_large("send")
     story.sending = 2
     for replica in story.replicas.values():
@@ -386,8 +388,8 @@ def test_a_large_event_that_is_read_before_it_is_sent_is_no_cut() -> None:
     assert "receiving a large transaction" in story.verdict.reasons[0]
 
 
-def test_a_cut_in_the_middle_of_a_large_transaction_is_seen_when_the_receivers_give_up() -> None:
-    story = well()
+def test_partition_during_large_transaction_is_detected_when_receivers_time_out() -> None:
+    story = healthy_cluster()
     story.commit_large("send")
     story.watch(4.0)
     for replica in story.replicas.values():
@@ -395,16 +397,16 @@ def test_a_cut_in_the_middle_of_a_large_transaction_is_seen_when_the_receivers_g
     assert story.until(REPLICATION_CUT, 2.0) <= 1.0
 
 
-def test_a_host_that_is_gone_in_the_middle_of_a_large_transaction_is_seen_as_soon_as_ever() -> None:
-    story = well()
+def test_host_loss_during_large_transaction_is_detected_without_extra_delay() -> None:
+    story = healthy_cluster()
     story.commit_large("send")
     story.hang()
     assert story.until(DEAD_OR_ISOLATED, 4.0) <= 3.0
 
 
-# --- a failover that somebody else began -----------------------------------------------------------------------------
-def test_a_failover_that_began_and_whose_maker_is_gone_is_still_due() -> None:
-    story = well()
+# --- a failover that another process started -------------------------------------------------------------------------
+def test_abandoned_failover_is_still_due() -> None:
+    story = healthy_cluster()
     story.hang()
     story.until(DEAD_OR_ISOLATED, 10.0)
     for replica in story.replicas.values():
@@ -414,8 +416,8 @@ def test_a_failover_that_began_and_whose_maker_is_gone_is_still_due() -> None:
     assert set(story.watch(5.0)) == {UNKNOWN}, "what was measured before a late tick counted after it"
 
 
-def test_who_was_made_to_follow_another_server_does_not_speak_for_the_primary() -> None:
-    story = well()
+def test_repointed_replica_is_no_evidence_about_primary() -> None:
+    story = healthy_cluster()
     story.hang()
     story.replicas["db2"].receiver = OFF
     story.replicas["db3"].source = uuid_of(2)
@@ -433,43 +435,43 @@ def test_who_was_made_to_follow_another_server_does_not_speak_for_the_primary() 
         (True, (CONNECTING, CONNECTING), (1, 1), False),
     ],
 )
-def test_a_closed_primary_from_which_a_failover_was_begun(
+def test_read_only_primary_with_unfinished_failover_is_recognized(
     offline: bool, receivers: tuple[str, str], sources: tuple[int, int], turned: bool
 ) -> None:
-    story = well()
+    story = healthy_cluster()
     story.writable, story.offline = False, offline
     story.cut_replication()
     for replica, receiver, source in zip(story.replicas.values(), receivers, sources, strict=True):
         replica.receiver, replica.source = receiver, uuid_of(source)
     found = story.tick()
     assert (found.verdict, found.closed, found.turned) == (DEGRADED, True, turned)
-    assert ("a failover was begun" in found.reasons[0]) == turned
+    assert ("by an unfinished failover" in found.reasons[0]) == turned
 
 
-# --- reasons of our own are none -------------------------------------------------------------------------------------
-def test_a_manager_that_was_frozen_begins_anew() -> None:
-    story = well()
+# --- the manager's own delays ----------------------------------------------------------------------------------------
+def test_suspended_manager_restarts_measurements() -> None:
+    story = healthy_cluster()
     story.hang()
     story.watch(1.0)
-    # It sleeps; what it asked before was answered before, and is read now.
-    answers = story.look()
+    # The manager is suspended. The responses arrived before that, and are read only now.
+    answers = story.poll()
     story.advance(30.0)
-    story.look = lambda: answers  # type: ignore[method-assign]
+    story.poll = lambda: answers  # type: ignore[method-assign]
     assert story.tick(late=True).verdict == UNKNOWN
-    del story.look  # type: ignore[method-assign]
+    del story.poll  # type: ignore[method-assign]
     assert story.until(DEAD_OR_ISOLATED, 4.0) >= 1.8
 
 
-def test_a_frozen_manager_and_a_primary_that_lives() -> None:
-    story = well()
+def test_suspended_manager_does_not_declare_live_primary_dead() -> None:
+    story = healthy_cluster()
     for seconds in (0.9, 3.0, 60.0):
         story.advance(seconds)
         assert story.tick(late=True).verdict == HEALTHY
         assert set(story.watch(2.0)) == {HEALTHY}
 
 
-def test_a_primary_that_hung_and_goes_on_is_not_cut_off() -> None:
-    story = well()
+def test_primary_that_resumes_after_hang_is_not_partitioned() -> None:
+    story = healthy_cluster()
     story.hang()
     story.reachable = False
     story.watch(1.0)
@@ -480,8 +482,8 @@ def test_a_primary_that_hung_and_goes_on_is_not_cut_off() -> None:
 
 
 @pytest.mark.parametrize("jump", [-86400.0, -3.0, 3.0, 86400.0])
-def test_clocks_of_servers_that_jump_mean_nothing(jump: float) -> None:
-    story = well()
+def test_server_clock_jumps_are_ignored(jump: float) -> None:
+    story = healthy_cluster()
     story.wall += jump
     assert set(story.watch(5.0)) == {HEALTHY}
     story.hang()
@@ -489,19 +491,19 @@ def test_clocks_of_servers_that_jump_mean_nothing(jump: float) -> None:
     assert story.until(DEAD_OR_ISOLATED, 4.0) >= 1.4
 
 
-def test_a_replica_that_hung_itself_does_not_count_its_own_silence() -> None:
-    story = well(2, 1)
+def test_hang_of_replica_does_not_count_as_silence() -> None:
+    story = healthy_cluster(2, 1)
     story.replicas["db2"].hung = True
     story.watch(5.0)
     story.reachable = False
     story.replicas["db2"].hung = False
     assert story.tick().verdict not in DEATHS
-    assert not set(story.watch(5.0)) & set(DEATHS), "it hears the primary, which only we do not"
+    assert not set(story.watch(5.0)) & set(DEATHS), "the replica receives from the primary; only the manager cannot"
 
 
-# --- for every history -----------------------------------------------------------------------------------------------
+# --- random event sequences ------------------------------------------------------------------------------------------
 def wrong(story: Story, late: bool) -> str:
-    """What speaks against the last verdict, by what truly happened."""
+    """Return how the last verdict contradicts the simulated truth, or an empty string."""
     found = story.verdict.verdict
     if found not in ACTED_ON or story.term is None:
         return ""
@@ -511,27 +513,27 @@ def wrong(story: Story, late: bool) -> str:
     required = story.term.n - story.term.k + 1
     if found == REPLICATION_CUT:
         if not isinstance(story.answers["db1"], Sample):
-            return "a cut, and the primary gives no answer"
+            return "a partition verdict, but the primary is unreachable"
         hearing = [n for n, r in answering.items() if r.receiver == ON and story.now - r.heard_at < 1.0]
-        return f"a cut, and {hearing} hear it" if len(hearing) >= story.term.k else ""
+        return f"a partition verdict, but {hearing} receive from it" if len(hearing) >= story.term.k else ""
     if found == DISK_FULL:
         return "" if story.full and len(answering) >= required else f"full: {story.full}, and {list(answering)} answer"
     if isinstance(story.answers["db1"], Sample):
-        return f"{found}, and the primary answers"
+        return f"{found}, but the primary is reachable"
     seen_to_fall = found == DEAD and answering and not any(r.receiver == ON for r in answering.values())
     if len(answering) < required and not (seen_to_fall and story.answers["db1"].kind == REFUSED):
-        return f"{found} with {len(answering)} of {required} acknowledgers"
+        return f"{found} with {len(answering)} of {required} semi-sync replicas"
     if found == DEAD and story.answers["db1"].kind == REFUSED and story.now - story.committed_at >= 1.0:
-        return ""  # two faults in one second may look like a shutdown; nothing that still worked is taken away
+        return ""  # two faults within a second can look like a shutdown; no working primary is replaced
     for name, replica in answering.items():
         fallen = replica.receiver != ON
         if story.now - replica.heard_at < story.timing.silence and not (found == DEAD and fallen):
-            return f"{found}, and {name} heard it {story.now - replica.heard_at:.2f} s ago"
+            return f"{found}, but {name} received from it {story.now - replica.heard_at:.2f} s ago"
     return ""
 
 
-def happen(story: Story, chance: random.Random) -> bool:
-    """Something happens, and a look follows. Whether that look was late."""
+def inject_event(story: Story, chance: random.Random) -> bool:
+    """Inject a random event, then poll. Return whether that poll was late."""
     replica = chance.choice(list(story.replicas.values()))
     what = chance.randrange(16)
     if what == 0:
@@ -558,13 +560,13 @@ def happen(story: Story, chance: random.Random) -> bool:
         story.wall += chance.uniform(-1e5, 1e5)
     late = what == 12
     if late:
-        answers = story.look()
+        answers = story.poll()
         story.advance(chance.uniform(0.3, 20.0))
         if chance.random() < 0.5:
-            story.look = lambda: answers  # type: ignore[method-assign]
+            story.poll = lambda: answers  # type: ignore[method-assign]
     story.tick(late=late)
     if late and "look" in vars(story):
-        del story.look  # type: ignore[method-assign]
+        del story.poll  # type: ignore[method-assign]
     return late
 
 
@@ -573,7 +575,7 @@ def violations(seed: int, steps: int = 120) -> str:
     size = chance.choice([2, 3, 4, 5])
     story = Story(size, chance.randint(1, size - 1))
     for _step in range(steps):
-        late = happen(story, chance)
+        late = inject_event(story, chance)
         found = wrong(story, late)
         if found:
             return found
@@ -588,18 +590,18 @@ def violations(seed: int, steps: int = 120) -> str:
 
 
 @given(st.integers(0, 2**32))
-def test_no_history_leads_to_a_verdict_that_is_not_so(seed: int) -> None:
+def test_no_event_sequence_leads_to_false_verdict(seed: int) -> None:
     assert violations(seed) == ""
 
 
-def test_deaths_do_happen_in_those_histories() -> None:
-    """A property that never meets what it is about says nothing."""
+def test_random_sequences_include_deaths() -> None:
+    """The property would hold vacuously if no sequence contained a death."""
     seen: set[str] = set()
     for seed in range(60):
         chance = random.Random(seed)
         story = Story(3, 1)
         for _step in range(120):
-            happen(story, chance)
+            inject_event(story, chance)
             for _look in range(chance.choice([0, 0, 1, 6])):
                 story.advance(0.5)
                 story.tick()
@@ -610,28 +612,28 @@ def test_deaths_do_happen_in_those_histories() -> None:
 
 MUTANTS: dict[str, tuple[str, Any]] = {
     "silence is measured from the last answer of any kind": ("_quiet", lambda mark: 99.0),
-    "one acknowledger is enough": ("_required", lambda term: 1),
-    "nobody has to have been attached": ("_on", lambda mark, term: False),
-    "stopped receivers testify": ("_tries", lambda mark: True),
+    "one semi-sync replica is enough": ("_required", lambda term: 1),
+    "no replica needs to have been connected": ("_on", lambda mark, term: False),
+    "stopped receivers count as evidence": ("_receiver_running", lambda mark: True),
 }
 
 
 @pytest.mark.parametrize("mutant", list(MUTANTS)[:3])
-def test_mutant_histories_show_a_broken_rule(mutant: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_mutant_with_broken_rule_is_detected(mutant: str, monkeypatch: pytest.MonkeyPatch) -> None:
     name, function = MUTANTS[mutant]
     monkeypatch.setattr(verdicts, name, function)
-    assert any(violations(seed) for seed in range(200)), f"nobody noticed: {mutant}"
+    assert any(violations(seed) for seed in range(200)), f"undetected mutant: {mutant}"
 
 
-def test_mutant_late_ticks_that_count(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_mutant_counting_late_ticks_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     note = verdicts.note
     monkeypatch.setattr(verdicts, "note", lambda watched, tick: note(watched, dataclasses.replace(tick, late=False)))
     assert any("late" in violations(seed) for seed in range(300))
 
 
-def test_mutant_stopped_receivers_that_testify(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(verdicts, "_tries", lambda mark: True)
-    story = well()
+def test_mutant_trusting_stopped_receivers_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(verdicts, "_receiver_running", lambda mark: True)
+    story = healthy_cluster()
     for replica in story.replicas.values():
         replica.receiver = OFF
     story.hang()
@@ -639,7 +641,7 @@ def test_mutant_stopped_receivers_that_testify(monkeypatch: pytest.MonkeyPatch) 
 
 
 # --- timing ----------------------------------------------------------------------------------------------------------
-def test_the_defaults_fit_together_and_what_does_not_is_said() -> None:
+def test_default_thresholds_are_consistent_and_bad_ones_are_reported() -> None:
     assert verdicts.problems(Timing()) == ()
     for changes, begins in [
         ({"deadline": 0.5}, "deadline"),
@@ -654,8 +656,8 @@ def test_the_defaults_fit_together_and_what_does_not_is_said() -> None:
         assert found and found[0].startswith(f"{begins} "), (changes, found)
 
 
-def test_what_was_heard_is_handed_to_the_failover() -> None:
-    story = well()
+def test_heartbeat_counts_are_passed_to_failover() -> None:
+    story = healthy_cluster()
     assert verdicts.heard_before(story.watched, story.timing) == {}
     story.hang()
     story.until(DEAD_OR_ISOLATED, 4.0)

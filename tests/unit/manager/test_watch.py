@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The loop, with peers on loopback and a failover that only says that it was called."""
+"""The monitoring loop, with fake servers on loopback and a fake failover that records its calls."""
 
 from __future__ import annotations
 
@@ -36,15 +36,15 @@ from ansible_collections.lossless.mysql_ha.tests.unit.topology import situations
 from .peer import Peer, columns, uuid_of
 from .samples import manager_file
 
-PATIENCE = 15.0
+TIMEOUT = 15.0
 ROOT = Path(__file__).resolve().parents[3]
 
-# A machine that does other things: what is late here is more generous than the defaults.
+# The threshold for a late tick is more generous than the default, to allow for a loaded machine.
 TIMING = Timing(late=5.0)
 
 
 class Failover:
-    """Called instead of the procedure. ``promote``: another server becomes primary in the peers' term."""
+    """A stand-in for the failover procedure. ``promote``: make another server primary in the membership record."""
 
     def __init__(self, site: Site) -> None:
         self.site = site
@@ -55,7 +55,7 @@ class Failover:
 
     def __call__(self, config: ClusterConfig, request: Request, journal: str, run_id: str, silent: str) -> Report:
         self.calls.append((time.monotonic(), request, silent))
-        assert self.go_on.wait(PATIENCE)
+        assert self.go_on.wait(TIMEOUT)
         if self.ends is not None:
             raise self.ends
         report = Report(run_id, request.mode, started_at=time.time())
@@ -67,7 +67,7 @@ class Failover:
 
 
 class Site:
-    """One cluster of three peers, and its manager in a thread."""
+    """One cluster of three fake servers, and its manager in a thread."""
 
     def __init__(self, place: Path, *, timing: Timing = TIMING, **rules: Any) -> None:
         self.place = place
@@ -85,15 +85,15 @@ class Site:
         )
         self.manager: Manager
         self.history: History
-        threading.Thread(target=self._heart, daemon=True).start()
+        threading.Thread(target=self._write_heartbeats, daemon=True).start()
 
     def cluster(self, name: str = "ledger", **rules: Any) -> ClusterConfig:
         members = tuple(Member(f"db{n}", "127.0.0.1", p.port, zone=f"z{n}") for n, p in self.peers.items())
         login, replication = Login("manager", "canary"), ReplicationLogin("repl_", "canary")
         return ClusterConfig(name, members, login, replication, timing=self.timing, rules=Rules(**rules))
 
-    def _heart(self) -> None:
-        """The heartbeat row advances and is received, while the primary lives and may."""
+    def _write_heartbeats(self) -> None:
+        """Advance the heartbeat row on all servers while the primary is alive and may commit."""
         while not self._end.wait(0.1):
             if self.beating:
                 self.beat += 1
@@ -109,7 +109,7 @@ class Site:
         self.beating = True
 
     def kill(self) -> float:
-        """mysqld of the primary is killed, and its replicas notice."""
+        """Kill the primary's mysqld, so that its replicas lose the connection."""
         self.beating = False
         self.peers[1].close()
         for number in (2, 3):
@@ -118,16 +118,16 @@ class Site:
 
     def start(self, **how: Any) -> None:
         self.history = History(self.config.state_directory)
-        self.manager = Manager(self.config, self.history, self._say, do=self.failover, **how)
+        self.manager = Manager(self.config, self.history, self._log, do=self.failover, **how)
         self._thread = threading.Thread(target=self.manager.run, daemon=True)
         self._thread.start()
 
-    def _say(self, priority: int, text: str) -> None:
+    def _log(self, priority: int, text: str) -> None:
         self.lines.append(f"<{priority}>{text}")
 
     def stop(self) -> None:
         self.manager.stop()
-        self._thread.join(PATIENCE)
+        self._thread.join(TIMEOUT)
         self.manager.close()
         self.history.close()
 
@@ -142,19 +142,19 @@ class Site:
         return dict(self.manager.status()["clusters"]["ledger"])
 
     def until(self, done: Callable[[], Any], what: str) -> Any:
-        ends = time.monotonic() + PATIENCE
+        ends = time.monotonic() + TIMEOUT
         while time.monotonic() < ends:
             found = done()
             if found:
                 return found
             time.sleep(0.005)
-        raise AssertionError(f"{what}: not within {PATIENCE} s; {self.status()}; {self.lines}")
+        raise AssertionError(f"{what}: not within {TIMEOUT} s; {self.status()}; {self.lines}")
 
     def verdict(self, wanted: str) -> None:
         self.until(lambda: self.status()["verdict"] == wanted, wanted)
 
-    def all_well(self) -> None:
-        """Everybody has answered in one look, so it is known whose receivers were on the primary."""
+    def wait_until_healthy(self) -> None:
+        """Wait until all members respond to one poll, so the manager knows which replicas are connected."""
         self.verdict("healthy")
         self.until(lambda: {m["answer"] for m in self.status()["members"].values()} == {"ok"}, "all answers")
 
@@ -170,20 +170,20 @@ def test_a_crash_wakes_the_manager_long_before_the_next_tick(tmp_path: Path) -> 
     site = Site(tmp_path, timing=Timing(tick=10.0, silence=40.0, stall=40.0, late=5.0))
     try:
         site.start()
-        site.all_well()
-        # Attempts at a member are at least a second apart, and the first one was a moment ago.
+        site.wait_until_healthy()
+        # Connection attempts are at least a second apart, and the first one was a moment ago.
         time.sleep(1.1)
         began = site.kill()
         site.until(lambda: site.failover.calls, "the failover")
         assert site.failover.calls[0][0] - began < 5.0, (
-            "no faster than the next tick: the broken connection woke nobody"
+            "no faster than the next tick: the broken connection did not wake the loop"
         )
     finally:
         site.end()
 
 
 class Operations:
-    """Called instead of the operations on a member. ``due``: why there is none to be done."""
+    """A stand-in for member operations. ``due``: why the operation cannot start."""
 
     def __init__(self, due: str = "") -> None:
         self.asked: list[str] = []
@@ -201,58 +201,56 @@ class Operations:
 
 
 def closed(site: Site) -> None:
-    """The primary was restarted: it answers, read-only, and its replicas follow it again."""
+    """Simulate a restarted primary: reachable, read-only, with its replicas connected again."""
     site.beating = False
     site.change(1, read_only="1", source_enabled="0")
     site.verdict("degraded")
 
 
-def test_a_restarted_primary_is_opened_where_its_host_does_not(site: Site) -> None:
+def test_restarted_primary_is_made_writable_if_its_host_does_not(site: Site) -> None:
     operations = Operations()
-    site.start(tend=operations, is_due=operations.is_due)
-    site.all_well()
+    site.start(maintain=operations, is_due=operations.is_due)
+    site.wait_until_healthy()
     began = time.monotonic()
     closed(site)
     site.until(lambda: operations.done, "the operation")
     assert operations.done == [("reopen", "db1")]
-    assert time.monotonic() - began >= HOST_FIRST, "its own host has the first turn"
+    assert time.monotonic() - began >= HOST_FIRST, "its own host gets the first attempt"
     site.change(1, read_only="0")
     entry = site.until(lambda: site.manager.recoveries("ledger"), "its entry")[0]
     assert (entry["trigger"], entry["operation"], entry["member"]) == ("maintenance", "reopen", "db1")
 
 
-def test_a_receiver_that_has_ended_is_started_again(site: Site) -> None:
+def test_failed_receiver_is_restarted(site: Site) -> None:
     operations = Operations()
-    site.start(tend=operations, is_due=operations.is_due)
-    site.all_well()
+    site.start(maintain=operations, is_due=operations.is_due)
+    site.wait_until_healthy()
     site.change(3, receiver="OFF", error_number="0")
     time.sleep(0.7)
-    assert not operations.asked, "who was stopped is left alone"
+    assert not operations.asked, "a manually stopped receiver is left alone"
     site.change(3, receiver="OFF", error_number="2013")
     site.until(lambda: operations.done, "the operation")
     assert operations.done == [("start", "db3")]
 
 
-def test_receivers_that_somebody_stopped_are_started_when_nobody_can_write(
-    site: Site, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_stopped_receivers_are_started_when_writes_are_unavailable(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(returning, "PERSON_FIRST", 1.0)
     operations = Operations()
-    site.start(tend=operations, is_due=operations.is_due)
-    site.all_well()
+    site.start(maintain=operations, is_due=operations.is_due)
+    site.wait_until_healthy()
     site.beating = False
     began = time.monotonic()
     for number in (2, 3):
         site.change(number, receiver="OFF", error_number="0")
     site.until(lambda: operations.done, "the operation")
-    assert time.monotonic() - began >= 1.0, "a person has the first turn"
+    assert time.monotonic() - began >= 1.0, "the operator gets the first attempt"
     assert operations.done[0] == ("start", "db2")
 
 
-def test_with_too_few_acknowledgers_it_is_not_tried(site: Site) -> None:
+def test_primary_is_not_made_writable_with_too_few_semi_sync_replicas(site: Site) -> None:
     operations = Operations()
-    site.start(tend=operations, is_due=operations.is_due)
-    site.all_well()
+    site.start(maintain=operations, is_due=operations.is_due)
+    site.wait_until_healthy()
     for number in (2, 3):
         site.change(number, receiver="CONNECTING")
     closed(site)
@@ -260,32 +258,32 @@ def test_with_too_few_acknowledgers_it_is_not_tried(site: Site) -> None:
     assert not operations.asked
 
 
-def test_a_manager_that_is_paused_opens_nothing(site: Site) -> None:
+def test_paused_manager_does_not_make_primary_writable(site: Site) -> None:
     operations = Operations()
-    site.start(tend=operations, is_due=operations.is_due)
-    site.all_well()
-    site.manager.pause("ledger", "somebody", "work on its disk", None)
+    site.start(maintain=operations, is_due=operations.is_due)
+    site.wait_until_healthy()
+    site.manager.pause("ledger", "ann", "work on its disk", None)
     closed(site)
     time.sleep(HOST_FIRST + 1.0)
     assert not operations.asked
-    site.manager.resume("ledger", "somebody")
+    site.manager.resume("ledger", "ann")
     site.until(lambda: operations.done, "the operation")
 
 
-def test_what_may_not_be_opened_is_said_once_and_written_nowhere(site: Site) -> None:
+def test_refused_reopen_is_logged_once_and_not_recorded(site: Site) -> None:
     operations = Operations("s2 holds what s1 lacks")
-    site.start(tend=operations, is_due=operations.is_due)
-    site.all_well()
+    site.start(maintain=operations, is_due=operations.is_due)
+    site.wait_until_healthy()
     closed(site)
     site.until(lambda: len(operations.asked) > 1, "the second attempt")
     assert not operations.done
     assert not site.manager.recoveries("ledger")
-    assert sum("does not take writes yet" in line for line in site.lines) == 1
+    assert sum("is not writable yet" in line for line in site.lines) == 1
 
 
 def test_a_crash_is_acted_on_once(site: Site) -> None:
     site.start()
-    site.all_well()
+    site.wait_until_healthy()
     site.kill()
     site.until(lambda: site.failover.calls, "the failover")
     _at, request, silent = site.failover.calls[0]
@@ -303,13 +301,13 @@ def test_a_crash_is_acted_on_once(site: Site) -> None:
     time.sleep(0.7)
     assert len(site.failover.calls) == 1
     assert site.status()["primary"] == "db2" and site.status()["term"] == 3
-    assert any("ledger: dead: db1 gives no answer (refused)" in line for line in site.lines), site.lines
+    assert any("ledger: dead: db1 is unreachable (refused)" in line for line in site.lines), site.lines
     assert "canary" not in "".join(site.lines) + json.dumps(site.manager.status()) + json.dumps(entry)
 
 
-def test_a_hang_is_acted_on_after_the_silence_with_what_was_heard(site: Site) -> None:
+def test_hang_triggers_failover_after_silence_with_heartbeat_counts(site: Site) -> None:
     site.start()
-    site.all_well()
+    site.wait_until_healthy()
     site.beating = False
     site.peers[1].hold()
     began = time.monotonic()
@@ -319,9 +317,9 @@ def test_a_hang_is_acted_on_after_the_silence_with_what_was_heard(site: Site) ->
     assert request.quiet == {uuid_of(2): 5, uuid_of(3): 5} and silent == "db1"
 
 
-def test_a_cut_replication_is_acted_on_without_waiting_for_the_primary(site: Site) -> None:
+def test_replication_partition_triggers_failover_without_waiting_for_primary(site: Site) -> None:
     site.start()
-    site.all_well()
+    site.wait_until_healthy()
     site.beating = False
     for number in (2, 3):
         site.change(number, receiver="CONNECTING")
@@ -330,9 +328,9 @@ def test_a_cut_replication_is_acted_on_without_waiting_for_the_primary(site: Sit
     assert request.cut and silent == ""
 
 
-def test_paused_it_holds_and_says_why_and_resumed_it_acts(site: Site) -> None:
+def test_pause_blocks_failover_with_reason_until_resumed(site: Site) -> None:
     site.start()
-    site.all_well()
+    site.wait_until_healthy()
     site.manager.pause("", "ann", "upgrade", None)
     site.kill()
     site.until(lambda: site.status()["action"] == "held", "held")
@@ -344,11 +342,11 @@ def test_paused_it_holds_and_says_why_and_resumed_it_acts(site: Site) -> None:
     site.until(lambda: site.failover.calls, "the failover")
 
 
-def test_a_dry_run_says_it_once(tmp_path: Path) -> None:
+def test_dry_run_is_recorded_once(tmp_path: Path) -> None:
     site = Site(tmp_path, dry_run=True)
     try:
         site.start()
-        site.all_well()
+        site.wait_until_healthy()
         site.kill()
         entry = site.until(site.manager.recoveries, "an entry")[0]
         time.sleep(1.2)
@@ -358,9 +356,9 @@ def test_a_dry_run_says_it_once(tmp_path: Path) -> None:
         site.end()
 
 
-def test_what_can_not_be_written_down_is_not_done(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_no_failover_while_history_is_unwritable(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
     site.start()
-    site.all_well()
+    site.wait_until_healthy()
     site.history.unwritable = "no space"
     monkeypatch.setattr(site.history, "writable", lambda: False)
     site.kill()
@@ -370,15 +368,15 @@ def test_what_can_not_be_written_down_is_not_done(site: Site, monkeypatch: pytes
     assert site.failover.calls == []
 
 
-def test_an_interrupted_recovery_is_taken_up_at_the_next_start(site: Site) -> None:
+def test_interrupted_recovery_is_resumed_at_next_start(site: Site) -> None:
     site.start()
-    site.all_well()
+    site.wait_until_healthy()
     site.failover.go_on.clear()
     site.kill()
     site.until(lambda: site.failover.calls, "the failover")
     running = site.manager.recoveries()[0]
     assert running["outcome"] == "running" and site.status()["action"] == "acting"
-    # As if it had been killed: the history keeps what was written, and nobody ends the entry.
+    # Simulate a killed manager: the history keeps its entry, which never ends.
     text = Path(site.history.path).read_text()
     site.failover.ends = HaError("killed", "as far as this test goes")
     site.failover.go_on.set()
@@ -397,7 +395,7 @@ def test_an_interrupted_recovery_is_taken_up_at_the_next_start(site: Site) -> No
 
 
 def leave_journal(site: Site, run_id: str = "run-1", alive: bool = False) -> Journal:
-    """A module's run on this host that was killed, a while ago: it had frozen two receivers."""
+    """Write the journal of a module run on this host that was killed earlier, after stopping two receivers."""
     journal = Journal(site.config.journal_directory, "ledger", run_id)
     journal.acquire()
     journal.write("begin", request={}, old_primary="db1")
@@ -408,7 +406,7 @@ def leave_journal(site: Site, run_id: str = "run-1", alive: bool = False) -> Jou
     return journal
 
 
-def test_a_run_of_a_module_that_was_interrupted_is_taken_up_once(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_interrupted_module_run_is_resumed_once(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
     for name in ("JOURNALS_EVERY", "JOURNALS_EVERY_WHEN_ILL"):
         monkeypatch.setattr(watch, name, 0.1)
     left = leave_journal(site)
@@ -420,18 +418,18 @@ def test_a_run_of_a_module_that_was_interrupted_is_taken_up_once(site: Site, mon
     assert site.failover.calls[0][1].mode == EMERGENCY
     site.verdict("healthy")
     time.sleep(1.5)
-    # The pretended failover leaves the journal as it is; a real one that was refused does, too.
+    # The fake failover leaves the journal unchanged, as a real refused one does.
     assert len(site.failover.calls) == 1
 
 
-def test_a_cluster_that_looks_well_is_looked_at_too(site: Site) -> None:
+def test_journals_of_healthy_cluster_are_scanned_too(site: Site) -> None:
     leave_journal(site)
     site.start()
     site.until(lambda: site.failover.calls, "the recovery")
 
 
 @pytest.mark.parametrize("why", ["alive", "ended", "paused", "paused and run again", "another cluster", "cut off"])
-def test_what_is_not_taken_up(site: Site, why: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_runs_that_are_not_resumed(site: Site, why: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(watch, "JOURNALS_EVERY_WHEN_ILL", 0.1)
     if why == "cut off":
         for number in (1, 2, 3):
@@ -460,17 +458,19 @@ def test_what_is_not_taken_up(site: Site, why: str, monkeypatch: pytest.MonkeyPa
     journal.release()
 
 
-def test_journals_that_would_stop_every_recovery_are_said_before_there_is_one(site: Site) -> None:
+def test_damaged_journal_is_logged_before_any_recovery(site: Site) -> None:
     with open(leave_journal(site).path, "a") as out:
         out.write("garbage\n")
     site.start()
-    line = site.until(lambda: [line for line in site.lines if "no recovery will be done" in line], "the line")[0]
+    line = site.until(lambda: [line for line in site.lines if "automatic failover is impossible" in line], "the line")[
+        0
+    ]
     assert "journal_damaged" in line or "is no record" in line
 
 
 def test_only_one_recovery_of_a_cluster_at_a_time(site: Site) -> None:
     site.start()
-    site.all_well()
+    site.wait_until_healthy()
     site.failover.go_on.clear()
     results: list[Any] = []
     other = threading.Thread(target=lambda: results.append(site.manager.switchover("ledger", "db2", "ann")))
@@ -481,17 +481,17 @@ def test_only_one_recovery_of_a_cluster_at_a_time(site: Site) -> None:
     assert caught.value.code == "recovery_running"
     site.kill()
     time.sleep(0.7)
-    assert len(site.failover.calls) == 1, "a failover beside a switchover"
+    assert len(site.failover.calls) == 1, "a failover ran during a switchover"
     site.failover.go_on.set()
-    other.join(PATIENCE)
+    other.join(TIMEOUT)
     assert results[0]["trigger"] == "switchover" and results[0]["outcome"] == "promoted"
     site.until(lambda: len(site.failover.calls) == 2, "the failover that was due")
 
 
-def test_a_defect_in_a_recovery_ends_nothing_else(site: Site) -> None:
+def test_bug_in_recovery_does_not_stop_manager(site: Site) -> None:
     site.failover.ends = ZeroDivisionError("a defect")
     site.start()
-    site.all_well()
+    site.wait_until_healthy()
     site.kill()
     site.until(lambda: any("ZeroDivisionError" in line for line in site.lines), "its line")
     entry = site.until(lambda: [e for e in site.manager.recoveries() if e["outcome"] == "failed"], "its end")[0]
@@ -499,16 +499,16 @@ def test_a_defect_in_a_recovery_ends_nothing_else(site: Site) -> None:
     assert site.status()["verdict"] in ("dead", "dead_or_isolated")
 
 
-def test_hooks_after_a_recovery_do_not_hold_up_anything(tmp_path: Path) -> None:
+def test_after_hooks_block_nothing(tmp_path: Path) -> None:
     site = Site(tmp_path)
     slow = tmp_path / "slow"
     slow.write_text(f"#!/bin/sh\nwhile [ ! -e {tmp_path}/go ]; do sleep 0.05; done\n")
     slow.chmod(0o755)
-    cluster = dataclasses.replace(site.config.clusters[0], after=(Hook("slow", (str(slow),), timeout=PATIENCE),))
+    cluster = dataclasses.replace(site.config.clusters[0], after=(Hook("slow", (str(slow),), timeout=TIMEOUT),))
     site.config = dataclasses.replace(site.config, clusters=(cluster,))
     try:
         site.start()
-        site.all_well()
+        site.wait_until_healthy()
         site.kill()
         site.until(lambda: [e for e in site.manager.recoveries() if e["outcome"] == "promoted"], "its end")
         site.verdict("healthy")
@@ -519,9 +519,9 @@ def test_hooks_after_a_recovery_do_not_hold_up_anything(tmp_path: Path) -> None:
         site.end()
 
 
-def test_clusters_come_and_go_with_the_configuration(site: Site) -> None:
+def test_reload_adds_and_removes_clusters(site: Site) -> None:
     site.start()
-    site.all_well()
+    site.wait_until_healthy()
     logins = site.peers[1].logins
     second = dataclasses.replace(site.cluster("other"), members=site.config.clusters[0].members[:1])
     site.manager.reload(dataclasses.replace(site.config, clusters=(*site.config.clusters, second)))
@@ -535,14 +535,14 @@ def test_clusters_come_and_go_with_the_configuration(site: Site) -> None:
     assert caught.value.code == "unknown_cluster"
 
 
-def test_status_has_the_shape_that_the_face_was_promised(tmp_path: Path) -> None:
+def test_status_has_documented_shape(tmp_path: Path) -> None:
     now = time.time()
     site = Site(tmp_path, maintenance=(Window("disks", now - 60, now + 60),))
     try:
         site.start()
-        site.all_well()
+        site.wait_until_healthy()
         status = site.manager.status()
-        promised = (api.__doc__ or "").partition("``recoveries()``")[0]
+        documented = (api.__doc__ or "").partition("``recoveries()``")[0]
         assert set(status["manager"]) == {
             "version", "host", "pid", "started_at", "now", "dry_run", "clusters", "members", "tick_s", "tick_late_s",
             "tick_duration_s", "cpu_s",
@@ -560,11 +560,11 @@ def test_status_has_the_shape_that_the_face_was_promised(tmp_path: Path) -> None
             "applies_nothing_s", "read_replica", "replication_delay_s", "never_promote", "errant",
         }  # fmt: skip
         for key in (*status["manager"], *cluster, *members["db1"], *cluster["writes"], *cluster["failover"]):
-            assert re.search(rf"\b{key}\b", promised), f"{key} was not promised"
+            assert re.search(rf"\b{key}\b", documented), f"{key} is not documented in api.py"
         assert [m["role"] for m in members.values()] == ["primary", "replica", "replica"]
         assert [m["acknowledges"] for m in members.values()] == [None, True, True]
-        assert cluster["semi_sync_clients"] == 2 and 0.15 <= cluster["heartbeat_age_s"] < PATIENCE
-        assert 0 < status["manager"]["tick_duration_s"] < PATIENCE
+        assert cluster["semi_sync_clients"] == 2 and 0.15 <= cluster["heartbeat_age_s"] < TIMEOUT
+        assert 0 < status["manager"]["tick_duration_s"] < TIMEOUT
         assert (members["db2"]["source"], members["db2"]["lag_s"], members["db2"]["receiver"]) == ("db1", 0.0, "ON")
         assert abs(members["db1"]["answered_at"] - now) < 60
         assert (cluster["n"], cluster["k"], cluster["primary_uuid"]) == (2, 1, uuid_of(1))
@@ -574,12 +574,12 @@ def test_status_has_the_shape_that_the_face_was_promised(tmp_path: Path) -> None
         site.end()
 
 
-def test_explaining_is_asking_what_if() -> None:
+def test_explain_runs_failover_dry_run() -> None:
     healthy = situations.healthy(situations.term(3, 1))
     config = ClusterConfig("ledger", healthy.members, Login("x"), ReplicationLogin("r", ""))
     view = View(config, watch.Watched(), watch.Verdict("healthy", ()), watch.Rest(), 0.0, 0.0)
     found = explain(view, healthy, ())
-    assert found["would"] == "one of the acknowledgers would be promoted"
+    assert found["would"] == "a semi-sync replica would be promoted"
     assert found["plan"] and not found["obstacles"] and found["durability"]
     assert "paused" in explain(view, healthy, ("paused by ann",))["would"]
     alone = situations.healthy(situations.term(2, 1))
@@ -587,7 +587,7 @@ def test_explaining_is_asking_what_if() -> None:
     assert [o["code"] for o in left["obstacles"]] == ["too_few_acknowledgers_left"] and not left["plan"]
     broken = situations.replaced(healthy, situations.no_answer(3))
     refused = explain(view, broken, ())
-    assert refused["would"].startswith("nothing would be promoted") and not refused["plan"]
+    assert refused["would"].startswith("no replica would be promoted") and not refused["plan"]
     assert [o["code"] for o in refused["obstacles"]] == ["too_few_acknowledgers"]
 
 
@@ -609,28 +609,30 @@ def private(path: Path, text: str) -> None:
     path.chmod(0o600)
 
 
-def test_a_changed_file_is_taken_over_once_and_a_wrong_one_is_not(tmp_path: Path) -> None:
+def test_changed_config_is_reloaded_once_and_invalid_one_is_not(tmp_path: Path) -> None:
     path = tmp_path / "manager.json"
     private(path, json.dumps(manager_file()))
     lines: list[str] = []
     manager = Reloaded()
     current = service.config.load(str(path))
     reloader = service.Reloader(str(path), current, manager, lambda _p, text: lines.append(text))  # type: ignore[arg-type]
-    reloader.look(False)
-    reloader.look(True)
+    reloader.check(False)
+    reloader.check(True)
     assert manager.taken == [] and lines == []
     private(path, json.dumps(manager_file(tick=0.5, clusters=[])))
-    reloader.look(False)
-    reloader.look(False)
-    assert manager.taken == [] and len(lines) == 1 and "the old settings stay" in lines[0] and "line 3" not in lines[0]
+    reloader.check(False)
+    reloader.check(False)
+    assert (
+        manager.taken == [] and len(lines) == 1 and "keeping the old settings" in lines[0] and "line 3" not in lines[0]
+    )
     private(path, json.dumps(manager_file(dry_run=True, listen_port=9000)))
-    reloader.look(False)
-    reloader.look(False)
+    reloader.check(False)
+    reloader.check(False)
     assert [c.dry_run for c in manager.taken] == [True]
     assert "listen_port: changed" in lines[1] and "after a restart" in lines[1]
 
 
-def test_check_says_what_is_wrong_and_how_it_ends(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_check_option_reports_errors_and_exit_code(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     path = tmp_path / "manager.json"
     private(path, json.dumps(manager_file()))
     assert service.main(["--config", str(path), "--check"]) == 0
@@ -641,7 +643,7 @@ def test_check_says_what_is_wrong_and_how_it_ends(tmp_path: Path, capsys: pytest
 
 
 def test_the_process_serves_reloads_and_ends(tmp_path: Path) -> None:
-    """As systemd runs it: SIGHUP and SIGTERM, the face begun and ended."""
+    """Run it as systemd does: SIGHUP reloads, SIGTERM stops, and the HTTP service is started and closed."""
     import os
     import signal
     import subprocess
@@ -688,7 +690,7 @@ def test_the_process_serves_reloads_and_ends(tmp_path: Path) -> None:
                 assert line, seen
                 seen += line
             process.send_signal(signal.SIGTERM)
-            seen += process.communicate(timeout=PATIENCE)[0]
+            seen += process.communicate(timeout=TIMEOUT)[0]
         finally:
             process.kill()
             peer.close()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""``mysql-ha``: the manager's command line. It asks the manager and prints; it decides nothing."""
+"""``mysql-ha``, the manager's CLI. It queries the manager and prints the response; it makes no decisions."""
 
 from __future__ import annotations
 
@@ -18,60 +18,60 @@ from . import client, kept, phrases, terminal, urgency
 
 DONE, ATTENTION, USAGE, NO_ANSWER = 0, 1, 2, 3
 SWITCHOVER_TIMEOUT_S = 300.0
-_SLOW = ("switchover", "member")
+_SLOW_COMMANDS = ("switchover", "member")
 _USAGE_CODES = ("url_invalid", "token_unreadable", "token_not_private", "request_invalid")
 
 _EPILOG = """\
 exit codes:
-  0  done; for status: every cluster is well, or held back on purpose; for backups: nobody has to do anything
-  1  status, backups: a cluster needs attention; otherwise: it was refused, or could not be done
-  2  usage
-  3  the manager does not answer
+  0  success; status: every cluster is OK (healthy, paused or in maintenance); backups: no action needed
+  1  status, backups: a cluster needs attention (WARNING or CRITICAL); other commands: refused or failed
+  2  usage error
+  3  the manager is unreachable
 """
 
 
-_MEMBER = """\
+_MEMBER_HELP = """\
 operations:
-  take-out    for maintenance: it no longer acknowledges, and is no candidate; it need not answer
-  bring-back  it follows, catches up, is counted, and acknowledges, in this order
-  repoint     it follows the primary again, and keeps all it has received
-  start       receiver and applier of a replica that follows the primary
-  stop        both; an acknowledger that writes need has to be taken out first
+  take-out    take out of service: no longer a semi-sync replica or failover candidate; may be unreachable
+  bring-back  return to service: replicate, catch up, register, then enable semi-sync, in this order
+  repoint     replicate from the primary again, keeping all transactions already received
+  start       start the receiver and applier of a replica whose source is the primary
+  stop        stop both; a semi-sync replica that commits depend on must be taken out first
 
 No operation skips a transaction.
 """
 
 
 def _duration(text: str) -> float:
-    """``90``, ``90s``, ``15m``, ``2h``, ``1d`` in seconds."""
+    """Convert ``90``, ``90s``, ``15m``, ``2h`` or ``1d`` to seconds."""
     found = re.fullmatch(r"([0-9]{1,6})([smhd]?)", text)
     if found is None or int(found.group(1)) == 0:
-        raise argparse.ArgumentTypeError(f"{text!r}: write it like 30s, 15m, 2h or 1d")
+        raise argparse.ArgumentTypeError(f"{text!r}: expected a duration such as 30s, 15m, 2h or 1d")
     return float(found.group(1)) * {"": 1, "s": 1, "m": 60, "h": 3600, "d": 86400}[found.group(2)]
 
 
 def _positive(text: str) -> int:
     if not re.fullmatch("[0-9]{1,4}", text) or not 0 < int(text) <= 1000:
-        raise argparse.ArgumentTypeError(f"{text!r}: a number from 1 to 1000")
+        raise argparse.ArgumentTypeError(f"{text!r}: expected a number from 1 to 1000")
     return int(text)
 
 
 def _seconds(text: str) -> float:
     if not re.fullmatch(r"[0-9]{1,5}(\.[0-9]+)?", text) or float(text) <= 0:
-        raise argparse.ArgumentTypeError(f"{text!r}: seconds, more than 0")
+        raise argparse.ArgumentTypeError(f"{text!r}: expected a number of seconds greater than 0")
     return float(text)
 
 
 def parser() -> argparse.ArgumentParser:
-    common = _common()
-    whole = argparse.ArgumentParser(
+    common = _common_options()
+    root = argparse.ArgumentParser(
         prog="mysql-ha",
-        description="What the manager sees, does and did, and what a person may tell it.",
+        description="Show the status and failover history of MySQL clusters, and control the failover manager.",
         epilog=_EPILOG,
         formatter_class=argparse.RawDescriptionHelpFormatter,
         parents=[common],
     )
-    commands = whole.add_subparsers(dest="command", required=True, metavar="COMMAND")
+    commands = root.add_subparsers(dest="command", required=True, metavar="COMMAND")
 
     def add(name: str, about: str) -> argparse.ArgumentParser:
         return commands.add_parser(
@@ -83,68 +83,78 @@ def parser() -> argparse.ArgumentParser:
             parents=[common],
         )
 
-    one = add("status", "how everything is, or one cluster")
-    one.add_argument("cluster", nargs="?", metavar="CLUSTER")
-    add("clusters", "one line for each cluster, the most urgent first")
-    one = add("history", "recoveries and switchovers, newest first")
-    one.add_argument("cluster", nargs="?", metavar="CLUSTER")
-    one.add_argument("--limit", type=_positive, default=20, metavar="N", help="at most so many (default 20)")
-    one = add("pause", "no automatic failover of a cluster")
-    _which(one)
-    one.add_argument("--reason", required=True, metavar="TEXT", help="somebody will read it at night")
-    one.add_argument(
-        "--for", dest="for_s", type=_duration, metavar="2h", help="resume by itself after 30s, 15m, 2h, 1d"
+    command = add("status", "show the status of all clusters, or of one")
+    command.add_argument("cluster", nargs="?", metavar="CLUSTER")
+    add("clusters", "list the clusters, one per line, most severe first")
+    command = add("history", "list failovers, switchovers and member operations, newest first")
+    command.add_argument("cluster", nargs="?", metavar="CLUSTER")
+    command.add_argument("--limit", type=_positive, default=20, metavar="N", help="show at most N entries (default 20)")
+    command = add("pause", "pause automatic failover")
+    _add_cluster_selector(command)
+    command.add_argument("--reason", required=True, metavar="TEXT", help="the reason, shown in the status")
+    command.add_argument(
+        "--for",
+        dest="for_s",
+        type=_duration,
+        metavar="2h",
+        help="resume automatically after this time (30s, 15m, 2h, 1d)",
     )
-    _by(one)
-    one = add("resume", "automatic failover again")
-    _which(one)
-    _by(one)
-    one = add("ack", "say that a person has seen a recovery; ends its cooldown")
-    one.add_argument("id", metavar="ID")
-    _by(one)
-    one = add("switchover", "move the primary of a cluster that is well; returns when it is done")
-    one.add_argument("cluster", metavar="CLUSTER")
-    one.add_argument("--to", default="auto", metavar="MEMBER", help="the new primary (default: the best)")
-    _by(one)
-    one = add("member", "take one member out of service, bring it back, re-point, start or stop it; skips nothing")
-    one.epilog = f"{_MEMBER}\n{_EPILOG}"
-    one.add_argument("operation", choices=urgency.OPERATIONS, metavar="OPERATION", help=", ".join(urgency.OPERATIONS))
-    one.add_argument("cluster", metavar="CLUSTER")
-    one.add_argument("member", metavar="MEMBER")
-    one.add_argument("--reason", default="", metavar="TEXT", help="why; shown until the member is brought back")
-    _by(one)
-    one = add("backups", "which seconds can be restored, from which full backups, and when that was tried")
-    one.add_argument("cluster", nargs="?", metavar="CLUSTER")
-    one = add("explain", "what the manager would do were the primary to die now")
-    one.add_argument("cluster", metavar="CLUSTER")
-    one = add("check-config", "read a configuration file and say what is wrong with it")
-    one.add_argument("file", nargs="?", metavar="FILE")
-    return whole
+    _by(command)
+    command = add("resume", "resume automatic failover")
+    _add_cluster_selector(command)
+    _by(command)
+    command = add("ack", "acknowledge a recovery (an automatic failover), which ends its cooldown")
+    command.add_argument("id", metavar="ID")
+    _by(command)
+    command = add("switchover", "switch a healthy cluster to a new primary and wait for completion")
+    command.add_argument("cluster", metavar="CLUSTER")
+    command.add_argument("--to", default="auto", metavar="MEMBER", help="the new primary (default: the best candidate)")
+    _by(command)
+    command = add("member", "take a member out of service, bring it back, or repoint, start or stop its replication")
+    command.epilog = f"{_MEMBER_HELP}\n{_EPILOG}"
+    command.add_argument(
+        "operation", choices=urgency.OPERATIONS, metavar="OPERATION", help=", ".join(urgency.OPERATIONS)
+    )
+    command.add_argument("cluster", metavar="CLUSTER")
+    command.add_argument("member", metavar="MEMBER")
+    command.add_argument(
+        "--reason", default="", metavar="TEXT", help="the reason, shown until the member is brought back"
+    )
+    _by(command)
+    command = add("backups", "show the point-in-time recovery (PITR) window, full backups and restore verifications")
+    command.add_argument("cluster", nargs="?", metavar="CLUSTER")
+    command = add("explain", "show what the manager would do if the primary failed now (failover dry run)")
+    command.add_argument("cluster", metavar="CLUSTER")
+    command = add("check-config", "validate a configuration file")
+    command.add_argument("file", nargs="?", metavar="FILE")
+    return root
 
 
-def _common() -> argparse.ArgumentParser:
-    """Options that may stand before and after the command; an absent one is absent, so that none resets the other."""
+def _common_options() -> argparse.ArgumentParser:
+    """Build the options that are valid before and after the command. They have no defaults, so neither position resets
+    the other.
+    """
     to = argparse.ArgumentParser(add_help=False, argument_default=argparse.SUPPRESS)
-    to.add_argument("--json", action="store_true", help="print what the manager answers, as JSON")
+    to.add_argument("--json", action="store_true", help="print the manager's response as JSON")
     to.add_argument("--socket", metavar="PATH", help=f"the manager's socket (default {client.SOCKET})")
-    to.add_argument("--url", metavar="URL", help="ask over HTTP(S) instead of the socket")
-    to.add_argument("--token-file", metavar="FILE", help="holds the token for changes over --url")
-    to.add_argument("--timeout", type=_seconds, metavar="S", help="seconds to wait for the answer")
+    to.add_argument("--url", metavar="URL", help="connect over HTTP(S) instead of the socket")
+    to.add_argument("--token-file", metavar="FILE", help="file with the token that authorizes changes over --url")
+    to.add_argument("--timeout", type=_seconds, metavar="S", help="seconds to wait for the response")
     return to
 
 
-def _which(to: argparse.ArgumentParser) -> None:
+def _add_cluster_selector(to: argparse.ArgumentParser) -> None:
     which = to.add_mutually_exclusive_group(required=True)
     which.add_argument("cluster", nargs="?", metavar="CLUSTER")
     which.add_argument("--all", action="store_true", help="every cluster of this manager")
 
 
 def _by(to: argparse.ArgumentParser) -> None:
-    to.add_argument("--by", metavar="NAME", help="who asks (default: the login user)")
+    to.add_argument("--by", metavar="NAME", help="the operator's name, for the history (default: the login user)")
 
 
 class World:
-    """What a command needs from outside, so that tests need no terminal."""
+    """A command's streams, environment and clock, injectable so that tests need no terminal."""
 
     def __init__(
         self,
@@ -162,7 +172,7 @@ class World:
         return terminal.Pen(colour=stream.isatty() and not self.environ.get("NO_COLOR"))
 
     def user(self) -> str:
-        """Who sits there: the one who became root, not root."""
+        """Return the operator's login name: under sudo, the invoking user instead of root."""
         return self.environ.get("SUDO_USER") or self.environ.get("LOGNAME") or self.environ.get("USER") or _account()
 
 
@@ -174,11 +184,11 @@ def _account() -> str:
 
 
 Answer = tuple[Any, str, int]
-"""What the manager answered, the same for a person, and the exit code."""
+"""The manager's response, its text for the terminal, and the exit code."""
 
 
 class Commands:
-    """One method for each command: asks, and puts it in words."""
+    """One method for each command: it calls the manager and formats the response."""
 
     def __init__(self, options: argparse.Namespace, manager: client.Client, world: World) -> None:
         self._options = options
@@ -191,86 +201,88 @@ class Commands:
         if name:
             found = self._manager.get("api", "clusters", name)
             return found, terminal.cluster(found, self._pen), ATTENTION if found["needs_attention"] else DONE
-        said = self._manager.get("api", "status")
-        now = real(mapping(said.get("manager")).get("now")) or self._world.clock()
-        attention = any(row.look.needs_attention for row in urgency.rows(said, now)) or bool(urgency.trouble(said, now))
-        return said, terminal.status(said, self._pen), ATTENTION if attention else DONE
+        response = self._manager.get("api", "status")
+        now = real(mapping(response.get("manager")).get("now")) or self._world.clock()
+        attention = any(row.look.needs_attention for row in urgency.rows(response, now)) or bool(
+            urgency.trouble(response, now)
+        )
+        return response, terminal.status(response, self._pen), ATTENTION if attention else DONE
 
     def clusters(self) -> Answer:
-        said = self._manager.get("api", "clusters")
-        return said, terminal.clusters(said["clusters"], self._world.clock(), self._pen), DONE
+        response = self._manager.get("api", "clusters")
+        return response, terminal.clusters(response["clusters"], self._world.clock(), self._pen), DONE
 
     def history(self) -> Answer:
         query = {"cluster": self._options.cluster or "", "limit": str(self._options.limit)}
-        said = self._manager.get("api", "recoveries", query=query)
-        return said, terminal.history(said["recoveries"], self._pen), DONE
+        response = self._manager.get("api", "recoveries", query=query)
+        return response, terminal.history(response["recoveries"], self._pen), DONE
 
     def pause(self) -> Answer:
         for_s = self._options.for_s
         until = None if for_s is None else self._world.clock() + for_s
-        said = self._change("pause", {"reason": self._options.reason, "until": until})
+        response = self._change("pause", {"reason": self._options.reason, "until": until})
         end = "until it is resumed" if until is None else f"until {utc(until)}"
-        return said, f"{self._named()}: automatic failover is paused {end}.\n", DONE
+        return response, f"{self._target_name()}: automatic failover is paused {end}.\n", DONE
 
     def resume(self) -> Answer:
-        said = self._change("resume", {})
-        return said, f"{self._named()}: automatic failover is on again.\n", DONE
+        response = self._change("resume", {})
+        return response, f"{self._target_name()}: automatic failover is resumed.\n", DONE
 
     def ack(self) -> Answer:
         identity = self._options.id
-        said = self._manager.post("api", "recoveries", identity, "ack", body={"by": self._by()})
-        return said, f"{terminal.clean(identity)}: acknowledged by {terminal.clean(self._by())}.\n", DONE
+        response = self._manager.post("api", "recoveries", identity, "ack", body={"by": self._by()})
+        return response, f"{terminal.clean(identity)}: acknowledged by {terminal.clean(self._by())}.\n", DONE
 
     def switchover(self) -> Answer:
-        said = self._change("switchover", {"to": self._options.to})
-        done = said.get("outcome") == "promoted"
-        return said, terminal.recovery(said, self._pen), DONE if done else ATTENTION
+        response = self._change("switchover", {"to": self._options.to})
+        done = response.get("outcome") == "promoted"
+        return response, terminal.recovery(response, self._pen), DONE if done else ATTENTION
 
     def member(self) -> Answer:
         chosen = self._options
-        said = self._manager.post(
+        response = self._manager.post(
             *("api", "clusters", chosen.cluster, "members", chosen.member, chosen.operation),
             body={"by": self._by(), "reason": chosen.reason},
         )
-        return said, terminal.maintained(said, self._pen), DONE
+        return response, terminal.maintained(response, self._pen), DONE
 
     def backups(self) -> Answer:
         name = self._options.cluster
-        said = self._manager.get("api", "backups", *([name] if name else []))
-        clusters = {str(key): {"backups": value} for key, value in mapping(said.get("clusters")).items()}
-        now = real(said.get("now")) or self._world.clock()
-        looks = [kept.look(cluster, now) for cluster in clusters.values()]
-        attention = any(look is not None and look.attention for look in looks)
-        told = terminal.backups(clusters, now, self._pen, in_full=bool(name) or len(clusters) == 1)
-        return said, told, ATTENTION if attention else DONE
+        response = self._manager.get("api", "backups", *([name] if name else []))
+        clusters = {str(key): {"backups": value} for key, value in mapping(response.get("clusters")).items()}
+        now = real(response.get("now")) or self._world.clock()
+        assessments = [kept.look(cluster, now) for cluster in clusters.values()]
+        attention = any(backup is not None and backup.attention for backup in assessments)
+        text = terminal.backups(clusters, now, self._pen, in_full=bool(name) or len(clusters) == 1)
+        return response, text, ATTENTION if attention else DONE
 
     def explain(self) -> Answer:
-        said = self._manager.get("api", "explain", self._options.cluster)
-        return said, terminal.explained(said, self._pen), DONE
+        response = self._manager.get("api", "explain", self._options.cluster)
+        return response, terminal.explained(response, self._pen), DONE
 
-    def _change(self, what: str, wish: Mapping[str, Any]) -> Any:
+    def _change(self, what: str, fields: Mapping[str, Any]) -> Any:
         where = ("clusters", self._options.cluster) if self._options.cluster else ()
-        body = {"by": self._by(), **{key: value for key, value in wish.items() if value is not None}}
+        body = {"by": self._by(), **{key: value for key, value in fields.items() if value is not None}}
         return self._manager.post("api", *where, what, body=body)
 
     def _by(self) -> str:
         return str(self._options.by or self._world.user())
 
-    def _named(self) -> str:
+    def _target_name(self) -> str:
         return terminal.clean(self._options.cluster or "all clusters")
 
 
 def _check_config(path: Optional[str]) -> Answer:
-    """Needs no manager, and what the configuration rests on only here."""
+    """Validate a configuration file without a manager. Only this command imports ``config`` and its dependencies."""
     from .. import config
 
     found = config.load(path or config.PATH)
-    said = {"path": path or config.PATH, "valid": True, "clusters": [entry.name for entry in found.clusters]}
-    return said, f"{said['path']}: valid, {phrases.counted(len(found.clusters), 'cluster')}.\n", DONE
+    response = {"path": path or config.PATH, "valid": True, "clusters": [entry.name for entry in found.clusters]}
+    return response, f"{response['path']}: valid, {phrases.counted(len(found.clusters), 'cluster')}.\n", DONE
 
 
 def _manager(options: argparse.Namespace) -> client.Client:
-    slow = options.command in _SLOW
+    slow = options.command in _SLOW_COMMANDS
     token_file = getattr(options, "token_file", "")
     return client.Client(
         socket_path=getattr(options, "socket", client.SOCKET),
@@ -281,13 +293,13 @@ def _manager(options: argparse.Namespace) -> client.Client:
 
 
 def run(options: argparse.Namespace, world: World) -> tuple[TextIO, str, int]:
-    """Do the command: where to print what, and the exit code."""
+    """Run the command and return the output stream, the text and the exit code."""
     as_json = getattr(options, "json", False)
     try:
         if options.command == "check-config":
-            said, told, code = _check_config(options.file)
+            response, text, code = _check_config(options.file)
         else:
-            said, told, code = getattr(Commands(options, _manager(options), world), options.command)()
+            response, text, code = getattr(Commands(options, _manager(options), world), options.command)()
     except HaError as error:
         code = NO_ANSWER if error.code == "manager_unreachable" else USAGE if error.code in _USAGE_CODES else ATTENTION
         if as_json:
@@ -295,7 +307,7 @@ def run(options: argparse.Namespace, world: World) -> tuple[TextIO, str, int]:
         reasons = sequence(error.evidence.get("reasons"))
         pen = world.pen(world.err)
         return world.err, terminal.error(error.code, error.message, reasons, error.next_step, pen), code
-    return world.out, _as_json(said) if as_json else told, code
+    return world.out, _as_json(response) if as_json else text, code
 
 
 def _as_json(value: Any) -> str:
@@ -309,7 +321,7 @@ def main(arguments: Optional[Sequence[str]] = None, world: Optional[World] = Non
         stream.write(text)
         stream.flush()
     except BrokenPipeError:
-        # The reader (head, a pager) has seen enough. Python would complain once more when it flushes at its end.
+        # The reader (head, a pager) closed the pipe. Without this, Python's flush at exit reports the error again.
         os.dup2(os.open(os.devnull, os.O_WRONLY), stream.fileno())
     return code
 

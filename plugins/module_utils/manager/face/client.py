@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Asks a manager's HTTP service: over its unix socket, where root needs no token, or over a URL."""
+"""Client for the manager's HTTP service, over its Unix socket (root needs no token) or a URL."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ ANSWER_LIMIT = 64 << 20
 
 
 class _SocketConnection(http.client.HTTPConnection):
-    """HTTP through a unix socket."""
+    """An HTTP connection over a Unix socket."""
 
     def __init__(self, path: str, timeout: float) -> None:
         super().__init__("localhost", timeout=timeout)
@@ -34,7 +34,7 @@ class _SocketConnection(http.client.HTTPConnection):
 
 @dataclasses.dataclass(frozen=True)
 class Client:
-    """Where the manager is: ``url``, or else ``socket_path``. ``timeout``: seconds to wait for an answer."""
+    """A client for the manager at ``url``, or else at ``socket_path``. ``timeout``: seconds to wait for a response."""
 
     socket_path: str = SOCKET
     url: str = ""
@@ -42,18 +42,18 @@ class Client:
     timeout: float = 10.0
 
     def get(self, *parts: str, query: Optional[Mapping[str, str]] = None) -> Any:
-        """``get("api", "clusters", name)``: what the service answers.
+        """Send a GET request, such as ``get("api", "clusters", name)``, and return the decoded response.
 
-        :raises HaError: ``manager_unreachable``, or what the manager says.
+        :raises HaError: ``manager_unreachable``, or the error that the manager returned.
         """
         tail = "?" + urllib.parse.urlencode(query) if query else ""
-        return self._ask("GET", _path(parts) + tail, None)
+        return self._request("GET", _path(parts) + tail, None)
 
     def post(self, *parts: str, body: Mapping[str, Any]) -> Any:
-        """As ``get``, for what changes something."""
-        return self._ask("POST", _path(parts), json.dumps(body).encode())
+        """Send a POST request. Otherwise like ``get``."""
+        return self._request("POST", _path(parts), json.dumps(body).encode())
 
-    def _ask(self, method: str, path: str, body: Optional[bytes]) -> Any:
+    def _request(self, method: str, path: str, body: Optional[bytes]) -> Any:
         headers = {"Accept": "application/json", **({"Authorization": f"Bearer {self.token}"} if self.token else {})}
         if body is not None:
             headers["Content-Type"] = "application/json"
@@ -63,10 +63,10 @@ class Client:
             response = connection.getresponse()
             status, text = response.status, response.read(ANSWER_LIMIT)
         except (OSError, http.client.HTTPException) as error:
-            raise self._unreachable(_why(error)) from error
+            raise self._unreachable(_error_text(error)) from error
         finally:
             connection.close()
-        return self._understood(status, text)
+        return self._decode(status, text)
 
     def _connection(self) -> tuple[http.client.HTTPConnection, str]:
         if not self.url:
@@ -77,18 +77,20 @@ class Client:
             if parts.scheme in kinds and parts.hostname:
                 return kinds[parts.scheme](parts.hostname, parts.port, timeout=self.timeout), parts.path.rstrip("/")
         except ValueError:
-            pass  # the port is no number: said below
-        raise HaError("url_invalid", f"{self.url!r} is no URL of a manager", next_step="Give http(s)://host:port.")
+            pass  # non-numeric port: reported below
+        raise HaError(
+            "url_invalid", f"{self.url!r} is not a valid manager URL", next_step="Use --url http(s)://host:port."
+        )
 
-    def _understood(self, status: int, text: bytes) -> Any:
+    def _decode(self, status: int, text: bytes) -> Any:
         try:
             answer = json.loads(text)
         except ValueError as error:
-            raise self._unreachable(f"what answers (status {status}) is no manager") from error
+            raise self._unreachable(f"the response (status {status}) is not from a manager") from error
         if status < 400:
             return answer
         if not isinstance(answer, dict) or not isinstance(answer.get("code"), str):
-            raise self._unreachable(f"what answers (status {status}) is no manager")
+            raise self._unreachable(f"the response (status {status}) is not from a manager")
         evidence = answer.get("evidence")
         raise HaError(
             answer["code"],
@@ -101,9 +103,9 @@ class Client:
         where = self.url or self.socket_path
         return HaError(
             "manager_unreachable",
-            f"the manager does not answer at {where}: {why}",
+            f"cannot reach the manager at {where}: {why}",
             evidence={"where": where},
-            next_step="Is it running (systemctl status lossless-mysql-ha-manager), and are you root on its host?",
+            next_step="Run systemctl status lossless-mysql-ha-manager. The socket requires root on the manager's host.",
         )
 
 
@@ -111,14 +113,14 @@ def _path(parts: tuple[str, ...]) -> str:
     return "".join("/" + urllib.parse.quote(part, safe="") for part in parts)
 
 
-def _why(error: Exception) -> str:
+def _error_text(error: Exception) -> str:
     if isinstance(error, socket.timeout):
-        return "no answer in time"
+        return "timed out"
     return str(getattr(error, "strerror", None) or "") or str(error) or type(error).__name__
 
 
 def read_token(path: str) -> str:
-    """The token in a file that nobody else may read.
+    """Read the token from a file that only its owner can read.
 
     :raises HaError: ``token_unreadable``, ``token_not_private``.
     """
@@ -126,10 +128,22 @@ def read_token(path: str) -> str:
         mode = stat.S_IMODE(os.stat(path).st_mode)
         token = Path(path).read_text(encoding="ascii").strip()
     except (OSError, UnicodeDecodeError) as error:
-        why = error.strerror if isinstance(error, OSError) else "it is no text"
-        raise HaError("token_unreadable", f"{path}: {why}", next_step="Give the file that holds the token.") from error
+        why = error.strerror if isinstance(error, OSError) else "not a text file"
+        raise HaError(
+            "token_unreadable",
+            f"cannot read the token from {path}: {why}",
+            next_step="Check the path given to --token-file.",
+        ) from error
     if mode & 0o077:
-        raise HaError("token_not_private", f"others may read {path} (mode {mode:04o})", next_step=f"chmod 0600 {path}")
+        raise HaError(
+            "token_not_private",
+            f"{path} is accessible to other users (mode {mode:04o})",
+            next_step=f"chmod 0600 {path}",
+        )
     if not token.isprintable() or not token:
-        raise HaError("token_unreadable", f"{path}: it does not hold one token", next_step="One line, nothing else.")
+        raise HaError(
+            "token_unreadable",
+            f"{path} does not contain exactly one token",
+            next_step="Put the token on one line, with nothing else in the file.",
+        )
     return token

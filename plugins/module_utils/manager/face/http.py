@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The manager's HTTP service: where it listens, on TCP and on a unix socket. What is asked and answered: ``routes.py``.
+"""The listeners of the manager's HTTP service, on TCP and on a Unix socket. ``routes.py`` handles the requests.
 
-It shares its process with the loop that watches the clusters, so it may never grow: see ``http_service``.
+The service shares its process with the monitoring loop, so its resource use must stay bounded: see ``http_service``.
 """
 
 from __future__ import annotations
@@ -19,24 +19,24 @@ from ..api import Api
 from . import routes
 
 THREADS, SOCKET_THREADS = 16, 8
-"""At once over TCP, and through the unix socket, so that strangers cannot keep the operator out."""
+"""Concurrent requests over TCP and over the Unix socket. Separate, so TCP clients cannot lock out the operator."""
 
 EXPLAINED_S = 10.0
-"""For how long what was explained over TCP is given again. The operator's socket gets a fresh answer each time."""
+"""Seconds for which an ``explain`` result is cached for TCP clients. The Unix socket always gets a fresh one."""
 
 
 def _site(front: routes.Front, *, trusted: bool, threads: int, read_s: float) -> Site:
     def answer(request: Request) -> Reply:
         return routes.answer(front, request, time.time())
 
-    return Site(answer, front.say, "the manager", threads, routes.HEADERS, trusted, read_s)
+    return Site(answer, front.log, "the manager", threads, routes.HEADERS, trusted, read_s)
 
 
 class Server:
-    """The running service. ``port``: where it listens, 0 without TCP."""
+    """The running HTTP service. ``port``: the TCP port, or 0 without TCP."""
 
-    def __init__(self, say: Say) -> None:
-        self._say = say
+    def __init__(self, log: Say) -> None:
+        self._log = log
         self._listeners = Listeners()
         self._socket: Optional[tuple[str, int, int]] = None
         self.port = 0
@@ -47,16 +47,16 @@ class Server:
         except OSError as error:
             raise not_listening(f"{address}, port {port}", error.strerror or str(error)) from error
         loopback = ipaddress.ip_address(str(target[0]).partition("%")[0]).is_loopback
-        front = routes.Front(api, token, loopback, self._say, routes.Explainer(api, EXPLAINED_S))
+        front = routes.Front(api, token, loopback, self._log, routes.Explainer(api, EXPLAINED_S))
         site = _site(front, trusted=False, threads=THREADS, read_s=read_s)
         self.port = self._listeners.listen(address, port, site)
-        self._say(6, f"HTTP on {address}, port {self.port}" + ("" if token else ", read-only: no token is configured"))
+        self._log(6, f"HTTP on {address}, port {self.port}" + ("" if token else ", read-only: no token is configured"))
 
     def listen_socket(self, api: Api, path: str, read_s: float) -> None:
-        front = routes.Front(api, "", False, self._say, routes.Explainer(api, 0.0))
+        front = routes.Front(api, "", False, self._log, routes.Explainer(api, 0.0))
         site = _site(front, trusted=True, threads=SOCKET_THREADS, read_s=read_s)
-        _clear(path)
-        # The mode has to be there with the file: who may connect is decided when somebody does.
+        _remove_stale_socket(path)
+        # Create the socket with its final mode: permissions are checked at connect time, so a later chmod would race.
         mask = os.umask(0o177)
         try:
             listener = Bounded(path, site, socket.AF_UNIX)
@@ -67,10 +67,10 @@ class Server:
         found = os.stat(path)
         self._socket = (path, found.st_dev, found.st_ino)
         self._listeners.start(listener, "http-socket")
-        self._say(6, f"HTTP on {path}")
+        self._log(6, f"HTTP on {path}")
 
     def close(self) -> None:
-        """Listen no longer. Requests under way are not waited for."""
+        """Stop listening, without waiting for requests in progress."""
         self._listeners.close()
         if self._socket is not None:
             path, device, inode = self._socket
@@ -90,18 +90,18 @@ def serve(
     port: int = 0,
     socket_path: str = "",
     token: str = "",
-    say: Say,
+    log: Say,
     read_s: float = READ_S,
 ) -> Server:
-    """Listen on TCP (not with an empty ``address``) and on a unix socket (not with an empty path), in threads.
+    """Listen on TCP (unless ``address`` is empty) and on a Unix socket (unless its path is empty), in threads.
 
-    :param port: 0 for any that is free: see ``Server.port``.
-    :param token: what a change over TCP has to bring; empty: TCP is read-only.
-    :param say: a priority as syslog counts them, and a line.
-    :param read_s: seconds in which a request has to arrive.
+    :param port: 0 for any free port: see ``Server.port``.
+    :param token: required for changes over TCP; if empty, TCP is read-only.
+    :param log: the log function; takes a syslog priority and a line.
+    :param read_s: timeout for receiving a request, in seconds.
     :raises HaError: ``listen_failed``.
     """
-    server = Server(say)
+    server = Server(log)
     try:
         if socket_path:
             server.listen_socket(api, socket_path, read_s)
@@ -113,11 +113,11 @@ def serve(
     return server
 
 
-def _clear(path: str) -> None:
-    """Remove the socket of a manager that is gone. Never anything else."""
+def _remove_stale_socket(path: str) -> None:
+    """Remove the stale socket of a manager that has exited. Never remove any other file."""
     try:
         if not stat.S_ISSOCK(os.lstat(path).st_mode):
-            raise not_listening(path, "there is a file that is no socket")
+            raise not_listening(path, "the file exists and is not a socket")
     except FileNotFoundError:
         return
     with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as probe:
@@ -129,4 +129,4 @@ def _clear(path: str) -> None:
             return
         except OSError as error:
             raise not_listening(path, error.strerror or str(error)) from error
-    raise not_listening(path, "another manager listens there")
+    raise not_listening(path, "another manager is listening on it")

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What is kept of a cluster, in words: can any second be restored, and what would mend it. Pure.
+"""A cluster's backup status as text: whether the PITR window is covered, and how to fix it if not. Pure.
 
-It takes what a backup host said (``backup/catalogue.py``) without trust: a value of another kind is not known.
+The backup host's catalogue (``backup/catalogue.py``) is untrusted input: a value of the wrong type counts as unknown.
+Its key ``promise`` describes the PITR window.
 """
 
 from __future__ import annotations
@@ -15,20 +16,21 @@ from .standing import Fields
 
 DAY = 86400.0
 PASS = "pass"
-"""The verdict of a restore that worked."""
+"""The verdict of a successful restore verification."""
 KEPT, YOUNG, BROKEN = "kept", "young", "broken"
 STATES = (KEPT, YOUNG, BROKEN)
 UNKNOWN_AFTER = 300.0
-"""Seconds without an answer of the backup host, after which somebody should look."""
+"""Seconds without a response from the backup host before the backups need attention."""
 OFFSITE_AFTER = 86400.0
-"""Seconds in which the copies off-site were never complete, after which somebody should look."""
+"""Seconds without a complete off-site copy before the backups need attention."""
 
 
 @dataclasses.dataclass(frozen=True)
 class Kept:
-    """``attention``: whether somebody should look. ``headline``: a sentence without its full stop.
+    """A cluster's backup status.
 
-    ``why``: sentences about what is not as it should be. ``facts``: a title and what is known, for people.
+    ``attention``: whether an operator is needed. ``headline``: a sentence without its full stop. ``why``: one sentence
+    for each problem. ``facts``: pairs of label and value, for display.
     """
 
     attention: bool
@@ -40,104 +42,114 @@ class Kept:
 
 
 def catalogue(cluster: Fields) -> Fields:
-    """What the backup host said last, or nothing."""
+    """Return the last catalogue received from the backup host, or an empty mapping."""
     return mapping(mapping(cluster.get("backups")).get("catalogue"))
 
 
 def look(cluster: Fields, now: float) -> Optional[Kept]:
-    """None: nobody said where the backups of this cluster are."""
+    """Assess the cluster's backups. Return None if it has no backup host configured."""
     known = mapping(cluster.get("backups"))
     if not known:
         return None
-    said = catalogue(cluster)
+    data = catalogue(cluster)
     trouble, old = str(known.get("trouble") or ""), age(known.get("known_at"), now)
-    silent = bool(trouble) and (old is None or old > UNKNOWN_AFTER)
-    if not said:
+    unreachable = bool(trouble) and (old is None or old > UNKNOWN_AFTER)
+    if not data:
         if not trouble:
-            return Kept(False, "not asked yet")
-        return Kept(True, "not known whether anything can be restored", (f"{trouble}.",), _ASK)
-    promise = mapping(said.get("promise"))
-    state = str(promise.get("state"))
-    why = [f"{trouble}. What stands here is {seconds(old)} old."] if trouble else []
-    why += [f"{_capital(promise.get('why'))}."] if state == BROKEN and promise.get("why") else []
-    why += [f"{sentence}." for sentence in map(_failure, failed(said))]
-    damages = [mapping(damage) for damage in sequence(said.get("damages"))]
-    why += [f"Cannot be read: {damage.get('message')}." for damage in damages]
+            return Kept(False, "backup host not polled yet")
+        return Kept(True, "backup status unknown", (f"{trouble}.",), _UNREACHABLE_HINT)
+    window = mapping(data.get("promise"))
+    state = str(window.get("state"))
+    why = [f"{trouble}. This backup status is {seconds(old)} old."] if trouble else []
+    why += [f"{_capitalize(window.get('why'))}."] if state == BROKEN and window.get("why") else []
+    why += [f"{sentence}." for sentence in map(_failure, failed(data))]
+    damages = [mapping(damage) for damage in sequence(data.get("damages"))]
+    why += [f"Unreadable: {damage.get('message')}." for damage in damages]
     why += [
-        f"{full.get('name')} cannot be restored: {full.get('problem')}." for full in fulls(said) if full.get("problem")
+        f"{full.get('name')} cannot be restored: {full.get('problem')}." for full in fulls(data) if full.get("problem")
     ]
-    why += [f"{full.get('name')} was not restored: {full.get('verdict')}." for full in unrestored(said)]
-    offsite = mapping(said.get("offsite"))
+    why += [f"{full.get('name')} failed restore verification: {full.get('verdict')}." for full in unrestored(data)]
+    offsite = mapping(data.get("offsite"))
     lacking = age(offsite.get("whole_at"), now)
     lacks_copies = lacking is not None and lacking > OFFSITE_AFTER
-    why += [f"The copy off-site fails: {offsite['trouble']}."] if offsite.get("trouble") else []
-    steps = [promise.get("mend") if state == BROKEN else "", _ASK if silent else "", _COPY if lacks_copies else ""]
-    steps += [each.get("next_step") for each in (*failed(said), *damages)]
+    why += [f"The off-site copy is failing: {offsite['trouble']}."] if offsite.get("trouble") else []
+    steps = [
+        window.get("mend") if state == BROKEN else "",
+        _UNREACHABLE_HINT if unreachable else "",
+        _OFFSITE_HINT if lacks_copies else "",
+    ]
+    steps += [each.get("next_step") for each in (*failed(data), *damages)]
     return Kept(
-        # Where nobody can do anything but wait, nobody is sent to look, so that what comes next is seen.
-        attention=_wants_somebody(promise, state)
-        or silent
+        # A problem that only time can fix does not ask for attention, so that it cannot mask the next problem.
+        attention=_needs_operator(window, state)
+        or unreachable
         or lacks_copies
-        or bool(damages or failed(said) or unrestored(said)),
-        headline=_headline(said, promise, state),
+        or bool(damages or failed(data) or unrestored(data)),
+        headline=_headline(data, window, state),
         why=tuple(why),
         next_step=" ".join(dict.fromkeys(str(step) for step in steps if step)),
-        facts=tuple(_facts(cluster, said, now)),
+        facts=tuple(_facts(cluster, data, now)),
         state=state if state in STATES else "",
     )
 
 
-def _wants_somebody(promise: Fields, state: str) -> bool:
-    return state not in (KEPT, YOUNG) and real(promise.get("until")) is None
+def _needs_operator(window: Fields, state: str) -> bool:
+    return state not in (KEPT, YOUNG) and real(window.get("until")) is None
 
 
-_ASK = "See whether the catalogue's service runs on the backup host, and whether the manager reaches it."
-_COPY = "See why the copies off-site are not complete: journalctl -u lossless-mysql-ha-offsite on the backup host."
+_UNREACHABLE_HINT = (
+    "Run systemctl status lossless-mysql-ha-catalogue on the backup host, and check that the manager can reach it."
+)
+_OFFSITE_HINT = "The off-site copy is incomplete: run journalctl -u lossless-mysql-ha-offsite on the backup host."
 
 
-def _capital(value: Any) -> str:
+def _capitalize(value: Any) -> str:
     words = str(value)
     return words[:1].upper() + words[1:]
 
 
-def _headline(said: Fields, promise: Fields, state: str) -> str:
-    days = f"{real(promise.get('days')) or 0:g} days"
+def _headline(data: Fields, window: Fields, state: str) -> str:
+    days = f"{real(window.get('days')) or 0:g} days"
     if state == KEPT:
-        return f"any second of the last {days} can be restored"
+        return f"PITR covers the last {days}"
     if state == YOUNG:
-        since, until = utc(promise.get("since")), utc(promise.get("until"))
-        return f"any second since {since} can be restored; of {days} from {until} on"
-    if not sequence(said.get("covered")):
+        since, until = utc(window.get("since")), utc(window.get("until"))
+        return f"PITR covers the time since {since}; the full {days} from {until}"
+    if not sequence(data.get("covered")):
         return "nothing can be restored"
-    lost = missing(said)
-    return f"{seconds(lost)} of the last {days} cannot be restored" if lost else f"not known for the last {days}"
+    lost = missing(data)
+    return (
+        f"PITR is missing {seconds(lost)} of the last {days}"
+        if lost
+        else f"PITR coverage of the last {days} is unknown"
+    )
 
 
-def missing(said: Fields) -> float:
-    """Seconds within the promise that cannot be restored."""
-    at = real(said.get("at")) or 0.0
-    begin = at - (real(mapping(said.get("promise")).get("days")) or 0.0) * DAY
-    return sum(max(0.0, end - max(start, begin)) for start, end, _why in gaps(said))
+def missing(data: Fields) -> float:
+    """Return the number of seconds in the PITR window that cannot be restored."""
+    at = real(data.get("at")) or 0.0
+    begin = at - (real(mapping(data.get("promise")).get("days")) or 0.0) * DAY
+    return sum(max(0.0, end - max(start, begin)) for start, end, _why in gaps(data))
 
 
-def gaps(said: Fields) -> tuple[tuple[float, float, str], ...]:
-    """From, to, and why; one that lasts ends when the catalogue was made."""
+def gaps(data: Fields) -> tuple[tuple[float, float, str], ...]:
+    """Return the start, end and cause of each PITR gap. An open gap ends at the catalogue's time."""
     found = []
-    for gap in map(mapping, sequence(said.get("gaps"))):
+    for gap in map(mapping, sequence(data.get("gaps"))):
         start, end = real(gap.get("start")), real(gap.get("end"))
         if start is not None:
-            found.append((start, end if end is not None else real(said.get("at")) or start, str(gap.get("why") or "")))
+            found.append((start, end if end is not None else real(data.get("at")) or start, str(gap.get("why") or "")))
     return tuple(found)
 
 
-def fulls(said: Fields) -> tuple[Mapping[str, Any], ...]:
-    """Full backups, oldest first."""
-    return tuple(map(mapping, sequence(said.get("fulls"))))
+def fulls(data: Fields) -> tuple[Mapping[str, Any], ...]:
+    """Return the full backups, oldest first."""
+    return tuple(map(mapping, sequence(data.get("fulls"))))
 
 
-def failed(said: Fields) -> tuple[Mapping[str, Any], ...]:
-    """Schedules whose last full backup was not taken."""
-    return tuple(map(mapping, sequence(said.get("failed"))))
+def failed(data: Fields) -> tuple[Mapping[str, Any], ...]:
+    """Return the schedules whose last full backup failed."""
+    return tuple(map(mapping, sequence(data.get("failed"))))
 
 
 def _failure(failure: Fields) -> str:
@@ -146,47 +158,47 @@ def _failure(failure: Fields) -> str:
     return f"The full backup {failure.get('schedule')} {often} at {utc(failure.get('since'))}: {failure.get('why')}"
 
 
-def damaged(said: Fields) -> int:
-    """How many parts cannot be read or restored."""
-    return len(sequence(said.get("damages"))) + sum(bool(full.get("problem")) for full in fulls(said))
+def damaged(data: Fields) -> int:
+    """Count the repository parts that cannot be read or restored."""
+    return len(sequence(data.get("damages"))) + sum(bool(full.get("problem")) for full in fulls(data))
 
 
-def unrestored(said: Fields) -> tuple[Mapping[str, Any], ...]:
-    """Full backups of which the last restore was no pass."""
-    return tuple(full for full in fulls(said) if full.get("verdict") not in ("", None, PASS))
+def unrestored(data: Fields) -> tuple[Mapping[str, Any], ...]:
+    """Return the full backups whose last restore verification did not pass."""
+    return tuple(full for full in fulls(data) if full.get("verdict") not in ("", None, PASS))
 
 
-def last_full(said: Fields) -> Optional[float]:
-    """When the newest full backup that can be restored was done."""
-    done = [real(full.get("finished_at")) for full in fulls(said) if not full.get("problem")]
+def last_full(data: Fields) -> Optional[float]:
+    """Return when the newest restorable full backup finished."""
+    done = [real(full.get("finished_at")) for full in fulls(data) if not full.get("problem")]
     return max((at for at in done if at is not None), default=None)
 
 
-def last_proven(said: Fields) -> Optional[float]:
-    """When a backup was last restored, and found right."""
-    proven = [real(full.get("proven_at")) for full in fulls(said)]
+def last_proven(data: Fields) -> Optional[float]:
+    """Return when a backup last passed restore verification."""
+    proven = [real(full.get("proven_at")) for full in fulls(data)]
     return max((at for at in proven if at is not None), default=None)
 
 
 def behind(cluster: Fields, now: float) -> Optional[float]:
-    """How far the stream is behind, as far as one knows: while the backup host is silent, more and more."""
+    """Return the binlog archiver's lag in seconds, plus the time for which the backup host has been unreachable."""
     known = mapping(cluster.get("backups"))
     given = real(mapping(catalogue(cluster).get("stream")).get("behind_s"))
-    silent = age(known.get("known_at"), now) if known.get("trouble") else 0.0
-    return None if given is None else given + (silent or 0.0)
+    unreachable = age(known.get("known_at"), now) if known.get("trouble") else 0.0
+    return None if given is None else given + (unreachable or 0.0)
 
 
-def _facts(cluster: Fields, said: Fields, now: float) -> Iterator[tuple[str, str]]:
-    taken, proven = last_full(said), last_proven(said)
+def _facts(cluster: Fields, data: Fields, now: float) -> Iterator[tuple[str, str]]:
+    taken, proven = last_full(data), last_proven(data)
     yield "last full backup", f"{seconds(age(taken, now))} ago" if taken is not None else "none"
-    yield "last restored", f"{seconds(age(proven, now))} ago" if proven is not None else "never"
-    stream = mapping(said.get("stream"))
+    yield "last verified", f"{seconds(age(proven, now))} ago" if proven is not None else "never"
+    stream = mapping(data.get("stream"))
     late = behind(cluster, now)
     state = str(stream.get("state") or "")
-    told = "" if state in ("", "streaming") else f", {state}"
-    yield "stream", f"{seconds(late)} behind{told}" if late is not None else "none"
-    offsite = mapping(said.get("offsite"))
+    state_suffix = "" if state in ("", "streaming") else f", {state}"
+    yield "binlog archiver", f"lag {seconds(late)}{state_suffix}" if late is not None else "none"
+    offsite = mapping(data.get("offsite"))
     if offsite:
         left = real(offsite.get("behind"))
         through = f"complete until {utc(offsite['through'])}" if real(offsite.get("through")) else "nothing yet"
-        yield "off-site", f"{through}, {left:g} behind" if left else through
+        yield "off-site", f"{through}, {left:g} pending" if left else through

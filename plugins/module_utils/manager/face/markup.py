@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""How a value gets into a page: escaped, here and nowhere else. Pure."""
+"""HTML escaping. Every value enters a page through this module. Pure."""
 
 from __future__ import annotations
 
@@ -8,10 +8,10 @@ from typing import Any
 
 
 def text(value: Any) -> str:
-    """A value as it may stand between tags and in attributes; a dash for what is not known."""
+    """Escape a value for HTML text and attributes. An unknown value becomes a dash."""
     return "&ndash;" if value is None or value in ("", "-") else html.escape(str(value), quote=True)
 
 
 def sign(kind: str) -> str:
-    """A sign of ``style.SIGNS``; the word always stands beside it."""
+    """Return the markup of a status icon from ``style.SIGNS``. It is always shown next to a text label."""
     return f'<svg class="sign {kind}" aria-hidden="true"><use href="#{kind}"/></svg>'

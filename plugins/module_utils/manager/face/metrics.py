@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """Prometheus metrics of the manager, text format 0.0.4. Pure.
 
-A value that is not known gives no sample: an absent sample can be alerted on, a zero that is none cannot.
+An unknown value produces no sample: an alert can detect an absent sample, but not a false zero.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ Family = tuple[str, str, str, Iterable[Sample]]
 
 
 def render(status: standing.Fields, recoveries: Sequence[standing.Fields], now: float) -> str:
-    """The whole answer to ``GET /metrics``: ``status()``, ``recoveries()``, and the time."""
+    """Render the response to ``GET /metrics`` from ``status()``, ``recoveries()`` and the current time."""
     return "".join(family(*each) for each in _families(status, recoveries, now))
 
 
@@ -35,27 +35,27 @@ def _families(status: standing.Fields, recoveries: Sequence[standing.Fields], no
 def _manager(status: standing.Fields, now: float) -> Iterator[Family]:
     manager = mapping(status.get("manager"))
     about = (("version", str(manager.get("version") or "")), ("host", str(manager.get("host") or "")))
-    yield "mysql_ha_manager_info", "gauge", "The manager that answers; always 1.", [(about, 1.0)]
+    yield "mysql_ha_manager_info", "gauge", "Version and host of the manager; always 1.", [(about, 1.0)]
     yield (
         "mysql_ha_manager_up",
         "gauge",
-        "1 while the manager's loop ticks in time, as /health says.",
+        "1 while the manager polls on schedule, as /health reports.",
         [((), float(not urgency.trouble(status, now)))],
     )
-    for name, kind, about_it, value in (
-        ("mysql_ha_manager_start_time_seconds", "gauge", "When it was started, since the epoch.", "started_at"),
-        ("mysql_ha_manager_dry_run", "gauge", "1 when it only says what it would do.", "dry_run"),
-        ("mysql_ha_manager_clusters", "gauge", "Clusters that it watches.", "clusters"),
-        ("mysql_ha_manager_members", "gauge", "Members of all of them.", "members"),
-        ("mysql_ha_tick_interval_seconds", "gauge", "Time between two looks at each member.", "tick_s"),
-        ("mysql_ha_tick_duration_seconds", "gauge", "How long the last tick took.", "tick_duration_s"),
-        ("mysql_ha_process_cpu_seconds_total", "counter", "Processor time of the manager's process.", "cpu_s"),
+    for name, kind, help_text, value in (
+        ("mysql_ha_manager_start_time_seconds", "gauge", "Start time of the manager, since the epoch.", "started_at"),
+        ("mysql_ha_manager_dry_run", "gauge", "1 in dry run mode: actions are only logged.", "dry_run"),
+        ("mysql_ha_manager_clusters", "gauge", "Number of monitored clusters.", "clusters"),
+        ("mysql_ha_manager_members", "gauge", "Number of members in all clusters.", "members"),
+        ("mysql_ha_tick_interval_seconds", "gauge", "Interval between two polls (ticks) of each member.", "tick_s"),
+        ("mysql_ha_tick_duration_seconds", "gauge", "Duration of the last poll.", "tick_duration_s"),
+        ("mysql_ha_process_cpu_seconds_total", "counter", "CPU time of the manager process.", "cpu_s"),
     ):
-        yield name, kind, about_it, [((), _number(manager.get(value)))]
+        yield name, kind, help_text, [((), _number(manager.get(value)))]
     yield (
         "mysql_ha_tick_late_seconds",
         "gauge",
-        "How much later than due the last tick ended, or the next is by now.",
+        "How late the last poll ended, or how overdue the next one is.",
         [((), urgency.lateness(status, now))],
     )
 
@@ -67,81 +67,84 @@ def _clusters(rows: Sequence[urgency.Row], now: float) -> Iterator[Family]:
     yield (
         "mysql_ha_cluster_verdict",
         "gauge",
-        "The verdict on a cluster: 1 for the one that holds.",
+        "The cluster's health verdict: 1 for the current one.",
         _one_hot(rows, "verdict", VERDICTS, "unknown"),
     )
     yield (
         "mysql_ha_cluster_action",
         "gauge",
-        "What the manager does about it: 1 for what holds.",
+        "The manager's response to the verdict: 1 for the current one.",
         _one_hot(rows, "action", urgency.ACTIONS, "none"),
     )
     yield (
         "mysql_ha_cluster_needs_attention",
         "gauge",
-        "1 when somebody should look: a person is needed, the manager acts, or something is not well.",
-        [(_of(row), float(row.look.needs_attention)) for row in rows],
+        "1 when the status is WARNING or CRITICAL, including while the manager is acting.",
+        [(_cluster_labels(row), float(row.look.needs_attention)) for row in rows],
     )
     yield (
         "mysql_ha_cluster_needs_person",
         "gauge",
-        "1 when a person is needed now: nobody can write, or not safely, and that does not end by itself.",
-        [(_of(row), float(row.look.level == urgency.PERSON)) for row in rows],
+        "1 when the status is CRITICAL: writes are unavailable or unsafe, and an operator is needed now.",
+        [(_cluster_labels(row), float(row.look.level == urgency.PERSON)) for row in rows],
     )
     yield (
         "mysql_ha_cluster_writable",
         "gauge",
-        "1 while commits return, 0 while nobody can write.",
-        [(_of(row), _WRITABLE.get(urgency.writes(row.cluster))) for row in rows],
+        "1 while commits complete, 0 while writes are unavailable.",
+        [(_cluster_labels(row), _WRITABLE.get(urgency.writes(row.cluster))) for row in rows],
     )
     yield (
         "mysql_ha_cluster_failover_possible",
         "gauge",
         "1 when a failover would succeed now, 0 when it would be refused.",
-        [(_of(row), _number(mapping(row.cluster.get("failover")).get("possible"))) for row in rows],
+        [(_cluster_labels(row), _number(mapping(row.cluster.get("failover")).get("possible"))) for row in rows],
     )
     for name, about, key in (
         ("mysql_ha_cluster_verdict_start_time_seconds", "When this verdict began, since the epoch.", "since"),
         (
             "mysql_ha_cluster_updated_time_seconds",
-            "When the cluster was last looked at, since the epoch.",
+            "When the cluster was last polled, since the epoch.",
             "updated_at",
         ),
-        ("mysql_ha_cluster_term", "The term: promotions add one.", "term"),
-        ("mysql_ha_cluster_acknowledgers", "n: members that may acknowledge.", "n"),
+        ("mysql_ha_cluster_term", "The term: a counter that each promotion increments.", "term"),
+        ("mysql_ha_cluster_acknowledgers", "n: registered semi-sync replicas.", "n"),
         ("mysql_ha_cluster_acknowledgements_required", "k: acknowledgements that a commit waits for.", "k"),
-        ("mysql_ha_cluster_semi_sync_clients", "Acknowledgers attached to the primary.", "semi_sync_clients"),
+        ("mysql_ha_cluster_semi_sync_clients", "Semi-sync replicas connected to the primary.", "semi_sync_clients"),
         ("mysql_ha_cluster_heartbeat_age_seconds", "Age of the newest heartbeat row seen.", "heartbeat_age_s"),
     ):
-        yield name, "gauge", about, [(_of(row), _number(row.cluster.get(key))) for row in rows]
+        yield name, "gauge", about, [(_cluster_labels(row), _number(row.cluster.get(key))) for row in rows]
     for name, about, key in (
-        ("mysql_ha_cluster_paused", "1 when somebody paused automatic failover.", "paused"),
+        ("mysql_ha_cluster_paused", "1 while automatic failover is paused.", "paused"),
         ("mysql_ha_cluster_maintenance", "1 during a maintenance window.", "maintenance"),
     ):
-        yield name, "gauge", about, [(_of(row), float(bool(row.cluster.get(key)))) for row in rows]
+        yield name, "gauge", about, [(_cluster_labels(row), float(bool(row.cluster.get(key)))) for row in rows]
     yield (
         "mysql_ha_cluster_cooldown",
         "gauge",
-        "1 while a second automatic failover is held back.",
-        [(_of(row), float((real(row.cluster.get("cooldown_until")) or 0.0) > now)) for row in rows],
+        "1 during the cooldown after an automatic failover.",
+        [(_cluster_labels(row), float((real(row.cluster.get("cooldown_until")) or 0.0) > now)) for row in rows],
     )
     yield (
         "mysql_ha_cluster_group_tolerance",
         "gauge",
-        "Members of an InnoDB Cluster that may still fail at once.",
-        [(_of(row), _number(mapping(row.cluster.get("group")).get("tolerates"))) for row in rows],
+        "Simultaneous member failures that an InnoDB Cluster can still tolerate.",
+        [(_cluster_labels(row), _number(mapping(row.cluster.get("group")).get("tolerates"))) for row in rows],
     )
     yield (
         "mysql_ha_cluster_members",
         "gauge",
         "Members of a cluster.",
-        [(_of(row), float(len(standing.members(row.cluster)))) for row in rows],
+        [(_cluster_labels(row), float(len(standing.members(row.cluster)))) for row in rows],
     )
     yield (
         "mysql_ha_cluster_members_answering",
         "gauge",
-        "Members that answered in the last tick.",
-        [(_of(row), float(sum(standing.answers(m) for _name, m in standing.members(row.cluster)))) for row in rows],
+        "Members that responded to the last poll.",
+        [
+            (_cluster_labels(row), float(sum(standing.answers(m) for _name, m in standing.members(row.cluster))))
+            for row in rows
+        ],
     )
 
 
@@ -154,37 +157,37 @@ def _members(rows: Sequence[urgency.Row]) -> Iterator[Family]:
     yield (
         "mysql_ha_member_up",
         "gauge",
-        "1 when the member answered in the last tick.",
+        "1 when the member responded to the last poll.",
         [(labels, float(standing.answers(member))) for labels, member, _primary in every],
     )
     yield (
         "mysql_ha_member_primary",
         "gauge",
-        "1 for the primary of record.",
+        "1 for the primary named in the membership record.",
         [(labels, float(primary)) for labels, _member, primary in every],
     )
     yield (
         "mysql_ha_member_writable",
         "gauge",
-        "1 when the member takes writes, as it said last.",
+        "1 when the member was writable at the last poll.",
         [(labels, _number(member.get("writable"))) for labels, member, _primary in every],
     )
     yield (
         "mysql_ha_member_attached",
         "gauge",
-        "1 when a replica follows the primary of record and receives what it sends.",
+        "1 when a replica is connected to the current primary and receiving from it.",
         [(labels, float(standing.link(member, cluster)[0] == "on")) for labels, member, cluster in _replicas(rows)],
     )
     yield (
         "mysql_ha_member_out_of_service",
         "gauge",
-        "1 while a person has the member out of service.",
+        "1 while an operator has taken the member out of service.",
         [(labels, float(standing.is_out(member))) for labels, member, _primary in every],
     )
     yield (
         "mysql_ha_member_lag_seconds",
         "gauge",
-        "How far a member's data is behind, beyond its replication delay.",
+        "Replication lag, beyond any configured replication delay.",
         [(labels, _number(member.get("lag_s"))) for labels, member, _primary in every],
     )
 
@@ -197,83 +200,86 @@ def _replicas(rows: Sequence[urgency.Row]) -> Iterator[tuple[Labels, standing.Fi
 
 
 def _backups(rows: Sequence[urgency.Row], now: float) -> Iterator[Family]:
-    """Of the clusters whose backup host is known."""
+    """Yield the backup metrics of the clusters that have a backup host configured."""
     known = [(row, kept.catalogue(row.cluster)) for row in rows if row.cluster.get("backups")]
     yield (
         "mysql_ha_backup_host_up",
         "gauge",
-        "1 when the backup host answered the last time it was asked.",
-        [(_of(row), float(not mapping(row.cluster["backups"]).get("trouble"))) for row, _said in known],
+        "1 when the backup host responded to the last request.",
+        [
+            (_cluster_labels(row), float(not mapping(row.cluster["backups"]).get("trouble")))
+            for row, _catalogue in known
+        ],
     )
     yield (
         "mysql_ha_backup_known_time_seconds",
         "gauge",
-        "When the backup host last said what it has, since the epoch.",
-        [(_of(row), _number(mapping(row.cluster["backups"]).get("known_at"))) for row, _said in known],
+        "When the backup catalogue was last received, since the epoch.",
+        [(_cluster_labels(row), _number(mapping(row.cluster["backups"]).get("known_at"))) for row, _catalogue in known],
     )
-    told = [(row, said) for row, said in known if said]
+    catalogues = [(row, catalogue) for row, catalogue in known if catalogue]
     yield (
         "mysql_ha_backup_promise",
         "gauge",
-        "Whether any second of the promised days can be restored: 1 for the state that holds.",
+        "State of the PITR window (kept: covered, young: still filling, broken: not covered): 1 for the current one.",
         [
-            ((("cluster", row.name), ("state", state)), float(mapping(said.get("promise")).get("state") == state))
-            for row, said in told
+            ((("cluster", row.name), ("state", state)), float(mapping(catalogue.get("promise")).get("state") == state))
+            for row, catalogue in catalogues
             for state in kept.STATES
         ],
     )
     for name, about, read in (
         (
             "mysql_ha_backup_last_full_time_seconds",
-            "When the newest full backup that can be restored was done, since the epoch.",
+            "When the newest restorable full backup finished, since the epoch.",
             kept.last_full,
         ),
         (
             "mysql_ha_backup_last_restored_time_seconds",
-            "When a full backup was last restored and found right, since the epoch.",
+            "When a full backup last passed restore verification, since the epoch.",
             kept.last_proven,
         ),
-        ("mysql_ha_backup_missing_seconds", "Seconds of the promised days that cannot be restored.", kept.missing),
+        ("mysql_ha_backup_missing_seconds", "Seconds in the PITR window that cannot be restored.", kept.missing),
     ):
-        yield name, "gauge", about, [(_of(row), read(said)) for row, said in told]
+        yield name, "gauge", about, [(_cluster_labels(row), read(catalogue)) for row, catalogue in catalogues]
     yield (
         "mysql_ha_backup_behind_seconds",
         "gauge",
-        "How far the stream of the binary log is behind, or how long nobody knows.",
-        [(_of(row), kept.behind(row.cluster, now)) for row, _said in told],
+        "Lag of the binlog archiver, plus the time for which the backup host has been unreachable.",
+        [(_cluster_labels(row), kept.behind(row.cluster, now)) for row, _catalogue in catalogues],
     )
-    copied = [(row, mapping(said["offsite"])) for row, said in told if said.get("offsite")]
+    copied = [(row, mapping(catalogue["offsite"])) for row, catalogue in catalogues if catalogue.get("offsite")]
     for name, about, key in (
         (
             "mysql_ha_backup_offsite_whole_time_seconds",
-            "When everything that has to be off-site last was there, since the epoch.",
+            "When the off-site copy was last complete, since the epoch.",
             "whole_at",
         ),
         (
             "mysql_ha_backup_offsite_through_time_seconds",
-            "Up to when everything can be restored from off-site alone, since the epoch.",
+            "Latest point in time that the off-site copy alone can restore, since the epoch.",
             "through",
         ),
         ("mysql_ha_backup_offsite_behind_parts", "Files and full backups that are not off-site yet.", "behind"),
     ):
-        yield name, "gauge", about, [(_of(row), _number(offsite.get(key))) for row, offsite in copied]
+        yield name, "gauge", about, [(_cluster_labels(row), _number(offsite.get(key))) for row, offsite in copied]
     yield (
         "mysql_ha_backup_damaged_parts",
         "gauge",
-        "Parts of the repository that cannot be read, and full backups that lack files.",
-        [(_of(row), float(kept.damaged(said))) for row, said in told],
+        "Unreadable parts of the repository, and full backups with missing files.",
+        [(_cluster_labels(row), float(kept.damaged(catalogue))) for row, catalogue in catalogues],
     )
     yield (
         "mysql_ha_backup_failed_restores",
         "gauge",
-        "Full backups that could not be restored and compared at the last try.",
-        [(_of(row), float(len(kept.unrestored(said)))) for row, said in told],
+        "Full backups whose last restore verification failed.",
+        [(_cluster_labels(row), float(len(kept.unrestored(catalogue)))) for row, catalogue in catalogues],
     )
     yield (
         "mysql_ha_backup_failed_schedules",
         "gauge",
-        "Timers whose last full backup was not taken.",
-        [(_of(row), float(len(kept.failed(said)))) for row, said in told],
+        "Schedules whose last full backup failed.",
+        [(_cluster_labels(row), float(len(kept.failed(catalogue)))) for row, catalogue in catalogues],
     )
 
 
@@ -293,7 +299,7 @@ def _recoveries(rows: Sequence[urgency.Row], recoveries: Sequence[standing.Field
             for (cluster, outcome), number in counted.items()
         ],
     )
-    last = [(_of(row), mapping(row.cluster.get("last_recovery"))) for row in rows]
+    last = [(_cluster_labels(row), mapping(row.cluster.get("last_recovery"))) for row in rows]
     yield (
         "mysql_ha_last_recovery_time_seconds",
         "gauge",
@@ -309,14 +315,14 @@ def _recoveries(rows: Sequence[urgency.Row], recoveries: Sequence[standing.Field
     yield (
         "mysql_ha_last_recovery_unacknowledged",
         "gauge",
-        "1 when nobody has acknowledged the last recovery.",
+        "1 until an operator acknowledges the last recovery.",
         [(labels, float(urgency.is_open(recovery))) for labels, recovery in last if recovery],
     )
 
 
-# --- the format ------------------------------------------------------------------------------------------------------
+# --- value conversion ------------------------------------------------------------------------------------------------
 def _number(value: Any) -> Optional[float]:
-    """A number, or a truth as 0 or 1."""
+    """Convert a number to float, and a boolean to 0 or 1."""
     return float(value) if isinstance(value, bool) else real(value)
 
 
@@ -325,12 +331,12 @@ def _thousandth(value: Any) -> Optional[float]:
     return None if number is None else number / 1000
 
 
-def _of(row: urgency.Row) -> Labels:
+def _cluster_labels(row: urgency.Row) -> Labels:
     return (("cluster", row.name),)
 
 
 def _one_hot(rows: Sequence[urgency.Row], field: str, values: Sequence[str], otherwise: str) -> Iterator[Sample]:
-    """One sample for each value of the field, of which exactly one is 1: ``otherwise`` stands for what is not known."""
+    """Yield one sample for each value of the field; exactly one is 1. An unknown value counts as ``otherwise``."""
     for row in rows:
         given = row.cluster.get(field)
         holds = given if given in values else otherwise

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The manager's page: all clusters at a glance, one cluster in full. Pure: mappings of ``api.py`` in, HTML out.
+"""The manager's status page: an overview, and one cluster in detail. Pure: mappings of ``api.py`` in, HTML out.
 
-It loads nothing and works without JavaScript; with it, the page renews itself in place and says so when the manager
-no longer answers, for an old page that looks alive is worse than none. Every value is escaped where it enters: ``text``
-is the only way in. Nothing is told by colour alone: each state has a sign and a word.
+It loads no external resources and works without JavaScript. With JavaScript it refreshes in place and warns when the
+manager is unreachable, because a stale page that looks live is worse than none. Every value is escaped by ``text``. No
+state is shown by colour alone: each has an icon and a label.
 """
 
 from __future__ import annotations
@@ -21,9 +21,9 @@ from .markup import text
 from .style import SCRIPT, SIGNS, STYLE
 
 HISTORY = 25
-"""How many recoveries the overview shows."""
+"""Number of recoveries in the overview."""
 OPENED = 12
-"""How many clusters the overview shows in full; the others are one line each."""
+"""Number of clusters that the overview shows in full; the others get one line each."""
 REFRESH_S = 5
 
 
@@ -56,17 +56,17 @@ def _since(row: urgency.Row) -> str:
     return "" if at == "-" else f'<span class="soft since">since {text(at)}</span>'
 
 
-def _address(name: str) -> str:
-    """Where one cluster's page is: the name percent-encoded, so that nothing of it needs escaping."""
+def _cluster_url(name: str) -> str:
+    """Return the URL of a cluster's page. The name is percent-encoded, so the URL needs no HTML escaping."""
     plain = "".join(chr(b) if chr(b) in _PLAIN else f"%{b:02X}" for b in name.encode("utf-8", "replace"))
     return f"/?cluster={plain}"
 
 
 # --- pages -----------------------------------------------------------------------------------------------------------
 def overview(status: standing.Fields, recoveries: Sequence[standing.Fields], now: float, *, find: str = "") -> str:
-    """All clusters: those that need a person first and in full, then the others, then the history.
+    """Render the overview: CRITICAL clusters first and in full, then the others, then the history.
 
-    :param find: show only clusters, and recoveries of clusters, whose name contains it.
+    :param find: show only the clusters whose name contains this text, and their recoveries.
     """
     rows = urgency.rows(status, now)
     title = urgency.title(status, rows, now)
@@ -75,13 +75,13 @@ def overview(status: standing.Fields, recoveries: Sequence[standing.Fields], now
         recoveries = [entry for entry in recoveries if find.lower() in str(entry.get("cluster")).lower()]
     body = "".join(
         (
-            _head(title, urgency.count(rows), status, now),
-            _finder(find, len(shown), len(rows)) if find or len(rows) > OPENED else "",
+            _header(title, urgency.count(rows), status, now),
+            _search_form(find, len(shown), len(rows)) if find or len(rows) > OPENED else "",
             _levels(shown, now),
             _history(recoveries, now, len(rows) > 1),
         )
     )
-    return _whole(title, body, rows)
+    return _document(title, body, rows)
 
 
 def cluster(
@@ -91,32 +91,32 @@ def cluster(
     explained: standing.Fields,
     now: float,
 ) -> str:
-    """One cluster: what it is, what would happen, what has happened. ``explained``: what ``Api.explain`` says."""
+    """Render one cluster: status, failover dry run and history. ``explained``: the result of ``Api.explain``."""
     found = mapping(mapping(status.get("clusters")).get(name))
     row = urgency.Row(name, found, urgency.look(name, found, now))
     body = "".join(
         (
             '<nav><a href="/">&larr; All clusters</a></nav>',
-            _head("", {}, status, now),
+            _header("", {}, status, now),
             f'<section class="level">{_card(row, now)}</section>',
             timeline.list_of_fulls(found, now),
             _explained(explained),
             _history(recoveries, now, False),
         )
     )
-    return _whole(f"{name}: {row.look.headline}", body, (row,))
+    return _document(f"{name}: {row.look.headline}", body, (row,))
 
 
 def nothing_there(name: str, status: standing.Fields, now: float) -> str:
     body = (
         '<nav><a href="/">&larr; All clusters</a></nav>'
-        f"{_head('', {}, status, now)}<h1>No cluster {text(name)}</h1>"
-        "<p>No cluster of that name is watched here.</p>"
+        f"{_header('', {}, status, now)}<h1>No cluster {text(name)}</h1>"
+        "<p>This manager does not monitor a cluster of that name.</p>"
     )
-    return _whole("No such cluster", body, ())
+    return _document("No such cluster", body, ())
 
 
-def _whole(title: str, body: str, rows: Sequence[urgency.Row]) -> str:
+def _document(title: str, body: str, rows: Sequence[urgency.Row]) -> str:
     urgent = sum(row.look.needs_attention for row in rows)
     mark = f"({urgent}) " if urgent else ""
     return (
@@ -130,8 +130,8 @@ def _whole(title: str, body: str, rows: Sequence[urgency.Row]) -> str:
     )
 
 
-def _head(summary: str, totals: Mapping[str, int], status: standing.Fields, now: float) -> str:
-    """The state of everything, how many clusters are how, and the manager itself."""
+def _header(summary: str, totals: Mapping[str, int], status: standing.Fields, now: float) -> str:
+    """Render the header: the overall status, the cluster counts by severity, and the manager's own health."""
     manager = mapping(status.get("manager"))
     late = urgency.lateness(status, now)
     trouble = urgency.trouble(status, now)
@@ -142,7 +142,7 @@ def _head(summary: str, totals: Mapping[str, int], status: standing.Fields, now:
         f"up {text(phrases.seconds(started))}",
         text(phrases.counted(manager.get("clusters"), "cluster")),
         text(phrases.counted(manager.get("members"), "member")),
-        f"a look every {text(phrases.seconds(manager.get('tick_s')))}",
+        f"polls every {text(phrases.seconds(manager.get('tick_s')))}",
         f"{text(phrases.milliseconds(None if late is None else late * 1000))} late",
     )
     chips = "".join(
@@ -152,11 +152,11 @@ def _head(summary: str, totals: Mapping[str, int], status: standing.Fields, now:
     )
     notes = ""
     if trouble:
-        notes += f'<p class="note person">{_sign("person")}<span><b>Not in time:</b> {text(trouble)}.</span></p>'
+        notes += f'<p class="note person">{_sign("person")}<span><b>Polling is delayed:</b> {text(trouble)}.</span></p>'
     if manager.get("dry_run"):
         notes += (
-            f'<p class="note quiet">{_sign("quiet")}<span><b>Dry run:</b> this manager says what it would do, and does '
-            "nothing.</span></p>"
+            f'<p class="note quiet">{_sign("quiet")}<span><b>Dry run:</b> this manager only logs what it would '
+            "do.</span></p>"
         )
     title = f"<h1>{text(summary)}</h1>" if summary else ""
     return (
@@ -166,7 +166,7 @@ def _head(summary: str, totals: Mapping[str, int], status: standing.Fields, now:
     )
 
 
-def _finder(find: str, shown: int, total: int) -> str:
+def _search_form(find: str, shown: int, total: int) -> str:
     back = f' <span>{shown} of {total}</span> <a href="/">show all</a>' if find else ""
     return (
         f'<form action="/" method="get" role="search"><label for="find">Find a cluster</label> '
@@ -177,22 +177,22 @@ def _finder(find: str, shown: int, total: int) -> str:
 
 # --- clusters --------------------------------------------------------------------------------------------------------
 def _levels(rows: Sequence[urgency.Row], now: float) -> str:
-    """The clusters, level by level. The most urgent are opened, as long as there is room."""
+    """Render the clusters by severity. The most severe get a full card, up to ``OPENED`` of them."""
     if not rows:
         return '<p class="empty">No cluster to show.</p>'
-    room = OPENED
+    cards_left = OPENED
     parts = []
     few = len(rows) <= OPENED
     for level, words in urgency.LEVELS.items():
         inside = [row for row in rows if row.look.level == level]
         if not inside:
             continue
-        opened = inside[:room] if few or level in urgency.ATTENTION else []
-        room -= len(opened)
+        opened = inside[:cards_left] if few or level in urgency.ATTENTION else []
+        cards_left -= len(opened)
         cards = "".join(_card(row, now) for row in opened)
         tiles = "".join(_tile(row, now) for row in inside[len(opened) :])
         parts.append(
-            f'<section class="level"><h2>{_sign(level)}{text(words.capitalize())} '
+            f'<section class="level"><h2>{_sign(level)}{text(words)} '
             f'<span class="soft">{len(inside)}</span></h2>'
             f"{f'<div class=cards>{cards}</div>' if cards else ''}{f'<ul class=tiles>{tiles}</ul>' if tiles else ''}"
             "</section>"
@@ -201,28 +201,29 @@ def _levels(rows: Sequence[urgency.Row], now: float) -> str:
 
 
 def _tile(row: urgency.Row, now: float) -> str:
-    """One cluster in one small box: its name, its primary, and how many answer."""
+    """Render a cluster as a small tile: its name, its primary and the number of reachable members."""
     members = standing.members(row.cluster)
     up = sum(standing.answers(member) for _name, member in members)
-    told = row.cluster.get("primary") if row.look.level == urgency.WELL else row.look.headline
-    told_in_full = urgency.for_long(row.look, row.cluster, now)
-    title = text(f"{row.name}: {told_in_full}; {up} of {len(members)} members answer")
+    label = row.cluster.get("primary") if row.look.level == urgency.WELL else row.look.headline
+    headline = urgency.for_long(row.look, row.cluster, now)
+    title = text(f"{row.name}: {headline}; {up} of {len(members)} members reachable")
     return (
-        f'<li class="{row.look.level}"><a href="{_address(row.name)}" title="{title}">{_sign(row.look.level)}'
-        f"<b>{text(row.name)}</b><small><span>{text(told)}</span><span>{up}/{len(members)}</span></small></a></li>"
+        f'<li class="{row.look.level}"><a href="{_cluster_url(row.name)}" title="{title}">{_sign(row.look.level)}'
+        f"<b>{text(row.name)}</b><small><span>{text(label)}</span><span>{up}/{len(members)}</span></small></a></li>"
     )
 
 
 def _card(row: urgency.Row, now: float) -> str:
-    """One cluster: verdict, why, what stands in the way, topology, the last recovery."""
+    """Render a cluster as a card: verdict, reasons, blockers, topology and last recovery."""
     found = row.cluster
     facts = "".join(f"<div><dt>{title}</dt><dd>{text(value)}</dd></div>" for title, value in urgency.figures(found))
     recovery = mapping(found.get("last_recovery"))
     return (
         f'<article class="card {row.look.level}">'
-        f'<header><h3>{_sign(row.look.level)}<a href="{_address(row.name)}">{text(row.name)}</a></h3><dl>{facts}</dl>'
+        f'<header><h3>{_sign(row.look.level)}<a href="{_cluster_url(row.name)}">{text(row.name)}</a></h3>'
+        f"<dl>{facts}</dl>"
         f"<p><b>{text(urgency.for_long(row.look, found, now))}</b> {_since(row)}</p></header>"
-        f"{_reasons(row)}{_topology(found)}{timeline.strip(found, now)}{_last(recovery, row)}</article>"
+        f"{_reasons(row)}{_topology(found)}{timeline.strip(found, now)}{_last_recovery(recovery, row)}</article>"
     )
 
 
@@ -235,11 +236,11 @@ def _reasons(row: urgency.Row) -> str:
         parts.append(f'<div class="why"><h4>What to do</h4><p>{text(row.look.next_step)}</p></div>')
     held = urgency.holds(row.cluster)
     if held:
-        parts.append(f'<div class="why"><h4>What holds the manager back</h4>{_list(held)}</div>')
+        parts.append(f'<div class="why"><h4>Why automatic failover is on hold</h4>{_list(held)}</div>')
     commands = row.look.commands
     if commands:
         lines = "".join(f"<li><code>{text(command)}</code></li>" for command in commands)
-        parts.append(f'<div class="why"><h4>On the manager\'s host</h4><ul class="plain">{lines}</ul></div>')
+        parts.append(f'<div class="why"><h4>Run on the manager\'s host</h4><ul class="plain">{lines}</ul></div>')
     return f'<div class="reasons">{"".join(parts)}</div>' if parts else ""
 
 
@@ -248,7 +249,7 @@ def _list(lines: Iterable[str]) -> str:
 
 
 def _topology(found: standing.Fields) -> str:
-    """The primary on the left, and on its right the others, each on the line by which it hangs."""
+    """Render the topology: the primary on the left, and each replica with its replication link on the right."""
     members = standing.members(found)
     primary = found.get("primary")
     if not members:
@@ -257,7 +258,7 @@ def _topology(found: standing.Fields) -> str:
     left = (
         _node(str(primary), head, "primary")
         if head is not None
-        else f'<div class="node gone"><b>{text(primary)}</b><small>the primary is not known here</small></div>'
+        else f'<div class="node gone"><b>{text(primary)}</b><small>primary unknown to this manager</small></div>'
     )
     others = []
     for name, member in members:
@@ -271,21 +272,21 @@ def _topology(found: standing.Fields) -> str:
 
 
 def _node(name: str, member: standing.Fields, role: str, attached: bool = True) -> str:
-    """One server: who, where, what it answered, how far behind."""
+    """Render one server: name, location, poll result and replication lag."""
     up = standing.answers(member)
     out = standing.is_out(member)
     state = "quiet" if out else "person" if not up else "well" if attached else "notice"
     where = " / ".join(text(part) for part in (member.get("city"), member.get("zone")) if part)
     writable = {True: "writable", False: "read-only"}.get(member.get("writable"), "") if up else ""  # type: ignore[arg-type]
-    answer = "" if up else str(member.get("answer") or "no answer").replace("_", " ")
+    answer = "" if up else str(member.get("answer") or "unreachable").replace("_", " ")
     lag = real(member.get("lag_s"))
-    counts = {True: "acknowledger", False: "does not acknowledge"}.get(member.get("acknowledges"), "")  # type: ignore[arg-type]
-    kept = "out of service" if out else counts if role != "primary" else ""
-    words = [text(word) for word in (answer, writable, kept, *standing.traits(member)) if word]
+    counts = {True: "semi-sync", False: "not semi-sync"}.get(member.get("acknowledges"), "")  # type: ignore[arg-type]
+    role_label = "out of service" if out else counts if role != "primary" else ""
+    words = [text(word) for word in (answer, writable, role_label, *standing.traits(member)) if word]
     if lag is not None and role != "primary":
-        words.append(f"{text(phrases.seconds(lag))} behind")
-    told = member.get("out_of_service") or member.get("message")
-    message = f'<small class="message">{text(told)}</small>' if told else ""
+        words.append(f"lag {text(phrases.seconds(lag))}")
+    label = member.get("out_of_service") or member.get("message")
+    message = f'<small class="message">{text(label)}</small>' if label else ""
     return (
         f'<div class="node {role}{"" if up else " gone"}">'
         f"<b>{_sign(state)}{text(name)}</b>"
@@ -294,19 +295,19 @@ def _node(name: str, member: standing.Fields, role: str, attached: bool = True) 
     )
 
 
-def _last(recovery: standing.Fields, row: urgency.Row) -> str:
+def _last_recovery(recovery: standing.Fields, row: urgency.Row) -> str:
     if not recovery:
         return ""
     line = urgency.recovery_line(recovery)
     return "" if line in row.look.why else f'<p class="last soft">Last recovery: {text(line)}</p>'
 
 
-# --- what would happen -----------------------------------------------------------------------------------------------
+# --- failover dry run ------------------------------------------------------------------------------------------------
 def _explained(explained: standing.Fields) -> str:
-    """The answer to: what would the manager do were the primary to die now?"""
+    """Render what the manager would do if the primary failed now."""
     plan, durability = phrases.sentences(explained.get("plan")), phrases.sentences(explained.get("durability"))
     obstacles = [mapping(entry) for entry in sequence(explained.get("obstacles"))]
-    parts = [f"<h2>Were the primary to die now</h2><p>{text(explained.get('would'))}</p>"]
+    parts = [f"<h2>If the primary failed now</h2><p>{text(explained.get('would'))}</p>"]
     if obstacles:
         rows = "".join(
             f"<tr><td>{text(entry.get('message') or entry.get('msg'))} <code>{text(entry.get('code'))}</code></td>"
@@ -314,21 +315,21 @@ def _explained(explained: standing.Fields) -> str:
             for entry in obstacles
         )
         parts.append(
-            f"<h3>{_sign('notice')}What stands in the way</h3><table><thead><tr><th>Obstacle</th>"
+            f"<h3>{_sign('notice')}Failover blockers</h3><table><thead><tr><th>Blocker</th>"
             f"<th>What to do</th></tr></thead><tbody>{rows}</tbody></table>"
         )
     if plan:
-        parts.append(f"<h3>The plan</h3><ol>{''.join(f'<li>{text(line)}</li>' for line in plan)}</ol>")
+        parts.append(f"<h3>Failover plan</h3><ol>{''.join(f'<li>{text(line)}</li>' for line in plan)}</ol>")
     if durability:
-        parts.append(f"<h3>What may die</h3>{_list(durability)}")
+        parts.append(f"<h3>Fault tolerance</h3>{_list(durability)}")
     return f'<section class="explained">{"".join(parts)}</section>'
 
 
 # --- history ---------------------------------------------------------------------------------------------------------
 def _history(recoveries: Sequence[standing.Fields], now: float, with_cluster: bool) -> str:
-    """What was done, newest first."""
+    """Render the history table, newest first."""
     if not recoveries:
-        return "<section><h2>History</h2><p class=empty>No recovery and no switchover is recorded.</p></section>"
+        return "<section><h2>History</h2><p class=empty>No failovers or switchovers recorded.</p></section>"
     rows = "".join(_entry(recovery, now, with_cluster) for recovery in recoveries)
     where = "<th>Cluster</th>" if with_cluster else ""
     return (
@@ -341,14 +342,14 @@ def _history(recoveries: Sequence[standing.Fields], now: float, with_cluster: bo
 def _entry(recovery: standing.Fields, now: float, with_cluster: bool) -> str:
     outcome = str(recovery.get("outcome"))
     name = recovery.get("cluster")
-    where = f'<td><a href="{_address(str(name))}">{text(name)}</a></td>' if with_cluster else ""
+    where = f'<td><a href="{_cluster_url(str(name))}">{text(name)}</a></td>' if with_cluster else ""
     gone = phrases.seconds(phrases.age(recovery.get("at"), now))
     sign = _sign(_OUTCOME_SIGNS.get(outcome, "notice"))
     cells = (
         f"<td><time>{text(utc(recovery.get('at')))}</time>"
         f"<small>{text(gone)} ago, {text(recovery.get('trigger'))}</small></td>{where}",
-        f"<td class=outcome>{sign}<b>{text(urgency.result_said(recovery))}</b>{_folded(recovery)}</td>",
-        f"<td class=move data-label=Primary>{_move(recovery)}</td>",
+        f"<td class=outcome>{sign}<b>{text(urgency.result_said(recovery))}</b>{_details(recovery)}</td>",
+        f"<td class=move data-label=Primary>{_primary_change(recovery)}</td>",
         f"<td data-label='Zero loss'>{text(recovery.get('zero_loss'))}</td>",
         f"<td class=number data-label='Write outage'>{text(phrases.milliseconds(recovery.get('outage_ms')))}</td>",
         f"<td data-label=Phases>{_phases(recovery)}</td><td data-label=Acknowledged>{_acknowledged(recovery)}</td>",
@@ -356,7 +357,7 @@ def _entry(recovery: standing.Fields, now: float, with_cluster: bool) -> str:
     return f"<tr>{''.join(cells)}</tr>"
 
 
-def _move(recovery: standing.Fields) -> str:
+def _primary_change(recovery: standing.Fields) -> str:
     old, new = recovery.get("old_primary"), recovery.get("new_primary")
     term = f"<small>term {text(recovery.get('term'))}</small>" if recovery.get("term") is not None else ""
     return f"{text(old)} &rarr; {text(new)}{term}" if new else f"{text(old)}{term}"
@@ -371,24 +372,25 @@ def _acknowledged(recovery: standing.Fields) -> str:
     return "&ndash;"
 
 
-def _folded(recovery: standing.Fields) -> str:
-    """Why, what was refused, what to do, the hooks, the journal."""
+def _details(recovery: standing.Fields) -> str:
+    """Render the collapsible details of an entry: reasons, refusal, next step, hooks and failover journal."""
     refusal = phrases.sentences(recovery.get("refusal"))
     reasons = phrases.sentences(recovery.get("reasons"))
     hooks = [mapping(hook) for hook in sequence(recovery.get("hooks"))]
     failed = [hook for hook in hooks if not hook.get("ok")]
     parts = []
     if urgency.is_maintenance(recovery):
-        parts.append(f"<h4>Asked for</h4><p>{text(urgency.asked_for(recovery))}</p>")
-        for title, key in (("Done", "plan"), ("What may die", "survives"), ("Notes", "notes")):
-            told = phrases.sentences(recovery.get(key))
-            parts.append(f"<h4>{title}</h4>{_list(told)}" if told else "")
+        parts.append(f"<h4>Request</h4><p>{text(urgency.asked_for(recovery))}</p>")
+        for title, key in (("Steps", "plan"), ("Fault tolerance", "survives"), ("Notes", "notes")):
+            label = phrases.sentences(recovery.get(key))
+            parts.append(f"<h4>{title}</h4>{_list(label)}" if label else "")
     if recovery.get("verdict") or reasons:
         parts.append(
-            f"<h4>Verdict: {text(urgency.said(recovery.get('verdict')))}</h4>{_list(reasons) if reasons else ''}"
+            f"<h4>Verdict: {text(urgency.verdict_text(recovery.get('verdict')))}</h4>"
+            f"{_list(reasons) if reasons else ''}"
         )
     if refusal:
-        title = "Why it was not done" if urgency.is_maintenance(recovery) else "Why nothing was promoted"
+        title = "Why it was not done" if urgency.is_maintenance(recovery) else "Why no replica was promoted"
         parts.append(f"<h4>{title}</h4>{_list(refusal)}")
     if recovery.get("next_step"):
         parts.append(f"<h4>What to do</h4><p>{text(recovery['next_step'])}</p>")
@@ -412,7 +414,7 @@ def _folded(recovery: standing.Fields) -> str:
 
 
 def _phases(recovery: standing.Fields) -> str:
-    """The phases on one line of time, and the longest ones by name."""
+    """Render the phases on a timeline, and name the longest ones."""
     phases = [
         (str(phase.get("name")), start, length)
         for phase in map(mapping, sequence(recovery.get("phases")))
@@ -429,8 +431,8 @@ def _phases(recovery: standing.Fields) -> str:
         for number, (name, start, length) in enumerate(phases)
     )
     longest = sorted(phases, key=lambda phase: -phase[2])[:2]
-    told = ", ".join(f"{text(name)} {text(phrases.milliseconds(length))}" for name, _start, length in longest)
+    label = ", ".join(f"{text(name)} {text(phrases.milliseconds(length))}" for name, _start, length in longest)
     return (
         f'<svg class="phases" viewBox="0 0 160 10" role="img" aria-label="{len(phases)} phases">{bars}</svg>'
-        f"<small>{text(phrases.milliseconds(whole))}: {told}</small>"
+        f"<small>{text(phrases.milliseconds(whole))}: {label}</small>"
     )

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Numbers, times and names as a person says and sorts them. Pure."""
+"""Formatting of numbers and durations, and natural sorting of names. Pure."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ def sentences(value: Any) -> tuple[str, ...]:
 
 @functools.lru_cache(maxsize=4096)
 def natural(name: str) -> tuple[tuple[int, int, str], ...]:
-    """An order in which db2 comes before db10."""
+    """Return a sort key that puts db2 before db10."""
     return tuple(
         (0, int(part[:18]), part) if part[0] in "0123456789" else (1, 0, part)
         for part in re.findall("[0-9]+|[^0-9]+", name)
@@ -24,13 +24,13 @@ def natural(name: str) -> tuple[tuple[int, int, str], ...]:
 
 
 def age(moment: Any, now: float) -> Optional[float]:
-    """Seconds since then; never below zero, for clocks of two hosts differ."""
+    """Return the seconds since ``moment``, never negative: the clocks of two hosts can differ."""
     at = real(moment)
     return None if at is None else max(0.0, now - at)
 
 
 def seconds(duration: Any) -> str:
-    """A duration as a person says it: ``0.4 s``, ``95 s``, ``12 min``, ``5 h``, ``3 d``; ``-`` when it is not known."""
+    """Format a duration as ``0.4 s``, ``95 s``, ``12 min``, ``5 h`` or ``3 d``; ``-`` if it is unknown."""
     value = real(duration)
     if value is None:
         return "-"
@@ -43,13 +43,13 @@ def seconds(duration: Any) -> str:
 
 
 def counted(number: Any, noun: str) -> str:
-    """``1 cluster``, ``3 clusters``."""
+    """Format a count with its noun: ``1 cluster``, ``3 clusters``."""
     value = real(number)
     return f"- {noun}s" if value is None else f"{value:.0f} {noun}{'' if value == 1 else 's'}"
 
 
 def milliseconds(duration: Any) -> str:
-    """``74 ms``, ``1.24 s``."""
+    """Format milliseconds as ``74 ms`` or ``1.24 s``."""
     value = real(duration)
     if value is None:
         return "-"

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""One request in, one reply out: which question to the api it is, who may ask, and what the answer looks like.
+"""HTTP request handling: routing to the API, authorization and the format of responses.
 
-No socket and no clock here. Who may: everybody may read; what changes something needs the token, or the unix socket,
-which the file system keeps for root. Errors are JSON: ``{code, message, evidence, next_step}``.
+This module uses no sockets and no clock. Reads need no authorization. Changes need the token, or the Unix socket, whose
+file mode restricts it to root. Errors are JSON: ``{code, message, evidence, next_step}``.
 """
 
 from __future__ import annotations
@@ -27,9 +27,9 @@ HISTORY_LIMIT = 1000
 HTML = "text/html; charset=utf-8"
 
 HEADERS: Mapping[str, str] = {**http_service.HEADERS, "Content-Security-Policy": page.CONTENT_SECURITY_POLICY}
-"""On every reply."""
+"""Headers sent with every response."""
 
-# What is not here is a refusal of the manager: 409.
+# Any other error code is a refusal by the manager: 409.
 _STATUS: Mapping[str, int] = {
     "changes_not_allowed": 403,
     "host_not_allowed": 403,
@@ -40,41 +40,46 @@ _STATUS: Mapping[str, int] = {
 
 
 class Explainer:
-    """Asks ``Api.explain``, one question at a time, and gives an answer again for ``for_s`` seconds.
+    """Serializes calls to ``Api.explain`` and caches each result for ``for_s`` seconds.
 
-    Each question is a fresh look at all members of a cluster: strangers who read may not multiply that.
+    Each call queries all members of a cluster, and unauthenticated readers must not be able to multiply that load.
     """
 
     def __init__(self, api: Api, for_s: float) -> None:
         self._api = api
         self._for_s = for_s
-        self._asking = threading.Lock()
+        self._lock = threading.Lock()
         self._answers: dict[str, tuple[float, Mapping[str, Any]]] = {}
 
     def explain(self, cluster: str, now: float) -> Mapping[str, Any]:
-        """:raises HaError: what the api says; that is not kept."""
-        with self._asking:
+        """Return the cached or a fresh result.
+
+        :raises HaError: the error of the API, which is not cached.
+        """
+        with self._lock:
             at, answer = self._answers.get(cluster, (0.0, {}))
             if not 0 <= now - at < self._for_s:
                 answer = self._api.explain(cluster)
-                self._answers = {name: kept for name, kept in self._answers.items() if 0 <= now - kept[0] < self._for_s}
+                self._answers = {
+                    name: cached for name, cached in self._answers.items() if 0 <= now - cached[0] < self._for_s
+                }
                 self._answers[cluster] = (now, answer)
             return answer
 
 
 @dataclasses.dataclass(frozen=True)
 class Front:
-    """What all requests share. ``loopback``: the service is bound to loopback, so the Host header is checked.
+    """State shared by all requests. ``loopback``: the service is bound to loopback, so the Host header is checked.
 
-    :param say: a priority as syslog counts them, and a line, for each change that was asked for.
-    :param turn: held while an answer is put together. Python runs one thread at a time; many readers at once would
-        make the loop that watches the clusters wait for all of them, one after the other can delay it only once.
+    :param log: logs each requested change; takes a syslog priority and a line.
+    :param turn: a lock held while a response is built. Python runs one thread at a time, so concurrent readers would
+        make the monitoring loop wait for all of them; serialized, they delay it only once.
     """
 
     api: Api
     token: str = dataclasses.field(repr=False)
     loopback: bool
-    say: Callable[[int, str], None]
+    log: Callable[[int, str], None]
     explainer: Explainer
     turn: ContextManager[Any] = dataclasses.field(default_factory=threading.Lock, repr=False)
 
@@ -84,7 +89,7 @@ Read = Callable[[Front, Sequence[str], Query, float], Reply]
 
 
 def answer(front: Front, request: Request, now: float) -> Reply:
-    """The reply to a request, whatever it is: an ``HaError`` becomes one. Anything else that is raised is a defect."""
+    """Return the response to a request. An ``HaError`` becomes an error response; any other exception is a bug."""
     try:
         return _answer(front, request, now)
     except HaError as error:
@@ -107,7 +112,7 @@ def _answer(front: Front, request: Request, now: float) -> Reply:
 
 
 def _route(path: str) -> tuple[Optional[Read], str, tuple[str, ...]]:
-    """What answers there, or what is changed there, and the names in the path.
+    """Return the read handler or the name of the change for a path, and the names in the path.
 
     :raises HaError: ``not_found``.
     """
@@ -116,7 +121,7 @@ def _route(path: str) -> tuple[Optional[Read], str, tuple[str, ...]]:
         names = None if before else _match(pattern, parts)
         if names is not None:
             return read, change, names
-    raise HaError("not_found", f"nothing is at {path[:200]}", next_step="docs/manager-cli.md lists what there is.")
+    raise HaError("not_found", f"no such route: {path[:200]}", next_step="docs/manager-cli.md lists the routes.")
 
 
 def _query(text: str) -> Query:
@@ -127,7 +132,7 @@ def _query(text: str) -> Query:
 
 
 def _match(pattern: Sequence[str], parts: Sequence[str]) -> Optional[tuple[str, ...]]:
-    """What stands for the pattern's ``*``, or None."""
+    """Return the path segments that match the pattern's ``*``, or None if the path does not match."""
     if len(pattern) != len(parts):
         return None
     if not all(expected == part or (expected == "*" and part) for expected, part in zip(pattern, parts)):
@@ -135,11 +140,11 @@ def _match(pattern: Sequence[str], parts: Sequence[str]) -> Optional[tuple[str, 
     return tuple(part for p, part in zip(pattern, parts) if p == "*")
 
 
-# --- who may ---------------------------------------------------------------------------------------------------------
+# --- authorization ---------------------------------------------------------------------------------------------------
 def _check_host(host: str) -> None:
-    """A page of a stranger, whose name was made to lead here (DNS rebinding), sends that name as Host.
+    """Reject a foreign Host header, which a browser sends in a DNS rebinding attack.
 
-    No Host at all is no browser.
+    A request without a Host header does not come from a browser, and is allowed.
     """
     name = host.rsplit(":", 1)[0] if not host.endswith("]") else host
     name = name.strip("[]").lower()
@@ -152,9 +157,9 @@ def _check_host(host: str) -> None:
         pass
     raise HaError(
         "host_not_allowed",
-        "this service is bound to loopback and was asked under another name",
+        "this service is bound to loopback, but the request has another Host header",
         evidence={"host": host[:200]},
-        next_step="Ask under localhost or 127.0.0.1; a proxy in front has to send one of them as Host.",
+        next_step="Use localhost or 127.0.0.1. A reverse proxy must send one of them as the Host header.",
     )
 
 
@@ -176,7 +181,7 @@ def _check_token(front: Front, request: Request) -> None:
         )
     except HaError as error:
         if error.code == "token_wrong":
-            front.say(4, "HTTP: a change was asked for with a wrong token")
+            front.log(4, "HTTP: rejected a change request with a wrong token")
         raise
 
 
@@ -187,16 +192,16 @@ def _status(front: Front, _names: Sequence[str], _query: Query, _now: float) -> 
 
 
 def _clusters(front: Front, _names: Sequence[str], _query: Query, now: float) -> Reply:
-    """``{clusters: [...]}``, the most urgent first: what a list shows."""
+    """Return ``{clusters: [...]}``: a summary of each cluster, most severe first."""
     with front.turn:
-        return as_json({"clusters": [_short(row) for row in urgency.rows(front.api.status(), now)]})
+        return as_json({"clusters": [_summary(row) for row in urgency.rows(front.api.status(), now)]})
 
 
-def _short(row: urgency.Row) -> dict[str, Any]:
+def _summary(row: urgency.Row) -> dict[str, Any]:
     members = standing.members(row.cluster)
     keys = ("verdict", "action", "since", "primary", "term", "n", "k", "updated_at")
     return {
-        **_urgency(row),
+        **_severity_fields(row),
         **{key: row.cluster.get(key) for key in keys},
         "paused": bool(row.cluster.get("paused")),
         "maintenance": bool(row.cluster.get("maintenance")),
@@ -205,23 +210,23 @@ def _short(row: urgency.Row) -> dict[str, Any]:
     }
 
 
-def _urgency(row: urgency.Row) -> dict[str, Any]:
-    look = row.look
+def _severity_fields(row: urgency.Row) -> dict[str, Any]:
+    assessment = row.look
     return {
         "name": row.name,
-        "level": look.level,
-        "needs_attention": look.needs_attention,
-        "headline": look.headline,
+        "level": assessment.level,
+        "needs_attention": assessment.needs_attention,
+        "headline": assessment.headline,
     }
 
 
 def _cluster(front: Front, names: Sequence[str], _query: Query, now: float) -> Reply:
-    """A cluster as in ``status()``, with its name, the time, and how urgent it is."""
+    """Return a cluster as in ``status()``, plus its name, the time and its severity."""
     with front.turn:
         cluster = _find(front, names[0])
     row = urgency.Row(names[0], cluster, urgency.look(names[0], cluster, now))
     more = {"now": now, "why": row.look.why, "next_step": row.look.next_step, "commands": row.look.commands}
-    return as_json({**cluster, **_urgency(row), **more})
+    return as_json({**cluster, **_severity_fields(row), **more})
 
 
 def _find(front: Front, name: str) -> standing.Fields:
@@ -229,19 +234,21 @@ def _find(front: Front, name: str) -> standing.Fields:
     if name not in clusters:
         raise HaError(
             "unknown_cluster",
-            f"no cluster of that name is watched here: {name[:100]}",
+            f"this manager does not monitor the cluster {name[:100]}",
             evidence={"clusters": sorted(clusters)[:50]},
-            next_step="mysql-ha clusters lists them.",
+            next_step="Run mysql-ha clusters to list the clusters.",
         )
     return mapping(clusters[name])
 
 
 def _backups(front: Front, names: Sequence[str], _query: Query, now: float) -> Reply:
-    """``{now, clusters: {name: backups}}`` as in ``status()``, of one cluster or of all that have some."""
+    """Return ``{now, clusters: {name: backups}}`` as in ``status()``, for one cluster or all that have backups."""
     with front.turn:
         found = {names[0]: _find(front, names[0])} if names else mapping(front.api.status().get("clusters"))
-    told = {name: mapping(cluster).get("backups") for name, cluster in found.items()}
-    return as_json({"now": now, "clusters": {name: said for name, said in told.items() if said or names}})
+    by_cluster = {name: mapping(cluster).get("backups") for name, cluster in found.items()}
+    return as_json(
+        {"now": now, "clusters": {name: backups for name, backups in by_cluster.items() if backups or names}}
+    )
 
 
 def _recoveries(front: Front, _names: Sequence[str], query: Query, _now: float) -> Reply:
@@ -252,7 +259,7 @@ def _recoveries(front: Front, _names: Sequence[str], query: Query, _now: float) 
 
 def _limit(text: str) -> int:
     if not (text.isascii() and text.isdigit() and 0 < int(text[:9]) <= HISTORY_LIMIT):
-        _invalid(f"limit is a number from 1 to {HISTORY_LIMIT}")
+        _invalid(f"limit must be a number from 1 to {HISTORY_LIMIT}")
     return int(text)
 
 
@@ -267,7 +274,7 @@ def _metrics(front: Front, _names: Sequence[str], _query: Query, now: float) -> 
 
 
 def _health(front: Front, _names: Sequence[str], _query: Query, now: float) -> Reply:
-    """200 while the loop ticks in time, 503 and the reason otherwise; besides, how many failovers are under way."""
+    """Return 200 while polling is on schedule, else 503 with the reason. The body also counts running failovers."""
     status = front.api.status()
     trouble = urgency.trouble(status, now)
     clusters = mapping(status.get("clusters")).values()
@@ -285,7 +292,7 @@ def _health(front: Front, _names: Sequence[str], _query: Query, now: float) -> R
 def _page(front: Front, _names: Sequence[str], query: Query, now: float) -> Reply:
     name = query.get("cluster", "")
     if name:
-        return _page_of(front, name, now)
+        return _cluster_page(front, name, now)
     with front.turn:
         view = page.overview(
             front.api.status(), front.api.recoveries("", page.HISTORY), now, find=query.get("find", "")
@@ -293,11 +300,11 @@ def _page(front: Front, _names: Sequence[str], query: Query, now: float) -> Repl
     return Reply(200, HTML, view.encode())
 
 
-def _page_of(front: Front, name: str, now: float) -> Reply:
+def _cluster_page(front: Front, name: str, now: float) -> Reply:
     try:
         explained = front.explainer.explain(name, now)
     except HaError as error:
-        explained = {"would": f"This could not be worked out: {error.message}", "obstacles": [error.as_result()]}
+        explained = {"would": f"The failover dry run failed: {error.message}", "obstacles": [error.as_result()]}
     with front.turn:
         status = front.api.status()
         if name not in mapping(status.get("clusters")):
@@ -309,7 +316,7 @@ def _page_of(front: Front, name: str, now: float) -> Reply:
 # --- changing --------------------------------------------------------------------------------------------------------
 @dataclasses.dataclass(frozen=True)
 class Wish:
-    """The body of a change: who, why, until when (seconds since the epoch), and for a switchover which member."""
+    """The body of a change request: operator, reason, end time (epoch seconds) and switchover target."""
 
     by: str
     reason: str = ""
@@ -321,64 +328,64 @@ Change = Callable[[Api, Sequence[str], Wish], Mapping[str, Any]]
 
 
 def _maintain(operation: str) -> Change:
-    return lambda api, names, wish: api.maintain(names[0], names[1], operation, wish.by, wish.reason)
+    return lambda api, names, params: api.maintain(names[0], names[1], operation, params.by, params.reason)
 
 
-# No names in the path mean all clusters.
+# A path without names applies to all clusters.
 _CHANGES: Mapping[str, Change] = {
-    "pause": lambda api, names, wish: api.pause("".join(names), wish.by, wish.reason, wish.until),
-    "resume": lambda api, names, wish: api.resume("".join(names), wish.by),
-    "switchover": lambda api, names, wish: api.switchover(names[0], wish.to, wish.by),
-    "ack": lambda api, names, wish: api.acknowledge(names[0], wish.by),
+    "pause": lambda api, names, params: api.pause("".join(names), params.by, params.reason, params.until),
+    "resume": lambda api, names, params: api.resume("".join(names), params.by),
+    "switchover": lambda api, names, params: api.switchover(names[0], params.to, params.by),
+    "ack": lambda api, names, params: api.acknowledge(names[0], params.by),
     **{name: _maintain(operation) for name, operation in urgency.OPERATIONS.items()},
 }
 
 
 def _change(front: Front, change: str, names: Sequence[str], request: Request, now: float) -> Reply:
-    """``names``: the cluster, the cluster and the member, or the recovery; none means all clusters."""
-    wish = wish_of(request.body, now)
-    if change == "pause" and not wish.reason:
-        _invalid("a pause needs a reason: somebody will find it at night")
+    """Apply a change. ``names``: the cluster, the cluster and member, or the recovery; empty for all clusters."""
+    params = wish_of(request.body, now)
+    if change == "pause" and not params.reason:
+        _invalid("a pause needs a reason, for the on-call operator")
     way = "the socket" if request.trusted else "a token"
-    about = f"HTTP: {change} of {'/'.join(names) or 'all clusters'!r} by {wish.by!r} over {way}"
+    about = f"HTTP: {change} of {'/'.join(names) or 'all clusters'!r} by {params.by!r} over {way}"
     try:
-        done = _CHANGES[change](front.api, names, wish)
+        done = _CHANGES[change](front.api, names, params)
     except HaError as error:
-        front.say(4, f"{about}: not done [{error.code}]")
+        front.log(4, f"{about}: not done [{error.code}]")
         raise
-    front.say(6, f"{about}: done")
+    front.log(6, f"{about}: done")
     return as_json(done)
 
 
 def wish_of(body: bytes, now: float) -> Wish:
-    """The body of a changing call, checked. Pure.
+    """Parse and validate the body of a change request. Pure.
 
-    :raises HaError: ``request_invalid``, with what is wrong.
+    :raises HaError: ``request_invalid``, with the cause.
     """
     try:
         given = json.loads(body or b"{}")
     except (ValueError, RecursionError):
-        _invalid("the body is no JSON")
+        _invalid("the body is not valid JSON")
     if not isinstance(given, dict):
         _invalid("the body must be one JSON object")
     known = [field.name for field in dataclasses.fields(Wish)]
-    strange = sorted(set(given) - set(known))
-    if strange:
-        _invalid(f"unknown keys: {', '.join(strange)[:200]}; known are {', '.join(known)}")
+    unknown = sorted(set(given) - set(known))
+    if unknown:
+        _invalid(f"unknown keys: {', '.join(unknown)[:200]}; valid keys are {', '.join(known)}")
     words = {key: _text(key, given[key]) for key in ("by", "reason", "to") if given.get(key) is not None}
     if not words.get("by"):
-        _invalid("by is missing: the name of the person who asks")
+        _invalid("by is missing: set it to the operator's name")
     until = given.get("until")
     if until is not None:
         moment = real(until)
         if moment is None or moment <= now:
-            _invalid("until must be a time to come, in seconds since the epoch")
+            _invalid("until must be a future time, in seconds since the epoch")
         until = moment
     return Wish(by=words["by"], reason=words.get("reason", ""), until=until, to=words.get("to") or "auto")
 
 
 def _text(key: str, value: Any) -> str:
-    """Printable: it will stand in logs and in terminals."""
+    """Validate a text value. It must be printable, because it appears in logs and terminals."""
     if not isinstance(value, str) or len(value) > TEXT_LIMIT or not value.isprintable():
         _invalid(f"{key} must be one line of text, of at most {TEXT_LIMIT} characters")
     return value.strip()
@@ -386,19 +393,19 @@ def _text(key: str, value: Any) -> str:
 
 # --- replies ---------------------------------------------------------------------------------------------------------
 def _invalid(why: str) -> NoReturn:
-    raise HaError("request_invalid", why, next_step="Correct the request; docs/manager-cli.md has its form.")
+    raise HaError("request_invalid", why, next_step="Correct the request; docs/manager-cli.md describes its format.")
 
 
 def _wrong_method(method: str, allowed: str) -> NoReturn:
     raise HaError(
         "method_not_allowed",
-        f"{method[:20]} is not allowed there",
+        f"{method[:20]} is not allowed on this route",
         evidence={"allowed": allowed},
         next_step=f"Use {allowed}.",
     )
 
 
-# Path, what reads it, or what it changes. A star stands for a name.
+# Each route: the path, then its read handler or the name of its change. A star matches a name.
 _ROUTES: Sequence[tuple[tuple[str, ...], Optional[Read], str]] = (
     (("",), _page, ""),
     (("health",), _health, ""),

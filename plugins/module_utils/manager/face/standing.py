@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""How the members of a cluster stand, in words: who answers, who hangs on the primary, who is on the way back. Pure."""
+"""The status of a cluster's members as text: which are reachable, replicating or rejoining. Pure."""
 
 from __future__ import annotations
 
@@ -12,26 +12,26 @@ from .phrases import age, natural, seconds
 Fields = Mapping[str, Any]
 
 SETTLES = 60.0
-"""Seconds. Who was restarted, re-pointed or replaced follows the primary again by then; before, nothing is advised."""
+"""Seconds in which a restarted, repointed or demoted server should replicate again. No advice is given earlier."""
 
 
 def silent_members(cluster: Fields) -> tuple[str, ...]:
-    """Who gives no answer, but for those that were taken out of service: they are expected not to."""
+    """Return the unreachable members, except those out of service, which are expected to be unreachable."""
     return tuple(name for name, member in members(cluster) if not answers(member) and not is_out(member))
 
 
 def is_out(member: Fields) -> bool:
-    """Whether a person took it out of service."""
+    """Return whether an operator took the member out of service."""
     return bool(member.get("out_of_service"))
 
 
 def out_of_service(cluster: Fields) -> dict[str, str]:
-    """The members that a person took out of service, and why."""
+    """Return the members that are out of service, with the reasons."""
     return {name: str(member.get("out_of_service")) for name, member in members(cluster) if is_out(member)}
 
 
 def loose_members(cluster: Fields) -> tuple[str, ...]:
-    """Who answers, is in service and receives nothing of the primary: it acknowledges nothing, and may be needed."""
+    """Return the reachable in-service replicas that receive nothing from the primary, and so cannot acknowledge."""
     primary = cluster.get("primary")
     if not primary:
         return ()
@@ -47,14 +47,14 @@ def answers(member: Fields) -> bool:
 
 
 def members(cluster: Fields) -> tuple[tuple[str, Fields], ...]:
-    """The primary first, then the others as they are named."""
+    """Return the members: the primary first, then the others by name."""
     found = [(str(name), mapping(member)) for name, member in mapping(cluster.get("members")).items()]
     primary = cluster.get("primary")
     return tuple(sorted(found, key=lambda entry: (entry[0] != primary, natural(entry[0]))))
 
 
 def traits(member: Fields) -> list[str]:
-    """How a replica is configured, where that is not the usual."""
+    """Describe a replica's non-default configuration."""
     delay = real(member.get("replication_delay_s"))
     if delay:
         return [f"read replica, delayed by {seconds(delay)}"]
@@ -64,32 +64,32 @@ def traits(member: Fields) -> list[str]:
 
 
 def link(member: Fields, cluster: Fields) -> tuple[str, str]:
-    """How a replica hangs on its source: ``(on | stuck | trying | off | astray | none, words)``.
+    """Return a replica's link state (on, stuck, trying, off, astray or none) and its label.
 
-    A source that answers nobody is known by its server_uuid alone.
+    ``astray`` means a wrong replication source. An unreachable source is known only by its server_uuid.
     """
     receiver, source, primary = member.get("receiver") or "", member.get("source"), cluster.get("primary")
     if member.get("group_state"):
         return {"ON": "on", "CONNECTING": "trying"}.get(receiver, "off"), str(member["group_state"])
     if source and primary and source not in (primary, cluster.get("primary_uuid")):
-        return "astray", f"follows {source}"
+        return "astray", f"wrong source {source}"
     if receiver == "ON":
-        return ("stuck", "receives nothing") if member.get("stuck") else ("on", "attached")
+        return ("stuck", "not receiving") if member.get("stuck") else ("on", "replicating")
     if receiver == "CONNECTING":
         return "trying", "connecting"
     if receiver == "OFF":
         return "off", "stopped"
-    return "none", "no source" if answers(member) else "not known"
+    return "none", "no source" if answers(member) else "unknown"
 
 
 def idle(cluster: Fields) -> dict[str, float]:
-    """Who applies nothing, and for how many seconds."""
+    """Return the members whose applier makes no progress, with the duration in seconds."""
     still = {name: real(member.get("applies_nothing_s")) for name, member in members(cluster) if not is_out(member)}
     return {name: lasted for name, lasted in still.items() if lasted is not None}
 
 
 def loose(cluster: Fields, now: float) -> Iterator[str]:
-    """A sentence about each member that receives nothing: what is done to it, or what a person does about it."""
+    """Yield a sentence for each replica with a replication problem: what is in progress, or what to do."""
     found = dict(members(cluster))
     advised = []
     for name in loose_members(cluster):
@@ -97,34 +97,34 @@ def loose(cluster: Fields, now: float) -> Iterator[str]:
         lasted = age(member.get("loose_since"), now)
         since = f" for {seconds(lasted)}" if lasted is not None else ""
         if member.get("doing"):
-            yield f"{name} {member['doing']}: it follows the primary by itself when that is done."
+            yield f"{name} {member['doing']}: it will replicate from the primary automatically afterwards."
         elif member.get("read_replica") and member.get("errant"):
             yield f"Read replica {name} has errant transactions ({member['errant']}). Run: {rejoin_command(name)}"
         elif member.get("stuck"):
-            yield f"{name} is attached to the primary and receives nothing: {member['stuck']}."
+            yield f"{name} is connected to the primary but not receiving: {member['stuck']}."
         elif lasted is not None and lasted < SETTLES:
-            yield f"{name} does not follow the primary{since}" + (
-                ": its own host brings it back." if member.get("returning") else ": it may be on its way back."
+            yield f"{name} is not replicating from the primary{since}" + (
+                ": its host is rejoining it automatically." if member.get("returning") else ": it may be reconnecting."
             )
         elif member.get("returning"):
             yield (
-                f"{name} came back and does not follow the primary{since}: its log says why"
-                " (journalctl -u lossless-mysql-ha-rejoin)."
+                f"{name} is back but not replicating from the primary{since}: run"
+                " journalctl -u lossless-mysql-ha-rejoin on its host."
             )
         else:
             advised.append(name)
     if advised:
         yield (
-            f"{', '.join(advised)} {'does' if len(advised) == 1 else 'do'} not follow the primary: run the playbook"
-            " lossless.mysql_ha.site."
+            f"{', '.join(advised)} {'is' if len(advised) == 1 else 'are'} not replicating from the primary: run the"
+            " playbook lossless.mysql_ha.site."
         )
     for name, still in idle(cluster).items():
         yield (
-            f"{name} receives and has applied nothing for {seconds(still)}: its disk may be full, or a lock or a long"
-            " transaction holds it up."
-            + ("" if found[name].get("read_replica") else " Until then it cannot be promoted.")
+            f"{name} is receiving but has applied nothing for {seconds(still)}: its disk may be full, or a lock or a"
+            " long transaction is blocking the applier."
+            + ("" if found[name].get("read_replica") else " It cannot be promoted until the applier continues.")
         )
     for name, member in found.items():
         if member.get("returning") and link(member, cluster)[0] == "on":
-            why = member.get("doing") or "is to be counted again"
-            yield f"{name} follows the primary and does not count yet: it {why}."
+            why = member.get("doing") or "is waiting to be registered"
+            yield f"{name} replicates from the primary but is not a semi-sync replica yet: it {why}."

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""How the manager's page looks, its signs, and the few lines by which it renews itself. Pure.
+"""The CSS, status icons and auto-refresh script of the manager's page. Pure.
 
-The reader's light or dark setting is followed. Hues are Okabe and Ito's; each state has a shape and a word besides.
+The page follows the browser's light or dark mode. Colours are from the Okabe-Ito palette; each state also has a shape
+and a label.
 """
 
 from __future__ import annotations
@@ -153,7 +154,7 @@ svg.phases{display:block;width:160px;height:10px;margin:.3rem 0 .15rem}
 @media print{:root{--paper:#fff}.card,tr{break-inside:avoid}form,nav{display:none}}
 """
 
-# A shape for each state, so that none is told by its colour alone.
+# One shape for each state, so that no state depends on colour alone.
 _SHAPES = {
     "person": '<path d="M5.3 1.5h5.4l3.8 3.8v5.4l-3.8 3.8H5.3l-3.8-3.8V5.3zM5.7 5.7l4.6 4.6M10.3 5.7l-4.6 4.6"/>',
     "acting": '<circle cx="8" cy="8" r="6.5"/><path d="M6.3 4.9v6.2L11.4 8z"/>',
@@ -172,9 +173,9 @@ SCRIPT = """
 var every=5000,last=Date.now(),busy=false,failed=false,silent=document.getElementById("silent");
 function reading(){var at=document.activeElement;
 return (at&&at.id==="find"&&at.value!==at.defaultValue)||String(window.getSelection())!==""}
-function tell(){var old=Math.round((Date.now()-last)/1000);silent.hidden=old<15;
-silent.textContent="This page is "+old+" s old: "+(failed?"the manager does not answer."
-:"it is not renewed while text is selected or typed.")}
+function warnStale(){var old=Math.round((Date.now()-last)/1000);silent.hidden=old<15;
+silent.textContent="This page is "+old+" s old: "+(failed?"the manager is unreachable."
+:"refresh is paused while you select or type text.")}
 function put(html){
 var fresh=new DOMParser().parseFromString(html,"text/html"),page=fresh.getElementById("page"),was={};
 if(!page)throw new Error("not the page");
@@ -183,11 +184,11 @@ page.querySelectorAll("details[data-key]").forEach(function(d){if(d.dataset.key 
 document.getElementById("page").replaceWith(page);document.title=fresh.title;last=Date.now();failed=false}
 function renew(){
 if(busy||document.hidden)return;
-if(reading()){tell();return}
+if(reading()){warnStale();return}
 busy=true;
 fetch(location.href,{cache:"no-store",signal:AbortSignal.timeout(every)})
 .then(function(answer){return answer.text()}).then(put)
-.catch(function(){failed=true}).finally(function(){busy=false;tell()})}
+.catch(function(){failed=true}).finally(function(){busy=false;warnStale()})}
 setInterval(renew,every);
 document.addEventListener("visibilitychange",renew);
 })();

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The backups of a cluster on a line of time: what can be restored, what cannot, and from which full backups. Pure.
+"""A cluster's backups on an SVG timeline: restorable ranges, gaps and full backups. Pure.
 
-Places are shares of the width, so that it fits a telephone, and letters keep their size.
+Positions are percentages of the width, so the timeline fits a phone screen without scaling its text.
 """
 
 from __future__ import annotations
@@ -15,36 +15,42 @@ from .phrases import seconds
 from .standing import Fields
 
 LISTED = 40
-"""So many full backups are listed, the newest."""
+"""Maximum number of full backups listed, newest first."""
 DRAWN = 400
-"""So many parts of a kind are drawn at most."""
+"""Maximum number of elements of each kind that are drawn."""
 LABELS = 4
 WIDER = 1.08
-"""The line shows a little more than what is promised."""
+"""The timeline is slightly longer than the PITR window."""
 
 _MONTHS = ("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec")
 
 
 def strip(cluster: Fields, now: float) -> str:
-    """What is promised, whether it holds, and the line; nothing where nobody said where the backups are."""
-    look = kept.look(cluster, now)
-    if look is None:
+    """Render the PITR status and the timeline, or nothing if the cluster has no backup host configured."""
+    assessment = kept.look(cluster, now)
+    if assessment is None:
         return ""
-    said = kept.catalogue(cluster)
-    kind = "notice" if look.attention or look.state == kept.BROKEN else "well" if look.state == kept.KEPT else "quiet"
-    facts = "".join(f"<div><dt>{text(title)}</dt><dd>{text(value)}</dd></div>" for title, value in look.facts)
-    # What needs somebody stands above, with the reasons of the cluster.
-    more = () if look.attention else (*look.why, look.next_step)
-    told = "".join(f"<p class=soft>{text(sentence)}</p>" for sentence in more if sentence)
-    headline = look.headline[:1].upper() + look.headline[1:]
+    catalogue = kept.catalogue(cluster)
+    kind = (
+        "notice"
+        if assessment.attention or assessment.state == kept.BROKEN
+        else "well"
+        if assessment.state == kept.KEPT
+        else "quiet"
+    )
+    facts = "".join(f"<div><dt>{text(title)}</dt><dd>{text(value)}</dd></div>" for title, value in assessment.facts)
+    # Problems that need attention are already shown above, with the cluster's reasons.
+    more = () if assessment.attention else (*assessment.why, assessment.next_step)
+    description = "".join(f"<p class=soft>{text(sentence)}</p>" for sentence in more if sentence)
+    headline = assessment.headline[:1].upper() + assessment.headline[1:]
     return (
         f'<section class="kept"><h4>Backups</h4><p>{sign(kind)} <b>{text(headline)}</b></p>'
-        f"{told}{_line(said) if said else ''}{f'<dl>{facts}</dl>' if facts else ''}</section>"
+        f"{description}{_line(catalogue) if catalogue else ''}{f'<dl>{facts}</dl>' if facts else ''}</section>"
     )
 
 
 class _Scale:
-    """Where a moment is on the line, in per cent."""
+    """Maps a time to its position on the timeline, in per cent."""
 
     def __init__(self, start: float, end: float) -> None:
         self.start = start
@@ -54,65 +60,65 @@ class _Scale:
         return min(max((moment - self.start) / (self.end - self.start), 0.0), 1.0) * 100
 
     def span(self, start: float, end: float) -> str:
-        """Where a part begins, and how wide it is; one that is very short can still be seen."""
+        """Return the x and width attributes of a range, with a minimum width that keeps it visible."""
         left, right = self.at(start), self.at(end)
         width = max(right - left, 0.5)
         return f'x="{min(left, 100 - width):.2f}%" width="{width:.2f}%"'
 
 
-def _line(said: Fields) -> str:
-    now, days = real(said.get("at")), real(mapping(said.get("promise")).get("days"))
+def _line(catalogue: Fields) -> str:
+    now, days = real(catalogue.get("at")), real(mapping(catalogue.get("promise")).get("days"))
     if now is None or not 0 < (days or 0.0) < 1e5 or abs(now) > 2e11:
         return ""
     length = (days or 0.0) * kept.DAY
     scale = _Scale(now - length * WIDER, now)
-    gaps = [gap for gap in kept.gaps(said) if gap[1] > scale.start][-DRAWN:]
-    fulls = [full for full in kept.fulls(said) if (real(full.get("finished_at")) or 0.0) > scale.start][-DRAWN:]
-    covered = "".join(_covered(said, scale))
+    gaps = [gap for gap in kept.gaps(catalogue) if gap[1] > scale.start][-DRAWN:]
+    fulls = [full for full in kept.fulls(catalogue) if (real(full.get("finished_at")) or 0.0) > scale.start][-DRAWN:]
+    covered = "".join(_covered(catalogue, scale))
     holes = "".join(
         f'<rect class="gap" y="22" height="22" {scale.span(start, end)}>'
         f"<title>{text(f'{utc(start)} to {utc(end)} cannot be restored: {why}')}</title></rect>"
         for start, end, why in gaps
     )
-    promised = scale.at(now - length)
+    window_start = scale.at(now - length)
     summary = f"{len(gaps)} gaps and {len(fulls)} full backups in the last {days:g} days"
-    words = [("covered", "can be restored")] if covered else []
-    words += [("gap", "cannot be restored")] if gaps else []
+    words = [("covered", "restorable")] if covered else []
+    words += [("gap", "not restorable")] if gaps else []
     words += [("full", "full backup")] if any(real(full.get("proven_at")) is None for full in fulls) else []
-    words += [("proven", "full backup that was restored")] if any(real(f.get("proven_at")) for f in fulls) else []
+    words += [("proven", "verified full backup")] if any(real(f.get("proven_at")) for f in fulls) else []
     return (
         f'<svg class="time" width="100%" height="66" role="img" aria-label="{text(summary)}">'
         f'<rect class="nothing" x="0" y="22" width="100%" height="22"/>{covered}{holes}'
-        f'<rect class="promise" x="{promised:.2f}%" width="1.5" y="14" height="36"/>'
+        f'<rect class="promise" x="{window_start:.2f}%" width="1.5" y="14" height="36"/>'
         f"{''.join(_mark(full, scale) for full in fulls)}{''.join(_labels(scale, days or 0.0, now))}</svg>"
         f'<ul class="legend">{"".join(_legend(words))}</ul>'
     )
 
 
-def _covered(said: Fields, scale: _Scale) -> Iterator[str]:
-    for span in list(map(mapping, sequence(said.get("covered"))))[-DRAWN:]:
+def _covered(catalogue: Fields, scale: _Scale) -> Iterator[str]:
+    for span in list(map(mapping, sequence(catalogue.get("covered"))))[-DRAWN:]:
         start, end = real(span.get("start")), real(span.get("end"))
         if start is not None and end is not None and end > scale.start:
             yield (
                 f'<rect class="covered" y="22" height="22" {scale.span(start, end)}>'
-                f"<title>{text(f'any second from {utc(start)} to {utc(end)}')}</title></rect>"
+                f"<title>{text(f'restorable from {utc(start)} to {utc(end)}')}</title></rect>"
             )
 
 
 def _mark(full: Mapping[str, object], scale: _Scale) -> str:
-    """A pin above the line. One that was restored is filled and has a tick."""
+    """Render a full backup as a pin above the timeline. A verified one is filled and has a check mark."""
     at = real(full.get("finished_at")) or 0.0
     proven = real(full.get("proven_at"))
     kind = "broken" if full.get("problem") else "full" if proven is None else "proven"
-    told = (
+    description = (
         f"{full.get('name')}, {utc(at)}: "
         + {
             "broken": str(full.get("problem")),
-            "full": "a full backup, never restored",
-            "proven": f"restored on {utc(proven)}",
+            "full": "full backup, never verified",
+            "proven": f"verified on {utc(proven)}",
         }[kind]
     )
-    return f'<svg class="pin" x="{scale.at(at):.2f}%" y="10"><title>{text(told)}</title>{_PINS[kind]}</svg>'
+    return f'<svg class="pin" x="{scale.at(at):.2f}%" y="10"><title>{text(description)}</title>{_PINS[kind]}</svg>'
 
 
 _PINS = {
@@ -123,7 +129,7 @@ _PINS = {
 
 
 def _labels(scale: _Scale, days: float, now: float) -> Iterator[str]:
-    """Days below the line, and ``now`` at its end."""
+    """Yield the date labels below the timeline, and ``now`` at its end."""
     yield '<text x="100%" y="62" text-anchor="end">now</text>'
     yield f'<text x="{scale.at(now - days * kept.DAY):.2f}%" y="62" text-anchor="middle">{days:g} d ago</text>'
     apart = max(1, round(days / LABELS)) * kept.DAY
@@ -145,19 +151,19 @@ def _legend(words: Sequence[tuple[str, str]]) -> Iterator[str]:
 
 
 def list_of_fulls(cluster: Fields, now: float) -> str:
-    """The newest full backups, with what can be restored from each, and when that was tried."""
+    """Render the newest full backups, each with its PITR range and last restore verification."""
     found = kept.fulls(kept.catalogue(cluster))[: -LISTED - 1 : -1]
     if not found:
         return ""
     rows = "".join(
         f"<tr><td><b>{text(full.get('name'))}</b><small>{text(full.get('method'))} of {text(full.get('source'))}, "
-        f"MySQL {text(full.get('server_version'))}</small></td><td>{_tried(full, now)}</td>"
+        f"MySQL {text(full.get('server_version'))}</small></td><td>{_last_verified(full, now)}</td>"
         f"<td>{_range(full)}</td><td class=number>{text(_size(full.get('size')))}</td></tr>"
         for full in found
     )
     return (
-        '<section><h2>Full backups</h2><div class="wide"><table><thead><tr><th>Name</th><th>Last restored</th>'
-        f"<th>Restores any second</th><th class=number>Size</th></tr></thead><tbody>"
+        '<section><h2>Full backups</h2><div class="wide"><table><thead><tr><th>Name</th><th>Last verified</th>'
+        f"<th>PITR range</th><th class=number>Size</th></tr></thead><tbody>"
         f"{rows}</tbody></table></div></section>"
     )
 
@@ -168,7 +174,7 @@ def _range(full: Mapping[str, object]) -> str:
     return f"<time>{text(utc(full.get('start')))}</time> to <time>{text(utc(full.get('end')))}</time>"
 
 
-def _tried(full: Mapping[str, object], now: float) -> str:
+def _last_verified(full: Mapping[str, object], now: float) -> str:
     proven, verdict = real(full.get("proven_at")), full.get("verdict")
     if proven is not None:
         return f"{sign('well')} {text(seconds(now - proven))} ago<small>{text(utc(proven))}</small>"

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What a person reads first, the same on the page, in the terminal and in the metrics: who needs somebody, and why.
+"""The severity and headline of each cluster, shared by the page, the CLI and the metrics.
 
-Pure: it takes the mappings of ``api.py``. A key that is missing is not known, as ``None`` is.
+Pure: it takes the mappings of ``api.py``. A missing key means unknown, like ``None``.
 """
 
 from __future__ import annotations
@@ -19,61 +19,63 @@ from .standing import Fields, answers, idle, loose, loose_members, members, out_
 
 ACTIONS = ("none", "waiting", "acting", "held")
 OUTCOMES = ("running", "promoted", "refused", "failed", "yielded", "superseded", "would_act")
-"""Of recoveries; an operation on a member ends as ``done``, too."""
+"""The outcomes of recoveries. A member operation can also end as ``done``."""
 
 PERSON, ACTING, NOTICE, QUIET, WELL = "person", "acting", "notice", "quiet", "well"
 LEVELS: Mapping[str, str] = {
-    PERSON: "needs a person",
-    ACTING: "manager at work",
-    NOTICE: "look when you can",
-    QUIET: "held back on purpose",
-    WELL: "well",
+    PERSON: "CRITICAL: action required",
+    ACTING: "WARNING: in progress",
+    NOTICE: "WARNING: needs attention",
+    QUIET: "OK: paused or in maintenance",
+    WELL: "OK: healthy",
 }
-"""Most urgent first. The first three need attention."""
+"""The label of each level (the JSON value ``level``), most severe first. The first three need attention."""
+_SEVERITIES: Mapping[str, str] = {PERSON: "CRITICAL", ACTING: "WARNING", NOTICE: "WARNING", QUIET: "OK", WELL: "OK"}
 ATTENTION = (PERSON, ACTING, NOTICE)
 
 _LOST = (DEAD, DEAD_OR_ISOLATED, *ANSWERS)
-_SAID: Mapping[str, str] = {
+_VERDICT_TEXT: Mapping[str, str] = {
     "healthy": "healthy",
     "dead": "primary dead",
     "dead_or_isolated": "primary dead or isolated",
-    "controller_cut": "this manager is cut off",
-    "replication_cut": "replication cut",
+    "controller_cut": "primary unreachable from this manager",
+    "replication_cut": "primary partitioned from its replicas",
     "disk_full": "primary's disk full",
     "degraded": "degraded",
     "unknown": "unknown",
 }
 _OUTCOMES: Mapping[str, str] = {
-    "running": "running now",
+    "running": "in progress",
     "promoted": "promoted",
-    "refused": "refused: nothing promoted",
-    "failed": "failed on the way",
+    "refused": "refused: no replica promoted",
+    "failed": "failed before completion",
     "yielded": "left to another run",
-    "superseded": "nothing left to do: another manager ended it",
-    "would_act": "dry run: would have acted",
+    "superseded": "already completed by another manager",
+    "would_act": "dry run: would have failed over",
 }
-_MAINTAINED: Mapping[str, str] = {
+_MANUAL_OPERATIONS: Mapping[str, str] = {
     "take_out": "taken out of service",
     "bring_back": "brought back into service",
-    "repoint": "pointed at the primary",
+    "repoint": "repointed to the primary",
     "start": "started",
     "stop": "stopped",
 }
-OPERATIONS: Mapping[str, str] = {operation.replace("_", "-"): operation for operation in _MAINTAINED}
-"""Operations on one member: as a path and the command line call them, and as the api does."""
-_BY_ITSELF: Mapping[str, str] = {"reopen": "opened for writes again", "follow": "reconciled with the primary"}
-"""Operations that the manager alone begins."""
+OPERATIONS: Mapping[str, str] = {operation.replace("_", "-"): operation for operation in _MANUAL_OPERATIONS}
+"""Member operations: the name in routes and the CLI, mapped to the name in the API."""
+_AUTOMATIC_OPERATIONS: Mapping[str, str] = {"reopen": "made writable again", "follow": "reconciled with the primary"}
+"""Operations that only the manager starts."""
 NOT_LOOKED_AT_S = 10.0
-"""A cluster whose last answer is older than this is shown as such: its verdict may be history."""
+"""Seconds after the last poll at which a cluster's status is flagged as stale."""
 
 
 @dataclasses.dataclass(frozen=True)
 class Look:
-    """How urgent a cluster is, and why.
+    """The severity of a cluster, and the reasons for it.
 
-    ``level``: one of LEVELS. ``state``: the verdict in words; ``doing``: what is done about it, or what the next
-    failover lacks. ``why``: what makes it so besides the verdict's reasons, sentences. ``next_step``: of a recovery
-    that came to nothing. ``commands``: what a person may run next. ``impact``: what applications feel, if anything.
+    ``level``: one of LEVELS. ``state``: the verdict as text. ``doing``: the manager's response, or what prevents the
+    next failover. ``why``: sentences in addition to the verdict's reasons. ``next_step``: what to do, such as after an
+    unsuccessful recovery. ``commands``: commands that an operator can run next. ``impact``: the effect on applications,
+    if any.
     """
 
     level: str
@@ -86,96 +88,101 @@ class Look:
 
     @property
     def headline(self) -> str:
-        said = f"{self.state}, {self.doing}" if self.doing else self.state
-        return f"{self.impact}: {said}" if self.impact else said
+        text = f"{self.state}, {self.doing}" if self.doing else self.state
+        return f"{self.impact}: {text}" if self.impact else text
 
     @property
     def needs_attention(self) -> bool:
         return self.level in ATTENTION
 
 
-def said(verdict: Any) -> str:
-    return _SAID.get(str(verdict), str(verdict or "unknown"))
+def with_severity(level: Any, headline: str) -> str:
+    """Prefix a headline with the severity of its level: OK, WARNING or CRITICAL."""
+    return f"{_SEVERITIES.get(str(level), 'UNKNOWN')}: {headline}"
+
+
+def verdict_text(verdict: Any) -> str:
+    return _VERDICT_TEXT.get(str(verdict), str(verdict or "unknown"))
 
 
 def outcome_said(outcome: Any) -> str:
-    return _OUTCOMES.get(str(outcome), str(outcome or "not known"))
+    return _OUTCOMES.get(str(outcome), str(outcome or "unknown"))
 
 
-def _somebody_answers(cluster: Fields) -> bool:
+def _any_member_reachable(cluster: Fields) -> bool:
     return any(answers(mapping(member)) for member in mapping(cluster.get("members")).values())
 
 
 def is_maintenance(recovery: Fields) -> bool:
-    """Whether this entry of the history is an operation on one member."""
+    """Return whether a history entry is a member operation."""
     return recovery.get("trigger") == "maintenance"
 
 
 def result_said(recovery: Fields) -> str:
-    """What came of an entry of the history, in a few words."""
+    """Describe the result of a history entry in a few words."""
     outcome = str(recovery.get("outcome"))
     if not is_maintenance(recovery):
         return outcome_said(outcome)
     operation = str(recovery.get("operation"))
-    done = {**_MAINTAINED, **_BY_ITSELF}.get(operation, operation)
+    done = {**_MANUAL_OPERATIONS, **_AUTOMATIC_OPERATIONS}.get(operation, operation)
     words = {
         "running": f"is being {done}",
-        "done": f"{done} already" if recovery.get("changed") is False else done,
+        "done": f"already {done}" if recovery.get("changed") is False else done,
         "refused": f"not {done}: refused",
-        "failed": f"not {done}: failed on the way",
+        "failed": f"not {done}: failed before completion",
     }
     return f"{recovery.get('member')} {words.get(outcome, outcome)}"
 
 
 def asked_for(recovery: Fields) -> str:
-    """Why an operation was asked for, and by whom."""
+    """Describe why an operation was requested, and by whom."""
     by, reason = recovery.get("by"), recovery.get("reason")
-    return f"{reason} ({by})" if reason else f"asked for by {by}"
+    return f"{reason} ({by})" if reason else f"requested by {by}"
 
 
 def look(name: str, cluster: Fields, now: float) -> Look:
-    """One cluster, an entry of ``status()["clusters"]``."""
+    """Assess one cluster, an entry of ``status()["clusters"]``."""
     if "group" in cluster:
-        return _of_group(cluster, now)
+        return _assess_group(cluster, now)
     recovery = mapping(cluster.get("last_recovery"))
     open_recovery = recovery if is_open(recovery) else {}
-    lack = _backups_lack(cluster, now)
-    level = _level(cluster, open_recovery, lack, now)
+    backup_problem = _backup_problem(cluster, now)
+    level = _level(cluster, open_recovery, backup_problem, now)
     return Look(
         level,
         _state(cluster),
-        _doing(cluster, level, lack),
-        tuple(_why(cluster, open_recovery, level, lack, now)),
-        str(open_recovery.get("next_step") or _next_step(cluster, lack)),
+        _action_text(cluster, level, backup_problem),
+        tuple(_why(cluster, open_recovery, level, backup_problem, now)),
+        str(open_recovery.get("next_step") or _next_step(cluster, backup_problem)),
         _commands(name, cluster, open_recovery),
         _IMPACT.get(writes(cluster), ""),
     )
 
 
-def _of_group(cluster: Fields, now: float) -> Look:
-    """It elects, and comes back, by itself: a person is needed when that has not happened in time."""
+def _assess_group(cluster: Fields, now: float) -> Look:
+    """Assess an InnoDB Cluster. It elects and recovers by itself, so it is CRITICAL only if that takes too long."""
     wake_at = real(mapping(cluster.get("writes")).get("wake_at"))
-    well = cluster.get("verdict") == "healthy" and not _is_old(cluster, now)
+    well = cluster.get("verdict") == "healthy" and not _is_stale(cluster, now)
     level = WELL if well else PERSON if wake_at is not None and now >= wake_at else NOTICE
     return Look(
         level,
-        f"InnoDB Cluster {mapping(cluster['group']).get('status', 'not looked at')}",
+        f"InnoDB Cluster {mapping(cluster['group']).get('status', 'not polled yet')}",
         next_step=""
         if well
-        else "Start mysqld where it is down. Then: the playbook lossless.mysql_ha.recover_cluster.",
+        else "Start mysqld where it is down, then run the playbook lossless.mysql_ha.recover_cluster.",
         impact=_IMPACT.get(writes(cluster), ""),
     )
 
 
 def figures(cluster: Fields) -> tuple[tuple[str, Any], ...]:
-    """What stands beside its name."""
+    """Return the key figures shown next to the cluster's name."""
     if "group" in cluster:
-        return (("may fail", mapping(cluster["group"]).get("tolerates")),)
+        return (("failures tolerated", mapping(cluster["group"]).get("tolerates")),)
     return tuple((key, cluster.get(key)) for key in ("term", "n", "k"))
 
 
 def writes(cluster: Fields) -> str:
-    """Whether writes are possible: ``open``, ``unsafe``, ``waiting``, ``closed`` or ``unknown``."""
+    """Return the write state: ``open``, ``unsafe``, ``waiting``, ``closed`` or ``unknown``."""
     given = mapping(cluster.get("writes")).get("state")
     if given in readiness.WRITES:
         return str(given)
@@ -183,31 +190,31 @@ def writes(cluster: Fields) -> str:
 
 
 _IMPACT: Mapping[str, str] = {
-    readiness.WAITING: "nobody can write",
-    readiness.CLOSED: "nobody can write",
-    readiness.UNSAFE: "commits are not safe",
+    readiness.WAITING: "write outage",
+    readiness.CLOSED: "write outage",
+    readiness.UNSAFE: "commits at risk",
 }
 
 
-def _level(cluster: Fields, open_recovery: Fields, lack: Optional[kept.Kept], now: float) -> str:
-    """First whether writes are possible, and for how long they have not been; then whether a failover would be."""
+def _level(cluster: Fields, open_recovery: Fields, backup_problem: Optional[kept.Kept], now: float) -> str:
+    """Return the level: first by write availability and outage duration, then by failover readiness."""
     verdict, action = str(cluster.get("verdict") or "unknown"), cluster.get("action")
-    felt = bool(_IMPACT.get(writes(cluster)))
+    impacted = bool(_IMPACT.get(writes(cluster)))
     wake_at = real(mapping(cluster.get("writes")).get("wake_at"))
-    if felt and wake_at is not None and now >= wake_at:
-        return PERSON  # whatever is done about it has not helped
+    if impacted and wake_at is not None and now >= wake_at:
+        return PERSON  # automatic recovery has not restored writes in time
     if is_acting(cluster):
         return ACTING
     if verdict in _LOST and open_recovery.get("outcome") in ("refused", "failed"):
-        # It is tried again, and a member that was just starting may be there by then.
+        # The failover is retried, and a member that was just starting may be up by then.
         return ACTING if wake_at is not None and action == "waiting" else PERSON
     if action == "waiting" and verdict != "healthy":
         return ACTING
-    if verdict in _LOST or _nobody_hears(cluster):
+    if verdict in _LOST or _no_replica_receives(cluster):
         return PERSON
-    if felt:
-        return ACTING  # it may still end by itself, and is watched until then
-    if verdict != "healthy" or _is_old(cluster, now) or open_recovery:
+    if impacted:
+        return ACTING  # it may still resolve by itself, and is monitored until wake_at
+    if verdict != "healthy" or _is_stale(cluster, now) or open_recovery:
         return NOTICE
     if is_held(cluster):
         return QUIET
@@ -217,98 +224,105 @@ def _level(cluster: Fields, open_recovery: Fields, lack: Optional[kept.Kept], no
         return NOTICE
     if failover.get("possible") is False and not out:
         return NOTICE
-    if lack is not None:
+    if backup_problem is not None:
         return NOTICE
     return QUIET if out or failover.get("held_by") else WELL
 
 
-def _nobody_hears(cluster: Fields) -> bool:
-    return cluster.get("verdict") == "controller_cut" and cluster.get("heard_by") == [] and _somebody_answers(cluster)
+def _no_replica_receives(cluster: Fields) -> bool:
+    return (
+        cluster.get("verdict") == "controller_cut" and cluster.get("heard_by") == [] and _any_member_reachable(cluster)
+    )
 
 
-def _is_old(cluster: Fields, now: float) -> bool:
+def _is_stale(cluster: Fields, now: float) -> bool:
     return (age(cluster.get("updated_at"), now) or 0.0) > NOT_LOOKED_AT_S
 
 
 def _state(cluster: Fields) -> str:
-    """The verdict in words; what ``degraded`` means, where that is known."""
+    """Describe the verdict, with the specific cause of ``degraded`` where it is known."""
     verdict = cluster.get("verdict")
     if verdict not in ("degraded", "healthy"):
-        return said(verdict)
+        return verdict_text(verdict)
     if mapping(cluster.get("writes")).get("unreachable"):
         return "clients cannot reach the primary"
     if mapping(cluster.get("writes")).get("large_transaction"):
         return "commits wait for a large transaction"
     words = {
-        readiness.WAITING: "commits wait",
-        readiness.CLOSED: "the primary takes no writes",
-        readiness.UNSAFE: "they do not wait for acknowledgements",
-        readiness.OPEN: "the keeper writes no heartbeat" if verdict == "degraded" else "healthy",
+        readiness.WAITING: "commits are blocked",
+        readiness.CLOSED: "the primary is not writable",
+        readiness.UNSAFE: "the primary does not wait for semi-sync acknowledgements",
+        readiness.OPEN: "the keeper is not writing heartbeats" if verdict == "degraded" else "healthy",
     }
-    return words.get(writes(cluster), said(verdict))
+    return words.get(writes(cluster), verdict_text(verdict))
 
 
-def _why(cluster: Fields, open_recovery: Fields, level: str, lack: Optional[kept.Kept], now: float) -> Iterator[str]:
-    if _is_old(cluster, now):
+def _why(
+    cluster: Fields, open_recovery: Fields, level: str, backup_problem: Optional[kept.Kept], now: float
+) -> Iterator[str]:
+    if _is_stale(cluster, now):
         stale = seconds(age(cluster.get("updated_at"), now))
-        yield f"The manager has not looked at it for {stale}: what stands here may be history."
-    yield from _about_writes(cluster, level, now)
+        yield f"The manager has not polled this cluster for {stale}: this status may be stale."
+    yield from _write_reasons(cluster, level, now)
     if open_recovery:
         yield recovery_line(open_recovery)
         yield from sentences(open_recovery.get("refusal"))
         if writes(cluster) == readiness.OPEN and open_recovery.get("outcome") in ("refused", "failed"):
-            yield "Writes are possible again: nobody has to come for it now."
-    if _nobody_hears(cluster) and level == PERSON:
-        yield "Nobody that this manager reaches hears the primary: it may be down, and too few answer to replace it."
+            yield "Writes are available again: no immediate action is needed."
+    if _no_replica_receives(cluster) and level == PERSON:
+        yield (
+            "No reachable replica is receiving from the primary: it may be down, and too few replicas are reachable"
+            " to fail over."
+        )
     if level not in (WELL, QUIET) and cluster.get("verdict") not in _LOST:
         silent = silent_members(cluster)
-        yield from [f"No answer from {', '.join(silent)}."] if silent else []
+        yield from [f"Unreachable: {', '.join(silent)}."] if silent else []
         yield from loose(cluster, now)
     out = out_of_service(cluster)
     yield from (f"{member} is out of service: {reason}." for member, reason in out.items())
-    yield from _about_failover(cluster, bool(out))
-    if lack is not None:
-        yield f"Backups: {lack.headline}."
-        yield from lack.why
+    yield from _failover_reasons(cluster, bool(out))
+    if backup_problem is not None:
+        yield f"Backups: {backup_problem.headline}."
+        yield from backup_problem.why
 
 
-def _backups_lack(cluster: Fields, now: float) -> Optional[kept.Kept]:
-    """What of the backups somebody should mend. When the primary is gone that can wait."""
+def _backup_problem(cluster: Fields, now: float) -> Optional[kept.Kept]:
+    """Return the backup status if it needs attention. While the primary is lost, backups can wait."""
     found = kept.look(cluster, now) if cluster.get("verdict") not in _LOST else None
     return found if found is not None and found.attention else None
 
 
-def _about_writes(cluster: Fields, level: str, now: float) -> Iterator[str]:
-    """Since when, and whether somebody has to come."""
+def _write_reasons(cluster: Fields, level: str, now: float) -> Iterator[str]:
+    """Yield when the write problem began, and when it escalates to CRITICAL."""
     found = mapping(cluster.get("writes"))
     wake_at = real(found.get("wake_at"))
     if wake_at is None or not _IMPACT.get(writes(cluster)):
         return
     if writes(cluster) == readiness.UNSAFE:
-        yield "What clients are told is written may be lost in a crash: too few acknowledgements are waited for."
+        yield "A crash can lose committed transactions: the primary waits for too few semi-sync acknowledgements."
     yield from (f"{cause}." for cause in sentences(found.get("unreachable")))
     large = found.get("large_transaction")
     if large:
-        yield f"The acknowledgers receive transaction {large}, and all commits wait until they have it."
+        yield f"The semi-sync replicas are receiving transaction {large}; all commits wait until they have it."
     if level != PERSON:
-        yield f"Since {utc(found.get('since'))}. If it lasts until {utc(wake_at)}, somebody is woken."
+        yield f"Since {utc(found.get('since'))}. This becomes CRITICAL if it lasts until {utc(wake_at)}."
         if writes(cluster) == readiness.CLOSED and cluster.get("verdict") not in _LOST:
-            yield "A primary that was restarted is opened again by itself, once enough acknowledgers follow it."
+            yield "A restarted primary becomes writable automatically once enough semi-sync replicas are connected."
     elif now >= wake_at:
-        yield f"Since {utc(found.get('since'))}: it did not end by itself."
+        yield f"Since {utc(found.get('since'))}. It has not recovered automatically."
 
 
-def _next_step(cluster: Fields, lack: Optional[kept.Kept]) -> str:
-    """What a person does about it, where no refusal says so. A dead primary is the manager's business."""
+def _next_step(cluster: Fields, backup_problem: Optional[kept.Kept]) -> str:
+    """Return the operator's next step when no refusal gives one. The manager itself handles a dead primary."""
     if cluster.get("verdict") in _LOST or is_acting(cluster):
         return ""
     found = mapping(cluster.get("writes"))
     steps = {
-        readiness.CLOSED: "Run the playbook lossless.mysql_ha.site: it opens the primary, once it is sure that no other"
-        " was promoted.",
-        readiness.WAITING: "Bring the missing acknowledgers back, or make room on the primary's disk. Never switch"
-        " semi-sync off.",
-        readiness.UNSAFE: "Run the playbook lossless.mysql_ha.site at once, and find out who changed semi-sync.",
+        readiness.CLOSED: "Run the playbook lossless.mysql_ha.site: it makes the primary writable after verifying"
+        " that no other server was promoted.",
+        readiness.WAITING: "Bring the missing semi-sync replicas back, or free disk space on the primary. Never"
+        " disable semi-sync.",
+        readiness.UNSAFE: "Run the playbook lossless.mysql_ha.site now, then find out who changed semi-sync.",
     }
     if found.get("unreachable"):
         return (
@@ -318,25 +332,25 @@ def _next_step(cluster: Fields, lack: Optional[kept.Kept]) -> str:
     if found.get("large_transaction"):
         return ""
     first = steps.get(str(found.get("state"))) or str(mapping(cluster.get("failover")).get("next_step") or "")
-    return first or (lack.next_step if lack is not None else "")
+    return first or (backup_problem.next_step if backup_problem is not None else "")
 
 
-def _about_failover(cluster: Fields, somebody_is_out: bool) -> Iterator[str]:
-    """What the next failover lacks. When the primary is gone that is no forecast: its refusals say it."""
+def _failover_reasons(cluster: Fields, any_out_of_service: bool) -> Iterator[str]:
+    """Yield what would prevent the next failover. If the primary is already lost, the actual refusals say that."""
     if cluster.get("verdict") in _LOST:
         return
     failover = mapping(cluster.get("failover"))
     obstacles = sentences(failover.get("obstacles"))
     n, k = real(cluster.get("n")), real(cluster.get("k"))
-    if somebody_is_out and n is not None and k is not None and n - 1 < k:
-        yield f"Until then a new primary would have {n - 1:g} acknowledgers and wait for {k:g}: no failover."
+    if any_out_of_service and n is not None and k is not None and n - 1 < k:
+        yield f"No failover until then: a new primary would have {n - 1:g} semi-sync replicas and need {k:g}."
     else:
-        yield from [f"No failover would succeed now: {'; '.join(obstacles)}."] if obstacles else []
-    yield from (f"Not as it should be: {risk}." for risk in sentences(failover.get("risks")))
+        yield from [f"A failover would be refused now: {'; '.join(obstacles)}."] if obstacles else []
+    yield from (f"Risk: {risk}." for risk in sentences(failover.get("risks")))
 
 
 def is_open(recovery: Fields) -> bool:
-    """An automatic recovery, ended by this manager, that nobody has acknowledged."""
+    """Return whether this is an automatic recovery that this manager ended and no operator has acknowledged."""
     return (
         bool(recovery)
         and recovery.get("outcome") not in ("running", "yielded", "superseded")
@@ -345,16 +359,16 @@ def is_open(recovery: Fields) -> bool:
     )
 
 
-def _doing(cluster: Fields, level: str, lack: Optional[kept.Kept]) -> str:
+def _action_text(cluster: Fields, level: str, backup_problem: Optional[kept.Kept]) -> str:
     verdict, action = str(cluster.get("verdict") or "unknown"), cluster.get("action")
     if is_acting(cluster):
-        return _under_way(cluster)
+        return _operation_text(cluster)
     if verdict != "healthy":
         if action == "waiting":
             refused = is_open(mapping(cluster.get("last_recovery"))) and verdict in _LOST
-            return "not replaced, will try again" if level == PERSON or refused else "waiting to be sure"
+            return "failover unsuccessful, will retry" if level == PERSON or refused else "confirming the failure"
         if action == "held":
-            return "no action: held"
+            return "failover on hold"
     words = [word for key, word in (("paused", "paused"), ("maintenance", "in maintenance")) if cluster.get(key)]
     out = ", ".join(out_of_service(cluster))
     words += [f"{out} out of service"] if out else []
@@ -363,39 +377,39 @@ def _doing(cluster: Fields, level: str, lack: Optional[kept.Kept]) -> str:
         words.append("no failover possible")
     elif failover.get("held_by") and not words:
         words.append("no automatic failover")
-    if lack is not None:
-        words.append("backups lack something")
+    if backup_problem is not None:
+        words.append("backups need attention")
     return ", ".join(words)
 
 
-def _under_way(cluster: Fields) -> str:
-    """What is being done, by its entry in the history. It has none before its first step."""
+def _operation_text(cluster: Fields) -> str:
+    """Describe the running operation from its history entry, which does not exist before its first step."""
     entry = mapping(cluster.get("last_recovery"))
     if entry.get("outcome") == "running":
         if is_maintenance(entry):
             return result_said(entry)
-        return "switching over now" if entry.get("trigger") == "switchover" else "failing over now"
+        return "switchover in progress" if entry.get("trigger") == "switchover" else "failover in progress"
     if cluster.get("verdict") in _LOST:
-        return "failing over now"
+        return "failover in progress"
     if writes(cluster) == readiness.CLOSED:
-        return f"seeing whether {cluster.get('primary')} can be opened again"
+        return f"checking whether {cluster.get('primary')} can be made writable"
     back = [name for name, member in members(cluster) if member.get("returning")]
-    return f"seeing whether {', '.join(back)} can be counted again" if back else "an operation begins"
+    return f"checking whether {', '.join(back)} can be a semi-sync replica again" if back else "operation starting"
 
 
-def since(look_at: Look, cluster: Fields) -> Any:
-    """When that began which the headline says first."""
-    return (mapping(cluster.get("writes")).get("since") if look_at.impact else None) or cluster.get("since")
+def since(assessment: Look, cluster: Fields) -> Any:
+    """Return when the condition that leads the headline began."""
+    return (mapping(cluster.get("writes")).get("since") if assessment.impact else None) or cluster.get("since")
 
 
-def for_long(look_at: Look, cluster: Fields, now: float) -> str:
-    """The headline with how long that lasts: ``nobody can write for 95 s: primary dead, no action: held``."""
-    lasted = age(since(look_at, cluster), now)
-    if look_at.impact:
-        said_first = look_at.impact if lasted is None else f"{look_at.impact} for {seconds(lasted)}"
-        return f"{said_first}: {dataclasses.replace(look_at, impact='').headline}"
-    state = look_at.state if lasted is None else f"{look_at.state} for {seconds(lasted)}"
-    return f"{state}, {look_at.doing}" if look_at.doing else state
+def for_long(assessment: Look, cluster: Fields, now: float) -> str:
+    """Return the headline with severity and duration: ``CRITICAL: write outage for 95 s: primary dead``."""
+    lasted = age(since(assessment, cluster), now)
+    if assessment.impact:
+        impact = assessment.impact if lasted is None else f"{assessment.impact} for {seconds(lasted)}"
+        return with_severity(assessment.level, f"{impact}: {dataclasses.replace(assessment, impact='').headline}")
+    state = assessment.state if lasted is None else f"{assessment.state} for {seconds(lasted)}"
+    return with_severity(assessment.level, f"{state}, {assessment.doing}" if assessment.doing else state)
 
 
 def _commands(name: str, cluster: Fields, open_recovery: Fields) -> tuple[str, ...]:
@@ -413,21 +427,21 @@ def _commands(name: str, cluster: Fields, open_recovery: Fields) -> tuple[str, .
 
 
 def is_acting(cluster: Fields) -> bool:
-    """Whether a failover or a switchover is under way there."""
+    """Return whether a failover or a switchover is in progress."""
     return cluster.get("action") == "acting" or mapping(cluster.get("last_recovery")).get("outcome") == "running"
 
 
 def is_held(cluster: Fields) -> bool:
-    """Whether somebody, or a rule, keeps the manager from acting there."""
+    """Return whether an operator or a rule blocks automatic action on the cluster."""
     return bool(cluster.get("paused") or cluster.get("maintenance") or cluster.get("action") == "held")
 
 
 def holds(cluster: Fields) -> tuple[str, ...]:
-    """Why the manager does not act, when it would. The manager's own sentences where it has some."""
+    """Return what blocks automatic action, preferring the manager's own sentences."""
     given = sentences(cluster.get("held_by"))
     if given:
-        said_already = sentences(cluster.get("reasons"))
-        return tuple(sentence for sentence in given if sentence not in said_already)
+        reasons = sentences(cluster.get("reasons"))
+        return tuple(sentence for sentence in given if sentence not in reasons)
     found = []
     paused, window = mapping(cluster.get("paused")), mapping(cluster.get("maintenance"))
     if paused:
@@ -440,23 +454,23 @@ def holds(cluster: Fields) -> tuple[str, ...]:
 
 
 def recovery_line(recovery: Fields) -> str:
-    """A recovery in one sentence."""
+    """Summarize a recovery in one sentence."""
     if is_maintenance(recovery):
         return f"{utc(recovery.get('at'))}: {result_said(recovery)}, {asked_for(recovery)}."
     old, new = recovery.get("old_primary"), recovery.get("new_primary")
     what = {
         "promoted": f"{old} to {new}",
-        "running": f"{old} {'hands over' if recovery.get('trigger') == 'switchover' else 'is being replaced'}",
+        "running": f"{old} {'is switching over' if recovery.get('trigger') == 'switchover' else 'is being replaced'}",
         "would_act": f"dry run: would have replaced {old}",
-        "yielded": f"{old} was left to another run, which holds the lock",
-        "superseded": f"nothing left to do about {old}: another manager had made {new} primary",
+        "yielded": f"the failover from {old} was left to another run, which holds the lock",
+        "superseded": f"another manager had already replaced {old} with {new}",
     }.get(str(recovery.get("outcome")), f"{old} was not replaced: {outcome_said(recovery.get('outcome'))}")
     parts = [f"{utc(recovery.get('at'))}: {what}"]
     if recovery.get("outcome") == "promoted":
         parts += [f"zero loss {recovery['zero_loss']}"] if recovery.get("zero_loss") else []
         parts += [f"outage {milliseconds(recovery['outage_ms'])}"] if recovery.get("outage_ms") is not None else []
     if is_open(recovery):
-        parts.append("nobody has acknowledged it")
+        parts.append("not yet acknowledged")
     return ", ".join(parts) + "."
 
 
@@ -468,7 +482,7 @@ class Row:
 
 
 def rows(status: Fields, now: float) -> tuple[Row, ...]:
-    """All clusters, the most urgent first, then by name."""
+    """Return all clusters, most severe first, then by name."""
     order = list(LEVELS)
     found = []
     for name, entry in mapping(status.get("clusters")).items():
@@ -478,7 +492,7 @@ def rows(status: Fields, now: float) -> tuple[Row, ...]:
 
 
 def count(found: Iterable[Row]) -> dict[str, int]:
-    """How many clusters are in each level; every level is there."""
+    """Count the clusters at each level, including the empty levels."""
     totals = dict.fromkeys(LEVELS, 0)
     for row in found:
         totals[row.look.level] += 1
@@ -486,20 +500,24 @@ def count(found: Iterable[Row]) -> dict[str, int]:
 
 
 def summary(found: Sequence[Row]) -> str:
-    """The state of everything in one sentence."""
+    """Summarize the status of all clusters in one line that starts with the severity."""
     totals = count(found)
     if not found:
-        return "No cluster is watched"
+        return "No clusters are monitored"
     many = f"{len(found)} clusters"
     if totals[PERSON]:
-        return f"{'This cluster needs' if len(found) == 1 else _of(totals[PERSON], many, 'need')} a person"
+        return f"CRITICAL: {'this cluster needs' if len(found) == 1 else _of(totals[PERSON], many, 'need')} an operator"
     if totals[ACTING]:
-        return "The manager is at work" if len(found) == 1 else f"The manager is at work on {totals[ACTING]} of {many}"
+        return "WARNING: recovery or operation in progress" + (
+            "" if len(found) == 1 else f" on {totals[ACTING]} of {many}"
+        )
     if totals[NOTICE]:
-        return "Look when you can" if len(found) == 1 else f"{_of(totals[NOTICE], many, 'want')} a look"
+        return f"WARNING: {'this cluster needs' if len(found) == 1 else _of(totals[NOTICE], many, 'need')} attention"
     if totals[QUIET]:
-        return "Well, and held back" if len(found) == 1 else f"All {many} are well, {totals[QUIET]} held back"
-    return "All is well" if len(found) == 1 else f"All {many} are well"
+        if len(found) == 1:
+            return "OK: healthy; paused or in maintenance"
+        return f"OK: all {many} are healthy; {totals[QUIET]} paused or in maintenance"
+    return "OK: healthy" if len(found) == 1 else f"OK: all {many} are healthy"
 
 
 def _of(number: int, many: str, verb: str) -> str:
@@ -507,16 +525,16 @@ def _of(number: int, many: str, verb: str) -> str:
 
 
 def title(status: Fields, found: Sequence[Row], now: float) -> str:
-    """What stands above everything: the summary, unless nobody knows whether it is still so."""
-    return "The manager is late: this may be history" if trouble(status, now) else summary(found)
+    """Return the top headline: the summary, unless polling is delayed and the summary may be stale."""
+    return "WARNING: polling is delayed, this status may be stale" if trouble(status, now) else summary(found)
 
 
 # --- health of the manager -------------------------------------------------------------------------------------------
 def lateness(status: Fields, now: float) -> Optional[float]:
-    """Seconds by which the loop is behind; ``None`` when that is not known.
+    """Return how many seconds the monitoring loop is behind schedule, or ``None`` if unknown.
 
-    The manager's own figure is of the last tick that ended. A loop that stands still ends none, so the time since
-    anything was updated counts as well.
+    The manager's own figure covers the last completed tick. A stalled loop completes none, so the time since the last
+    update of any cluster counts too.
     """
     manager = mapping(status.get("manager"))
     found = [late for late in (real(manager.get("tick_late_s")),) if late is not None]
@@ -529,15 +547,15 @@ def lateness(status: Fields, now: float) -> Optional[float]:
 
 
 def late_limit(status: Fields) -> float:
-    """How late the loop may be: two ticks, and not less than a second."""
+    """Return the tolerated delay of the loop: two ticks, and at least one second."""
     return max(1.0, 2 * (real(mapping(status.get("manager")).get("tick_s")) or 0.0))
 
 
 def trouble(status: Fields, now: float) -> str:
-    """Why the manager is not well; empty when it is."""
+    """Return why the manager itself is unhealthy, or an empty string."""
     late, limit = lateness(status, now), late_limit(status)
     if late is None:
-        return "no tick has ended yet"
+        return "no poll has completed yet"
     if late > limit:
-        return f"the last tick is {late:.1f} s late, and {limit:.1f} s are allowed"
+        return f"the last poll is {late:.1f} s late (limit {limit:.1f} s)"
     return ""
