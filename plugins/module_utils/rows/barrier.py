@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Reading two servers so that the answers can be compared: the same session settings, a replica that caught up."""
+"""Session settings that make reads on two servers comparable."""
 
 from __future__ import annotations
 
@@ -19,70 +19,74 @@ _SETTINGS: Mapping[str, Any] = {
     "innodb_lock_wait_timeout": 1,
     "lock_wait_timeout": 5,
 }
-"""No value may be read or compared otherwise on one of them: TIMESTAMP in UTC, zero and impossible dates as they are,
-committed rows only, and all of them. Nobody is kept waiting by us. Where a server has the setting, keys that it made by
-itself are shown besides."""
+"""Settings that make both servers read and compare values identically: TIMESTAMP in UTC, zero and invalid dates as
+stored, only committed rows and all of them. Lock waits are short so that other sessions are not blocked. Generated
+invisible primary keys are also shown, if the server has that setting."""
 _LEAST_PACKET = 2 * LARGEST_TEXT
 _KILLED_BEFORE = 0.9
-"""The server ends a statement a little before the connection is given up."""
+"""Fraction of the timeout after which the server aborts a statement, before the connection is dropped."""
 
 
 @contextmanager
 def reading(session: Session, *, statement: float, settings: Optional[Mapping[str, Any]] = None) -> Iterator[None]:
-    """As long as this lasts the session reads in one way; then its own settings are put back. A session of which that
-    fails is closed: whoever used it next would read under settings that are not its own.
+    """Apply the comparison settings for the duration of the block, then restore the session's own.
 
-    :param statement: seconds after which the server ends a statement that reads.
-    :param settings: besides those of every comparison, or instead of them.
-    :raises HaError: ``packet_too_small``; the session is as it was.
+    If restoring fails, the session is closed, so that its next user does not read with the wrong settings.
+
+    :param statement: seconds after which the server aborts a SELECT.
+    :param settings: additional or overriding session variables.
+    :raises HaError: ``packet_too_small``; the session is unchanged.
     """
-    wanted = _wanted(statement, settings, keys_hidden=_look(session, statement))
-    shown = ", ".join(f"@@SESSION.{name} AS {name}" for name in wanted)
+    desired = _session_settings(statement, settings, keys_hidden=_check_server(session, statement))
+    shown = ", ".join(f"@@SESSION.{name} AS {name}" for name in desired)
     before = session.one(f"SELECT {shown}", within=statement)
-    _set(session, wanted, statement)
+    _set(session, desired, statement)
     try:
         yield
     finally:
         if session.usable:
             try:
-                _set(session, {name: before[name] for name in wanted}, statement)
+                _set(session, {name: before[name] for name in desired}, statement)
             except StatementFailed:
                 session.close()
 
 
 def prepare(session: Session, *, statement: float, settings: Optional[Mapping[str, Any]] = None) -> None:
-    """As ``reading``, for a session that is closed afterwards: nothing is put back."""
-    _set(session, _wanted(statement, settings, keys_hidden=_look(session, statement)), statement)
+    """Apply the settings of ``reading`` without restoring them, for a session that is closed afterwards."""
+    _set(session, _session_settings(statement, settings, keys_hidden=_check_server(session, statement)), statement)
 
 
-_LOOK = (
+_SERVER_CHECK = (
     "SELECT @@SESSION.max_allowed_packet AS packet, (SELECT COUNT(*) FROM performance_schema.session_variables"
     f" WHERE VARIABLE_NAME = '{dialect.SHOW_GENERATED_KEYS}') AS hidden"
 )
 
 
-def _look(session: Session, statement: float) -> bool:
-    """Refuse small packets: a server shows a text that is larger as an empty one, and two of those are the same.
+def _check_server(session: Session, statement: float) -> bool:
+    """Reject a small max_allowed_packet: larger JSON values are returned empty, and two empty values would match.
 
-    :returns: whether this server may hide primary keys.
+    :returns: whether this server can hide generated invisible primary keys.
     """
-    row = session.one(_LOOK, within=statement)
+    row = session.one(_SERVER_CHECK, within=statement)
     packet = int(row["packet"])
     if packet < _LEAST_PACKET:
         raise HaError(
             "packet_too_small",
-            f"{session.name}: a JSON text of more than max_allowed_packet ({packet} bytes) is shown as an empty one",
+            f"cannot compare rows on {session.name}:"
+            f" JSON values above max_allowed_packet ({packet} bytes) read as empty",
             evidence={"member": session.name, "max_allowed_packet": packet, "least": _LEAST_PACKET},
-            next_step=f"SET GLOBAL max_allowed_packet = {_LEAST_PACKET} there, or more.",
+            next_step=f"Run SET GLOBAL max_allowed_packet = {_LEAST_PACKET} (or more) on that server.",
         )
     return bool(row.get("hidden"))
 
 
-def _wanted(statement: float, settings: Optional[Mapping[str, Any]], *, keys_hidden: bool) -> Mapping[str, Any]:
+def _session_settings(
+    statement: float, settings: Optional[Mapping[str, Any]], *, keys_hidden: bool
+) -> Mapping[str, Any]:
     shown = {dialect.SHOW_GENERATED_KEYS: 1} if keys_hidden else {}
     return {**_SETTINGS, **shown, "max_execution_time": int(statement * 1000 * _KILLED_BEFORE), **(settings or {})}
 
 
 def _set(session: Session, settings: Mapping[str, Any], within: float) -> None:
-    wanted = ", ".join(f"SESSION {name} = %s" for name in settings)
-    session.execute(f"SET {wanted}", tuple(settings.values()), within=within)
+    desired = ", ".join(f"SESSION {name} = %s" for name in settings)
+    session.execute(f"SET {desired}", tuple(settings.values()), within=within)

@@ -1,32 +1,32 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The digest of a row, computed by the server: the same for two rows exactly if all their columns are. Pure.
+"""SQL for a server-side row digest that is equal for two rows exactly if all their columns are equal. Pure.
 
-Checkers that put a separator between columns take ``('a#b', 'c')`` for ``('a', 'b#c')``. Here the text under the digest
-can be taken apart again in one way only::
+Checksums that only join columns with a separator confuse ``('a#b', 'c')`` with ``('a', 'b#c')``. Here the digest input
+can be parsed in exactly one way::
 
-    column # column # ... # the last one # lengths # null
+    column # column # ... # last column # lengths # null flag
 
-``lengths`` are those of the columns that may show any bytes, but for one of them, the last; -1 stands for NULL. They
-are numbers, so from the right end they can be taken off. ``null`` says whether the last one is NULL, if it may be: then
-it is left out. Then the columns are taken off from the left: what others show never holds a ``#`` (numbers, dates,
-digests; ``-`` stands for NULL), is always of the same length, or ends by itself, as JSON does. What is left in the
-middle is the last one. The proof is a test: a parser (tests/unit/rows/test_canonical.py) gets the columns back.
+``lengths`` are those of the columns that can contain arbitrary bytes, except the last one; -1 means NULL. They are
+numbers, so they can be removed from the right. The null flag is present if the last column is nullable; a NULL last
+column is omitted. The columns are then removed from the left: any other column never contains ``#`` (numbers, dates,
+digests; ``-`` means NULL), has a fixed length, or is self-delimiting like JSON. What remains is the last column. A
+parser in tests/unit/rows/test_canonical.py proves this by recovering the columns.
 
-Lengths and NULLs are most of what this costs a server beyond a checksum without them, so there are as few as can be:
-the last column is one whose length is dear, and NULL is shown by what is there anyway.
+Lengths and NULL checks are most of the extra server cost over a plain checksum, so they are minimized: the last column
+is one whose length is expensive to compute, and NULL is encoded in fields that are present anyway.
 
-How a type is shown, so that nothing is lost and no conversion comes between (a separator with a binary collation of its
-own makes all of it bytes; of a mere ``_binary'#'`` beside a text column the server makes text of that column's set):
+Each type is encoded without loss or conversion. (A separator with an explicit binary collation makes the whole string
+binary; a plain ``_binary'#'`` next to a text column would be converted to that column's character set.)
 
-* texts, bytes and geometries (with their SRID) as they are stored, texts in their own character set; values that are
-  large by a digest of their own, for a result is limited by ``max_allowed_packet``;
-* FLOAT and DOUBLE as the eight bytes of a point's coordinate: as text a FLOAT is rounded to six digits;
-* ENUM and SET by their number, BIT as a number, vectors in hexadecimal;
-* JSON as text, which is all that a server shows of it: a date in it and the same date as a string look the same.
+* Strings, binary values and geometries (with their SRID) as stored, strings in their own character set. Large values
+  are replaced by their own digest, because ``max_allowed_packet`` limits the result.
+* FLOAT and DOUBLE as the eight bytes of a point coordinate, because a FLOAT is rounded to six digits as text.
+* ENUM and SET by their number, BIT as a number, vectors in hexadecimal.
+* JSON as text, the only form that the server exposes: a date in it is indistinguishable from the same date as a string.
 
-Where a server cannot compute a digest (``max_allowed_packet`` limits what it may build), the statement fails: NULL
-would be left out of a range's digest on both servers, and of JSON an empty text would be shown. Of virtual generated
-columns nothing is stored; they follow from the others, and are left out.
+If a server cannot compute a digest (``max_allowed_packet`` limits what it can build), the statement fails on purpose.
+Otherwise a NULL digest would be omitted from the chunk checksum on both servers, and JSON would be read as an empty
+string. Virtual generated columns are omitted: they are not stored and follow from the other columns.
 """
 
 from __future__ import annotations
@@ -38,40 +38,39 @@ from .layout import BYTES, GEOMETRIES, NAMED, REALS, TEXTS, WHOLE, ColumnFacts, 
 from .lookup import quoted
 
 LARGEST_WHOLE = 1 << 16
-"""Bytes of the largest column whose values always stand in the text themselves."""
+"""Maximum column size in bytes for which values are always included directly."""
 LARGEST_SHORT = 1 << 13
-"""Bytes of the largest value of a larger column, or of a geometry, that does."""
+"""Maximum size in bytes of a directly included value of a larger column, or of a geometry."""
 LARGEST_JSON = 1 << 18
-"""Bytes of the largest JSON text that does."""
+"""Maximum size in bytes of a directly included JSON text."""
 LARGEST_TEXT = 1 << 21
-"""Bytes of a row's text at most; of a table whose rows could be larger, more columns go by their digests."""
+"""Maximum size in bytes of a row's digest input. If rows could be larger, more columns are replaced by digests."""
 POINT_BYTES = 25
 _JSON_GROWTH = 8
-"""A text of JSON has fewer than so many bytes for each that is stored: six for one in a string (``\\u0001``), and less
-for numbers."""
+"""Upper bound for bytes of JSON text per stored byte: six for a string character (``\\u0001``), fewer for numbers."""
 
-_BETWEEN = "_binary'#' COLLATE `binary`"
+_SEPARATOR = "_binary'#' COLLATE `binary`"
 _FAIL = "BIN_TO_UUID('larger than max_allowed_packet')"
-"""SQL: fails, and its message quotes this text."""
+"""An SQL expression that fails with a message quoting this text."""
 
 
 def compared(layout: Layout) -> tuple[ColumnFacts, ...]:
-    """The columns that have values of their own."""
+    """Return the stored columns, which excludes virtual generated columns."""
     return tuple(column for column in layout.columns if column.stored)
 
 
 PLAIN, FIXED, WHOLE_VALUE, SHORT, JSON_TEXT, DIGEST = "plain", "fixed", "whole", "short", "json", "digest"
-"""How a column is shown: without any ``#``; always of the same length; any bytes; any bytes, but the digest of a value
-that is too long, as its length says; JSON, but the digest after an ``s`` of one that is too long; by its digest. A
-FLOAT's bytes never begin with ``-``, which stands for NULL; nor does a JSON text that ends there."""
+"""Column encodings. PLAIN: never contains ``#``. FIXED: fixed length. WHOLE_VALUE: arbitrary bytes. SHORT: arbitrary
+bytes, or the digest if the recorded length is too large. JSON_TEXT: JSON, or ``s`` and the digest if too long. DIGEST:
+always the digest. ``-`` means NULL: a FLOAT's bytes never start with it, and no JSON text consists of it alone."""
 
 
 class Plan(NamedTuple):
-    """What a row's text is made of, in this order.
+    """The fields of a row's digest input, in order.
 
-    :param shown: columns but for the last, and how each is shown.
-    :param last: of any bytes, and left out where it is NULL.
-    :param lengths: columns whose length follows; -1 where they are NULL.
+    :param shown: all columns except the last, each with its encoding.
+    :param last: a column of arbitrary bytes, omitted if NULL.
+    :param lengths: the columns whose lengths follow; -1 for NULL.
     """
 
     shown: tuple[tuple[ColumnFacts, str], ...]
@@ -82,7 +81,7 @@ class Plan(NamedTuple):
 def plan(columns: Sequence[ColumnFacts]) -> Plan:
     forms = _forms(columns)
     whole = [column for column in columns if forms[column.name] == WHOLE_VALUE]
-    # A CHAR has to be read through to tell where it ends: nobody asks for that length who need not.
+    # The length of a CHAR is expensive because the value must be scanned, so prefer a CHAR as the last column.
     last = max(whole, key=lambda column: (column.data_type == "char", column.octets), default=None)
     shown = tuple((column, forms[column.name]) for column in columns if column is not last)
     lengths = tuple(column for column, form in shown if form in (WHOLE_VALUE, SHORT))
@@ -90,9 +89,9 @@ def plan(columns: Sequence[ColumnFacts]) -> Plan:
 
 
 def text(columns: Sequence[ColumnFacts]) -> str:
-    """SQL: the bytes of which ``digest`` is the digest."""
+    """Return SQL for the digest input of a row."""
     planned = plan(columns)
-    fields = [_shown(column, form) for column, form in planned.shown]
+    fields = [_encode(column, form) for column, form in planned.shown]
     if planned.last is not None:
         fields.append(quoted(planned.last.name))
     for column in planned.lengths:
@@ -100,28 +99,28 @@ def text(columns: Sequence[ColumnFacts]) -> str:
         fields.append(f"IFNULL({length}, -1)" if column.nullable else length)
     if planned.last is not None and planned.last.nullable:
         fields.append(f"ISNULL({quoted(planned.last.name)})")
-    # A table may have virtual columns only.
-    return f"CONCAT_WS({_BETWEEN}, {', '.join(fields)})" if fields else "''"
+    # A table may have only virtual columns.
+    return f"CONCAT_WS({_SEPARATOR}, {', '.join(fields)})" if fields else "''"
 
 
 def digest(columns: Sequence[ColumnFacts]) -> str:
-    """SQL: the digest of these columns, 64 letters; never NULL."""
+    """Return SQL for the digest of these columns: 64 hex digits, never NULL."""
     return f"IFNULL(SHA2({text(columns)}, 256), {_FAIL})"
 
 
 def column_digest(column: ColumnFacts) -> str:
-    """SQL: the digest of one column; ``-`` for NULL."""
+    """Return SQL for the digest of one column; ``-`` for NULL."""
     own = digest([column])
     return f"IF({quoted(column.name)} IS NULL, '-', {own})" if column.nullable else own
 
 
 def _forms(columns: Sequence[ColumnFacts]) -> dict[str, str]:
-    """By name. Columns of which a row has no room go by their digest: the smallest come first."""
+    """Choose each column's encoding, smallest first. Columns beyond the row size limit are replaced by digests."""
     forms = {}
     left = LARGEST_TEXT
-    for column in sorted(columns, key=_most):
-        left -= _most(column)
-        forms[column.name] = _form(column) if left >= 0 or not _most(column) else DIGEST
+    for column in sorted(columns, key=_max_bytes):
+        left -= _max_bytes(column)
+        forms[column.name] = _form(column) if left >= 0 or not _max_bytes(column) else DIGEST
     return forms
 
 
@@ -136,8 +135,8 @@ def _form(column: ColumnFacts) -> str:
     return JSON_TEXT if kind == "json" else PLAIN
 
 
-def _most(column: ColumnFacts) -> int:
-    """Bytes of its text at most, when it is not shown by its digest; 0: a few."""
+def _max_bytes(column: ColumnFacts) -> int:
+    """Return the maximum size in bytes of a directly included value; 0 if negligible."""
     kind = column.data_type
     if kind in TEXTS or kind in BYTES:
         return column.octets if column.octets <= LARGEST_WHOLE else LARGEST_SHORT
@@ -148,8 +147,8 @@ def _most(column: ColumnFacts) -> int:
     return LARGEST_JSON if kind == "json" else 0
 
 
-def _shown(column: ColumnFacts, form: str) -> str:
-    """What stands for a column."""
+def _encode(column: ColumnFacts, form: str) -> str:
+    """Return SQL for a column in the given encoding."""
     name = quoted(column.name)
     if form == WHOLE_VALUE:
         return name
@@ -158,8 +157,8 @@ def _shown(column: ColumnFacts, form: str) -> str:
     shown = _plain(column)
     if form == JSON_TEXT:
         shown = (
-            # The text's length decides, which is the same on two servers; what is stored may not be. But the text is
-            # made for that, so it is not asked for where it cannot matter. A text that is too large comes back empty.
+            # The text length decides, because it is equal on both servers while the storage size may not be. It
+            # requires building the text, so it is skipped for small values. An oversized text is returned empty.
             f"IF(JSON_STORAGE_SIZE({name}) > {LARGEST_JSON // _JSON_GROWTH}"
             f" AND LENGTH({name}) NOT BETWEEN 1 AND {LARGEST_JSON}, CONCAT('s', {_digest_of(column)}), {name})"
         )
@@ -181,16 +180,18 @@ def _plain(column: ColumnFacts) -> str:
 
 
 def _digest_of(column: ColumnFacts) -> str:
-    """Of a value that is not NULL."""
+    """Return SQL for the digest of a non-NULL value."""
     name = quoted(column.name)
-    # A text that is too large comes back empty, as no JSON text is.
+    # An oversized text is returned empty, and valid JSON is never empty.
     shown = f"NULLIF(CAST({name} AS CHAR), '')" if column.data_type == "json" else name
     return f"IFNULL(SHA2({shown}, 256), {_FAIL})"
 
 
 def aggregate(columns: Sequence[ColumnFacts], *, multiset: bool = False) -> str:
-    """SQL: ``number`` and ``digest`` of the rows of a SELECT; with ``multiset`` also ``total``, a sum by which rows
-    that are there twice do not cancel each other, as they do in the exclusive or."""
+    """Return SQL for the row count (``number``) and checksum (``digest``) of a SELECT.
+
+    With ``multiset``, add ``total``: a sum in which duplicate rows do not cancel out as they do in BIT_XOR.
+    """
     row = digest(columns)
     shown = f"COUNT(*) AS number, HEX(BIT_XOR(UNHEX({row}))) AS digest"
     if multiset:
@@ -202,7 +203,7 @@ def aggregate(columns: Sequence[ColumnFacts], *, multiset: bool = False) -> str:
 
 
 def key_values(columns: Sequence[ColumnFacts]) -> str:
-    """SQL: the key's columns as ``k0``, ``k1``, in a form that ``key_of`` reads exactly."""
+    """Return SQL for the key columns as ``k0``, ``k1``, in a form that ``key_of`` decodes exactly."""
     return ", ".join(f"{_exact(column)} AS k{place}" for place, column in enumerate(columns))
 
 
@@ -223,7 +224,7 @@ def _exact(column: ColumnFacts) -> str:
 
 
 def key_of(columns: Sequence[ColumnFacts], row: Mapping[str, Any]) -> tuple[Any, ...]:
-    """The values of ``key_values``, as ``lookup.term`` takes them: numbers, bytes of texts, others as text."""
+    """Decode ``key_values`` for ``lookup.term``: numbers, bytes for string columns, and text for other types."""
     return tuple(_read(column, row[f"k{place}"]) for place, column in enumerate(columns))
 
 
@@ -239,21 +240,21 @@ def _read(column: ColumnFacts, value: Any) -> Any:
 
 
 SHOWN = 200
-"""Letters of a value that are shown."""
+"""Maximum number of characters displayed of a value."""
 
 
 def shown_value(column: ColumnFacts) -> str:
-    """SQL: the beginning of a value, for a person to read; NULL for NULL."""
+    """Return SQL for a truncated, readable value; NULL for NULL."""
     name = quoted(column.name)
     if column.data_type in BYTES or column.data_type in GEOMETRIES or column.data_type == "vector":
         return f"LEFT(HEX({name}), {SHOWN})"
     if column.data_type == "bit":
         name = f"{name} + 0"
     elif column.data_type == "float":
-        name = f"CAST({name} AS DOUBLE)"  # all of its digits
+        name = f"CAST({name} AS DOUBLE)"  # show all digits
     return f"LEFT(CAST({name} AS CHAR), {SHOWN})"
 
 
 def shown_columns(columns: Optional[Sequence[ColumnFacts]], prefix: str) -> list[str]:
-    """SQL: the beginnings of these columns' values as ``<prefix>0``, ``<prefix>1``."""
+    """Return SQL for the truncated values of these columns as ``<prefix>0``, ``<prefix>1``."""
     return [f"{shown_value(column)} AS {prefix}{place}" for place, column in enumerate(columns or ())]

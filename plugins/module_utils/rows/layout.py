@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What a table is like on a server: its columns, its keys, and whether two servers have the same. Pure.
+"""A table's layout (columns and unique keys), and its comparison between two servers. Pure.
 
-Rows are only compared between tables of the same layout: another collation orders keys differently, another type shows
-the same value differently.
+Rows are compared only between tables with the same layout: a different collation orders keys differently, and a
+different type renders the same value differently. Checkpoints store a digest of ``repr(Layout)``, so renaming these
+classes or their fields invalidates them.
 """
 
 from __future__ import annotations
@@ -33,19 +34,19 @@ GEOMETRIES = frozenset(
     }
 )
 NEVER_NAMED = GEOMETRIES | {"json", "vector"}
-"""Types whose values a predicate cannot name exactly."""
+"""Types whose values cannot be matched exactly in a WHERE clause."""
 
 
 @dataclasses.dataclass(frozen=True)
 class ColumnFacts:
-    """A column as a server has it now.
+    """A column's current definition on a server.
 
-    :param data_type: the first word of ``type``, which is the whole type.
-    :param charset: and ``collation``: by the names that every server knows; empty for other types.
-    :param octets: the most bytes a text or bytes column holds; 0 for other types.
-    :param generated: the expression of a generated column; ``stored``: whether its values are kept.
-    :param on_update: the server sets it when a row changes and nobody else does. What the column holds does not depend
-        on it: layouts that differ in it alone are the same.
+    :param data_type: the first word of ``type``, which is the full column type.
+    :param charset: and ``collation``: normalized to names that all versions know; empty for non-character types.
+    :param octets: the maximum size in bytes of a character or binary column; 0 for other types.
+    :param generated: the expression of a generated column; ``stored``: whether its values are stored.
+    :param on_update: the column has ON UPDATE CURRENT_TIMESTAMP. That does not affect how its values compare, so
+        layouts that differ only in this are equal.
     """
 
     name: str
@@ -62,9 +63,9 @@ class ColumnFacts:
 
 @dataclasses.dataclass(frozen=True)
 class Layout:
-    """A table as a server has it now, invisible columns too.
+    """A table's current definition on a server, including invisible columns.
 
-    :param keys: unique keys whose columns are whole and never NULL, the primary key first.
+    :param keys: the unique keys on whole (not prefixed) NOT NULL columns, primary key first.
     """
 
     columns: tuple[ColumnFacts, ...]
@@ -72,7 +73,7 @@ class Layout:
 
     @property
     def key(self) -> tuple[str, ...]:
-        """What names a row: the first key whose values a predicate can name; empty when there is none."""
+        """Return the first unique key whose values can be matched exactly; empty if there is none."""
         types = {column.name: column.data_type for column in self.columns}
         for key in self.keys:
             if not any(types[name] in NEVER_NAMED for name in key):
@@ -101,14 +102,14 @@ UNIQUE_KEYS = (
 
 
 def layout_of(columns: Sequence[Mapping[str, Any]], unique: Sequence[Mapping[str, Any]]) -> Optional[Layout]:
-    """From the answers to ``COLUMNS`` and ``UNIQUE_KEYS``; None when there is no such table."""
+    """Build a layout from the results of ``COLUMNS`` and ``UNIQUE_KEYS``; None if the table does not exist."""
     if not columns:
         return None
     keys: dict[str, Optional[list[str]]] = {}
     for part in unique:
         name = str(part["name"])
         parts = keys.setdefault(name, [])
-        # No column: the key is of an expression. A prefix does not name a row, nor does what may be NULL.
+        # A part without a column is functional. Neither that, a prefix nor a nullable column identifies a row.
         if part["part"] is None or part["prefix"] is not None or str(part["nullable"]).upper() == "YES":
             keys[name] = None
         elif parts is not None:
@@ -133,16 +134,18 @@ def layout_of(columns: Sequence[Mapping[str, Any]], unique: Sequence[Mapping[str
     )
 
 
-def layout_difference(there: Optional[Layout], here: Optional[Layout]) -> tuple[str, tuple[str, ...]]:
-    """What is different between the primary's table and another server's: a word and the columns concerned.
+def layout_difference(primary: Optional[Layout], other: Optional[Layout]) -> tuple[str, tuple[str, ...]]:
+    """Compare the primary's layout with another server's; return a code and the affected columns.
 
-    The word is empty, ``only_on_primary``, ``only_on_returning`` (the other server), ``columns`` or ``keys``.
+    The code is empty, ``only_on_primary``, ``only_on_returning`` (the other server), ``columns`` or ``keys``.
     """
-    if there == here:
+    if primary == other:
         return "", ()
-    if there is None or here is None:
-        return ("only_on_returning" if there is None else "only_on_primary"), ()
-    theirs = {column.name: (place, column) for place, column in enumerate(there.columns)}
-    ours = {column.name: (place, column) for place, column in enumerate(here.columns)}
-    names = sorted(name for name in {*theirs, *ours} if theirs.get(name) != ours.get(name))
+    if primary is None or other is None:
+        return ("only_on_returning" if primary is None else "only_on_primary"), ()
+    primary_columns = {column.name: (place, column) for place, column in enumerate(primary.columns)}
+    other_columns = {column.name: (place, column) for place, column in enumerate(other.columns)}
+    names = sorted(
+        name for name in {*primary_columns, *other_columns} if primary_columns.get(name) != other_columns.get(name)
+    )
     return ("columns" if names else "keys"), tuple(names)

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Rows as the values of an INSERT, written by the server that has them. Pure.
+"""SQL that makes a server render its rows as INSERT value lists. Pure.
 
-No client's types come in between: what is read here and executed elsewhere is the same row, bit by bit (but for what a
-JSON text does not tell: a date in it becomes a string). Whoever copies compares digests all the same.
+No client-side type conversion is involved, so a row inserted elsewhere is bit-identical (except for what JSON text
+cannot express: a date in it becomes a string). Callers that copy rows still compare digests afterwards.
 """
 
 from __future__ import annotations
@@ -13,29 +13,29 @@ from .layout import BYTES, GEOMETRIES, NAMED, REALS, TEXTS, TIMES, ColumnFacts, 
 from .lookup import quoted
 
 _AS_TEXT = frozenset({"utf8mb4", "utf8mb3", "ascii"})
-"""Their bytes are UTF-8, as a statement is."""
-_LITTLE = 24
-"""Bytes that a value without a length of its own takes about."""
+"""Character sets whose bytes are valid UTF-8, like a statement."""
+_FIXED_SIZE = 24
+"""Estimated size in bytes of a fixed-size value."""
 
 
 def written(layout: Layout) -> tuple[ColumnFacts, ...]:
-    """The columns that are given a value: the server makes the others."""
+    """Return the columns that an INSERT must supply, which excludes generated columns."""
     return tuple(column for column in layout.columns if not column.generated)
 
 
 def row(columns: Sequence[ColumnFacts]) -> str:
-    """SQL: ``(1, 'one', NULL)`` in UTF-8; NULL where a value is larger than the server may write."""
-    # What is binary is handed on as it is, whatever the character sets beside it are.
+    """Return SQL that renders a row as ``(1, 'one', NULL)`` in UTF-8, or NULL if it is too large for the server."""
+    # A binary collation keeps the bytes unchanged, whatever the character sets of the other arguments.
     values = ", _binary', ', ".join(_value(column) for column in columns) or "''"
     return f"CONCAT(_binary'(' COLLATE `binary`, {values}, _binary')')"
 
 
 def _value(column: ColumnFacts) -> str:
-    shown = _shown(column)
-    return f"IF({quoted(column.name)} IS NULL, _binary'NULL', {shown})" if column.nullable else shown
+    rendered = _literal(column)
+    return f"IF({quoted(column.name)} IS NULL, _binary'NULL', {rendered})" if column.nullable else rendered
 
 
-def _shown(column: ColumnFacts) -> str:
+def _literal(column: ColumnFacts) -> str:
     name, kind = quoted(column.name), column.data_type
     if kind in TEXTS:
         if column.charset in _AS_TEXT:
@@ -46,7 +46,7 @@ def _shown(column: ColumnFacts) -> str:
     if kind == "json":
         return f"QUOTE(CAST({name} AS CHAR CHARACTER SET utf8mb4))"
     if kind in REALS:
-        # A FLOAT shows six digits, and as a number -0 loses its sign.
+        # A FLOAT would show only six digits, and an unquoted -0 would lose its sign.
         return f"QUOTE(CAST({name} AS DOUBLE))"
     if kind in NAMED:
         return f"CAST({name} AS UNSIGNED)"
@@ -55,15 +55,17 @@ def _shown(column: ColumnFacts) -> str:
     return f"QUOTE({name})" if kind in TIMES else name
 
 
-def one_line(shown: bytes) -> bytes:
-    """A row as ``row`` shows it, without line breaks: they stand in texts alone, and the client ``mysql`` would make
-    ``\\n`` of each ``\\r\\n``."""
-    return shown.replace(b"\n", b"\\n").replace(b"\r", b"\\r")
+def one_line(rendered: bytes) -> bytes:
+    r"""Escape the line breaks in a rendered row.
+
+    They occur only within strings, and the ``mysql`` client would convert each ``\\r\\n`` to ``\\n``.
+    """
+    return rendered.replace(b"\n", b"\\n").replace(b"\r", b"\\r")
 
 
 def length(columns: Sequence[ColumnFacts]) -> str:
-    """SQL: about as many bytes as ``row`` has."""
-    fixed = _LITTLE * len(columns)
+    """Return SQL for the approximate size in bytes of the output of ``row``."""
+    fixed = _FIXED_SIZE * len(columns)
     parts = [f"IFNULL({each}, 0)" for each in map(_length, columns) if each]
     return " + ".join([str(fixed), *parts])
 

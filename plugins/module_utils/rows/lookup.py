@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Where rows are: conditions that name single rows or a range of a key, with every value exact and bound. Pure."""
+"""WHERE conditions for single rows and key ranges, with exact, bound values. Pure."""
 
 from __future__ import annotations
 
@@ -11,40 +11,40 @@ from ..server.session import identifier
 from .layout import BYTES, NAMED, NEVER_NAMED, REALS, TEXTS, TIMES, WHOLE, ColumnFacts, Layout
 
 LARGEST_BOUND = 1 << 16
-"""Bytes of a value that a predicate names; a larger one is left to the digest."""
+"""Maximum size in bytes of a value in a condition. Larger values are compared only through the digest."""
 
 Statement = tuple[str, tuple[Any, ...]]
 """SQL and the values bound to it."""
 
 
 class Unfit(Exception):
-    """Rows cannot be looked for in the table as it is; the message says why, without values."""
+    """Rows cannot be looked up in the table as defined. The message gives the reason and contains no values."""
 
 
 class Lookup(NamedTuple):
-    """One row to look for: columns and values, in the order of the key, or of the table where there is none."""
+    """A row to look up: its columns and values in key order, or in table order if there is no key."""
 
     columns: tuple[str, ...]
     values: tuple[Any, ...]
 
 
 def quoted(name: str) -> str:
-    """Beside bound values a percent sign is written twice."""
+    """Quote an identifier, doubling percent signs for a statement with bound values."""
     return identifier(name).replace("%", "%%")
 
 
 def term(column: ColumnFacts, value: Any, operator: str) -> Optional[Statement]:
-    """``column operator value``, exactly; None when that cannot be said of this type.
+    """Return the exact condition ``column operator value``; None if the type or size does not allow one.
 
-    :param operator: ``=``, ``<=>``, ``<``, ``<=``, ``>`` or ``>=``; only ``<=>`` finds NULL.
-    :raises Unfit: the value is not of the column's type, or it is NULL, which the operator would never find.
+    :param operator: ``=``, ``<=>``, ``<``, ``<=``, ``>`` or ``>=``; only ``<=>`` matches NULL.
+    :raises Unfit: the value does not match the column type, or is NULL and the operator could never match it.
     """
     name = quoted(column.name)
     kind = column.data_type
     plain = f"{name} {operator} %s"
     if value is None:
         if operator != "<=>":
-            raise Unfit(f"no value for {column.name}, which is part of the key")
+            raise Unfit(f"key column {column.name} has no value")
         return f"{name} {operator} NULL", ()
     if kind in NEVER_NAMED or (isinstance(value, (str, bytes)) and len(value) > LARGEST_BOUND):
         return None
@@ -60,61 +60,61 @@ def term(column: ColumnFacts, value: Any, operator: str) -> Optional[Statement]:
         if kind in BYTES:
             return plain, (value,)
         if kind in TEXTS and re.fullmatch(r"\w+", column.charset) and re.fullmatch(r"\w+", column.collation):
-            # With a collation of its own the server would refuse to compare it with the column; bytes that are no text
-            # of this character set it would convert to NULL, which finds nothing: of this literal they are an error.
+            # The server refuses to compare the column with a value in another collation. A conversion would turn
+            # invalid bytes into NULL, which matches nothing; in this literal they raise an error.
             return f"{name} {operator} _{column.charset} X%s COLLATE {column.collation}", (value.hex(),)
     elif isinstance(value, str):
         if kind in TIMES or kind in TEXTS or kind in NAMED:
             return plain, (value,)
         if kind == "decimal" and re.fullmatch(r"-?\d+(\.\d*)?", value):
-            # As text it would be compared as a double.
+            # A quoted number would be compared as a double.
             return plain, (decimal.Decimal(value),)
     raise Unfit(f"a value for {column.name} is not of its type ({column.type})")
 
 
-def predicate(layout: Layout, wanted: Sequence[Lookup], operator: str) -> Statement:
-    """A condition that holds for the rows of these lookups.
+def predicate(layout: Layout, lookups: Sequence[Lookup], operator: str) -> Statement:
+    """Return a condition that matches the rows of these lookups.
 
-    :raises Unfit: one of them cannot be looked for.
+    :raises Unfit: one of the rows cannot be looked up.
     """
     facts = {column.name: column for column in layout.columns}
     parts: list[str] = []
     values: list[Any] = []
-    for lookup in wanted:
+    for lookup in lookups:
         terms = []
         for name, value in zip(lookup.columns, lookup.values):
-            said = term(facts[name], value, operator)
-            if said is not None:
-                terms.append(said[0])
-                values.extend(said[1])
+            condition = term(facts[name], value, operator)
+            if condition is not None:
+                terms.append(condition[0])
+                values.extend(condition[1])
         if not terms:
-            raise Unfit("no column by which its rows could be looked for")
+            raise Unfit("the table has no column by which rows can be looked up")
         parts.append(f"({' AND '.join(terms)})")
     return " OR ".join(parts), tuple(values)
 
 
 def fits(layout: Layout, lookup: Lookup) -> None:
-    """:raises Unfit: the row cannot be looked for."""
+    """Raise ``Unfit`` if the row cannot be looked up."""
     predicate(layout, [lookup], "<=>")
 
 
-# Ranges of a key
+# Key ranges
 
 Bound = Optional[tuple[Any, ...]]
-"""Values of the key's columns; None: no bound."""
+"""Values of the key columns; None for unbounded."""
 
 
 class Range(NamedTuple):
-    """The rows whose key is greater than ``after`` and not greater than ``upto``, in the key's own order."""
+    """The rows with ``after < key <= upto``, in the key's own order."""
 
     after: Bound
     upto: Bound
 
 
 def within(layout: Layout, range_: Range) -> Statement:
-    """The condition of a range; ``TRUE`` for everything.
+    """Return the condition for a key range; ``TRUE`` if it is unbounded.
 
-    :raises Unfit: a bound is not of the key's types.
+    :raises Unfit: a bound does not match the key's types.
     """
     parts: list[str] = []
     values: list[Any] = []
@@ -127,11 +127,11 @@ def within(layout: Layout, range_: Range) -> Statement:
 
 
 def _beyond(columns: Sequence[ColumnFacts], bound: Sequence[Any], strict: bool) -> Statement:
-    """Keys greater than the bound (``strict``), or not greater.
+    """Return the condition for keys greater than the bound (``strict``), or else not greater than it.
 
-    For two columns: ``(a > x OR (a = x AND b > y))``. Of two such conditions the optimizer makes ranges of the whole
-    key; of ``a >= x AND (a > x OR b > y)`` it makes one of the first column alone, which may be the same in all rows,
-    and of row constructors none.
+    For two columns it is ``(a > x OR (a = x AND b > y))``. From two such conditions the optimizer builds ranges on the
+    whole key. From ``a >= x AND (a > x OR b > y)`` it builds a range on the first column only, which may be equal in
+    all rows, and from row constructors none at all.
     """
     first, value = columns[0], bound[0]
     if len(columns) == 1:
@@ -143,7 +143,7 @@ def _beyond(columns: Sequence[ColumnFacts], bound: Sequence[Any], strict: bool) 
 
 
 def _exact(column: ColumnFacts, value: Any, operator: str) -> Statement:
-    said = term(column, value, operator)
-    if said is None:
-        raise Unfit(f"{column.name} is too large to be a bound")
-    return said
+    condition = term(column, value, operator)
+    if condition is None:
+        raise Unfit(f"a value of {column.name} is too large to be a range bound")
+    return condition

@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""When a difference between two servers that go on means something. Pure.
+"""Decide when a mismatch between two live servers is a confirmed difference. Pure.
 
-In each round the primary is read first, then the replica executes all that the primary had executed, then the replica
-is read. A row that is equal once is settled. A difference counts once it was seen in so many rounds in a row between
-all of which the primary's side was the same. ``CONFIRMED_BY`` are two rounds with an unchanged row before and after
-them. One would not be enough, for a commit is visible a moment before its GTID is in gtid_executed. A row that goes
-back and forth between two states (a flag, a key that is inserted and deleted) can look unchanged while it is not, in
-each round with a chance of one in four: rows that are written meanwhile need more rounds.
+Each round reads the primary, waits until the replica has applied all that the primary had executed, and reads the
+replica. One match settles a row. A difference is confirmed after enough consecutive mismatches during which the
+primary's value did not change. ``CONFIRMED_BY`` gives two rounds with the row unchanged before and after them. One is
+not enough, because a commit is visible shortly before its GTID is in gtid_executed. A row that alternates between two
+states (a flag, or a key that is inserted and deleted) can falsely appear unchanged, with a probability of one in four
+per round, so rows under concurrent writes need more rounds.
 """
 
 from __future__ import annotations
@@ -15,17 +15,17 @@ from typing import Generic, Hashable, Mapping, NamedTuple, Optional, TypeVar
 
 CONFIRMED_BY = 3
 ROW_PAUSES = (0.0, 0.01, 0.02, 0.03, 0.05, 0.05, 0.08, 0.08, 0.13, 0.13, 0.21, 0.21, 0.34, 0.34)
-"""Seconds before each round over single rows: at no steady pace, which a writer could keep as well."""
+"""Seconds before each round of row checks. The intervals are irregular so that no writer stays in step."""
 ROW_CONFIRMED_BY = 12
-"""Rounds over single rows, a second from the first to the last: of 17 million rows that go back and forth between two
-states all the time, about one would look different at rest."""
+"""Rounds for single rows, spanning about a second. Of 17 million rows that constantly alternate between two states,
+about one would be falsely confirmed as different."""
 
 Answer = Mapping[str, str]
-"""What a server answered: by identity (of a row), what must be the same on both."""
+"""A server's result: by row identity, the content that must match on both servers."""
 
 
 class Open(NamedTuple):
-    """An identity whose content differs: on the primary, on the replica, and how often in a row."""
+    """An unresolved mismatch: the content on the primary, on the replica, and the count of consecutive rounds."""
 
     there: Optional[str]
     here: Optional[str]
@@ -36,21 +36,21 @@ K = TypeVar("K", bound=Hashable)
 
 
 class Settling(Generic[K]):
-    """The identities of one batch, round by round."""
+    """Tracks the mismatches of one batch across rounds."""
 
     def __init__(self, confirmed_by: int = 0) -> None:
         self._confirmed_by = confirmed_by or CONFIRMED_BY
         self.open: Optional[dict[K, Open]] = None
 
-    def see(self, there: Mapping[K, str], here: Mapping[K, str]) -> None:
-        """One round: the primary's answer, and the replica's of after it had caught up with that."""
+    def see(self, on_primary: Mapping[K, str], on_replica: Mapping[K, str]) -> None:
+        """Record one round: the primary's result, and the replica's result after it caught up."""
         left = {}
-        for identity in {*there, *here} if self.open is None else self.open:
-            theirs, ours = there.get(identity), here.get(identity)
-            if theirs != ours:
+        for identity in {*on_primary, *on_replica} if self.open is None else self.open:
+            primary_content, replica_content = on_primary.get(identity), on_replica.get(identity)
+            if primary_content != replica_content:
                 earlier = (self.open or {}).get(identity)
-                times = earlier.times + 1 if earlier and earlier.there == theirs else 1
-                left[identity] = Open(theirs, ours, times)
+                times = earlier.times + 1 if earlier and earlier.there == primary_content else 1
+                left[identity] = Open(primary_content, replica_content, times)
         self.open = left
 
     @property
@@ -63,5 +63,5 @@ class Settling(Generic[K]):
 
     @property
     def restless(self) -> dict[K, Open]:
-        """Those that kept changing."""
+        """Return the mismatches that kept changing and are not confirmed."""
         return {identity: each for identity, each in (self.open or {}).items() if each.times < self._confirmed_by}

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Columns and tables, as values."""
+"""Builders for column and table definitions."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.layout impo
 
 
 def column(name: str, data_type: str = "int", **more: Any) -> ColumnFacts:
-    """A column as a server would show it."""
+    """Build a column as a server would report it."""
     return ColumnFacts(name, data_type, str(more.pop("type", data_type)), **more)
 
 

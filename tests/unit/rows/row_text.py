@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The text under a row's digest: a model of how a server builds it, and a parser that takes it apart.
+"""The input of a row digest: a model of how the server builds it, and a parser for it.
 
-The model builds the text from the same plan that the SQL is made of, as CONCAT_WS does.
+The model builds the input like CONCAT_WS, from the same plan as the SQL.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ Values = Sequence[Optional[bytes]]
 
 @dataclasses.dataclass(frozen=True)
 class Mutant:
-    """What is left out of the text."""
+    """The parts that a mutant omits from the digest input."""
 
     lengths: int = 0
     null_in_place: bool = False
@@ -50,7 +50,7 @@ def shows(one: ColumnFacts, form: str, value: Optional[bytes]) -> Optional[bytes
 
 
 def text(columns: Sequence[ColumnFacts], values: Values, mutant: Mutant = Mutant()) -> bytes:
-    """CONCAT_WS(_binary'#', ...): what is NULL is left out."""
+    """Model CONCAT_WS(_binary'#', ...), which skips NULL arguments."""
     planned = plan(columns)
     of = {one.name: value for one, value in zip(columns, values, strict=True)}
     fields = [shows(one, form, of[one.name]) for one, form in planned.shown]
@@ -72,29 +72,29 @@ def text(columns: Sequence[ColumnFacts], values: Values, mutant: Mutant = Mutant
 
 
 class Parser:
-    """What each column shows, from the text and the columns' types alone."""
+    """Recovers each column's field from the digest input and the column types alone."""
 
-    def __init__(self, said: bytes) -> None:
-        self.said = said
+    def __init__(self, data: bytes) -> None:
+        self.data = data
         self.first = True
 
     def from_the_right(self) -> bytes:
-        self.said, _separator, field = self.said.rpartition(b"#")
+        self.data, _separator, field = self.data.rpartition(b"#")
         return field
 
     def from_the_left(self, size: Callable[[bytes], int]) -> bytes:
         if not self.first:
-            assert self.said[:1] == b"#"
-            self.said = self.said[1:]
+            assert self.data[:1] == b"#"
+            self.data = self.data[1:]
         self.first = False
-        end = size(self.said)
-        field, self.said = self.said[:end], self.said[end:]
+        end = size(self.data)
+        field, self.data = self.data[:end], self.data[end:]
         return field
 
 
-def parse(columns: Sequence[ColumnFacts], said: bytes) -> list[Optional[bytes]]:
+def parse(columns: Sequence[ColumnFacts], data: bytes) -> list[Optional[bytes]]:
     planned = plan(columns)
-    parser = Parser(said)
+    parser = Parser(data)
     last = planned.last
     without_last = last is None or (last.nullable and parser.from_the_right() == b"1")
     lengths = {one.name: int(parser.from_the_right()) for one in reversed(planned.lengths)}
@@ -108,16 +108,16 @@ def parse(columns: Sequence[ColumnFacts], said: bytes) -> list[Optional[bytes]]:
         found[one.name] = None if length is None and one.nullable and field == b"-" else field
     if last is not None:
         found[last.name] = None if without_last else parser.from_the_left(len)
-    assert parser.said == b""
+    assert parser.data == b""
     return [found[one.name] for one in columns]
 
 
-def size(one: ColumnFacts, form: str, length: Optional[int], said: bytes) -> int:
-    """Of the column that the text begins with."""
+def size(one: ColumnFacts, form: str, length: Optional[int], data: bytes) -> int:
+    """Return the size of the column at the start of the input."""
     if length is not None and not (form == canonical.SHORT and length > canonical.LARGEST_SHORT):
         return length
-    if form == canonical.FIXED and not (one.nullable and said[:1] == b"-"):
+    if form == canonical.FIXED and not (one.nullable and data[:1] == b"-"):
         return one.octets if one.data_type == "binary" else canonical.POINT_BYTES
-    if form == canonical.JSON_TEXT and said[:1] in (b'"', b"[", b"{"):
-        return json.JSONDecoder().raw_decode(said.decode("latin-1"))[1]
-    return said.index(b"#") if b"#" in said else len(said)
+    if form == canonical.JSON_TEXT and data[:1] in (b'"', b"[", b"{"):
+        return json.JSONDecoder().raw_decode(data.decode("latin-1"))[1]
+    return data.index(b"#") if b"#" in data else len(data)

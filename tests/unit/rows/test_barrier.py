@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""How a session reads while tables are compared; and rows that are asked for by a whole number."""
+"""Session settings for comparisons, and row lookups by integer key."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ class Server:
         self.packet = packet
         self.fails_at = fails_at
         self.usable = True
-        self.said: list[tuple[Any, ...]] = []
+        self.expected: list[tuple[Any, ...]] = []
 
     def close(self) -> None:
         self.usable = False
@@ -33,48 +33,48 @@ class Server:
         return {name: self.packet if name == "packet" else f"own {name}" for name in shown}
 
     def execute(self, sql: str, values: Any = (), *, within: float) -> None:
-        self.said.append(tuple(values))
-        if len(self.said) == self.fails_at:
+        self.expected.append(tuple(values))
+        if len(self.expected) == self.fails_at:
             raise StatementFailed("sql_error", "no", errno=1231)
 
 
-def test_a_session_reads_in_one_way_and_gets_its_own_back() -> None:
+def test_reading_applies_and_restores_session_settings() -> None:
     server: Any = Server(2 * LARGEST_TEXT)
     with reading(server, statement=10.0):
-        assert "+00:00" in server.said[0] and 9000 in server.said[0]
-    assert all(str(value).startswith("own ") for value in server.said[1]) and len(server.said) == 2
+        assert "+00:00" in server.expected[0] and 9000 in server.expected[0]
+    assert all(str(value).startswith("own ") for value in server.expected[1]) and len(server.expected) == 2
 
 
-def test_a_server_that_may_show_nothing_of_a_text_is_refused() -> None:
-    """Below max_allowed_packet a JSON text of that size is shown as an empty one, on both servers alike."""
+def test_small_max_allowed_packet_is_refused() -> None:
+    """A JSON text above max_allowed_packet is returned empty on both servers."""
     server: Any = Server(2 * LARGEST_TEXT - 1)
     with pytest.raises(HaError) as caught, reading(server, statement=10.0):
-        raise AssertionError("it reads all the same")
-    assert caught.value.code == "packet_too_small" and server.said == []
+        raise AssertionError("the block must not run")
+    assert caught.value.code == "packet_too_small" and server.expected == []
     with pytest.raises(HaError, match="max_allowed_packet"):
         prepare(server, statement=10.0)
-    assert server.said == [] and server.usable
+    assert server.expected == [] and server.usable
 
 
-def test_a_session_that_does_not_get_its_own_back_is_closed_and_what_was_found_stays() -> None:
+def test_session_is_closed_without_error_if_settings_cannot_be_restored() -> None:
     server: Any = Server(2 * LARGEST_TEXT, fails_at=2)
     with reading(server, statement=10.0):
         pass
     assert not server.usable
 
 
-def test_rows_with_a_whole_number_are_asked_for_in_one_list() -> None:
+def test_integer_keys_are_looked_up_with_in_list() -> None:
     sql, values = Table(Named("s", "t"), KEYED).rows_at([(5,), (-7,)])
     assert sql.endswith("WHERE `id` IN (%s, %s)") and values == (5, -7)
 
 
 @pytest.mark.parametrize(
-    ("layout", "key", "said"),
+    ("layout", "key", "expected"),
     [
         (Layout((column("a"), column("b")), (("a", "b"),)), (1, 2), "(`a` = %s AND `b` = %s)"),
         (Layout((column("d", "decimal"),), (("d",),)), ("1.5",), "(`d` = %s)"),
     ],
 )
-def test_other_rows_are_asked_for_one_by_one(layout: Layout, key: tuple[Any, ...], said: str) -> None:
+def test_other_keys_are_looked_up_with_one_condition_each(layout: Layout, key: tuple[Any, ...], expected: str) -> None:
     sql, _values = Table(Named("s", "t"), layout).rows_at([key, key])
-    assert sql.endswith(f"WHERE {said} OR {said}")
+    assert sql.endswith(f"WHERE {expected} OR {expected}")

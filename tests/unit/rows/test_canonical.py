@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A row's text can be taken apart again in one way only: a parser gets the columns back.
+"""A row's digest input is unambiguous: a parser recovers the columns from it.
 
-That a server builds the same bytes as the model is shown in tests/integration/consistency/test_collisions.py.
+tests/integration/consistency/test_collisions.py shows that a server builds the same bytes as the model.
 """
 
 from __future__ import annotations
@@ -73,7 +73,7 @@ KINDS = (
 def rows(draw: st.DrawFn) -> tuple[list[ColumnFacts], list[Optional[bytes]]]:
     columns: list[ColumnFacts] = []
     values: list[Optional[bytes]] = []
-    # Mostly few columns; sometimes so many that not all of them have room in a row's text.
+    # Usually few columns; sometimes too many to fit into the digest input.
     repeated = draw(st.sampled_from([1, 1, 1, 2, 35]))
     kinds = draw(st.lists(st.tuples(st.sampled_from(KINDS), st.booleans(), st.integers(0, 3)), min_size=1, max_size=6))
     for number in range(repeated):
@@ -85,7 +85,7 @@ def rows(draw: st.DrawFn) -> tuple[list[ColumnFacts], list[Optional[bytes]]]:
 
 
 @given(rows())
-def test_the_columns_come_back_from_the_text(row: tuple[list[ColumnFacts], list[Optional[bytes]]]) -> None:
+def test_parser_recovers_columns_from_digest_input(row: tuple[list[ColumnFacts], list[Optional[bytes]]]) -> None:
     columns, values = row
     forms = {one.name: form for one, form in plan(columns).shown}
     shown = [
@@ -95,8 +95,8 @@ def test_the_columns_come_back_from_the_text(row: tuple[list[ColumnFacts], list[
     assert parse(columns, text(columns, values)) == shown
 
 
-def test_many_texts_do_not_all_stand_in_the_text() -> None:
-    """Or it would be larger than a server may build."""
+def test_many_string_columns_are_partly_replaced_by_digests() -> None:
+    """Otherwise the input would exceed what the server can build."""
     many = [column(f"c{number}", "text", octets=65535) for number in range(100)]
     planned = plan([*many, column("small", "varchar", octets=10), column("large", "longtext", octets=1 << 32)])
     whole = [one for one, form in planned.shown if form == canonical.WHOLE_VALUE]
@@ -106,15 +106,15 @@ def test_many_texts_do_not_all_stand_in_the_text() -> None:
     assert [form for one, form in planned.shown if one.name == "large"] == [canonical.SHORT]
 
 
-def test_the_last_one_is_that_whose_length_is_dearest() -> None:
+def test_last_column_is_the_one_with_the_most_expensive_length() -> None:
     columns = [column("a", "char", octets=40), column("b", "varchar", octets=4000), column("c", "char", octets=240)]
     planned = plan(columns)
     assert planned.last == columns[2] and planned.lengths == (columns[0], columns[1])
-    large = column("l", "longtext", octets=1 << 32)  # without its length nobody knows whether it is a digest
+    large = column("l", "longtext", octets=1 << 32)  # its length is needed to tell a value from a digest
     assert plan([large]).last is None and plan([large]).lengths == (large,)
 
 
-# Mutants: each makes two different rows the same
+# Mutants: each makes two different rows collide
 
 A, B, C = (column(name, "varchar", octets=40) for name in "abc")
 M = column("m", "varchar", nullable=True, octets=4)
@@ -131,14 +131,14 @@ NUMBER, OTHER = (column(name, nullable=True) for name in "ij")
         (Mutant(null_of_the_last=True), [M], [b""], [None]),
     ],
 )
-def test_without_any_part_two_rows_are_the_same(
+def test_omitting_any_part_causes_a_collision(
     mutant: Mutant, columns: list[ColumnFacts], one: Values, other: Values
 ) -> None:
     assert text(columns, one, mutant) == text(columns, other, mutant)
     assert text(columns, one) != text(columns, other)
 
 
-def test_a_large_value_is_told_from_the_digest_that_stands_for_it() -> None:
+def test_large_value_does_not_collide_with_its_digest() -> None:
     large = column("l", "longblob", octets=1 << 32)
     value = b"x" * (canonical.LARGEST_SHORT + 1)
     assert shows(large, canonical.SHORT, value) == shows(large, canonical.SHORT, digest_of(value))
@@ -148,7 +148,7 @@ def test_a_large_value_is_told_from_the_digest_that_stands_for_it() -> None:
 # The SQL
 
 
-def test_the_sql_is_made_of_the_plan() -> None:
+def test_sql_follows_the_plan() -> None:
     columns = [
         column("i", "int", nullable=True),
         A,
@@ -177,20 +177,20 @@ def test_the_sql_is_made_of_the_plan() -> None:
     assert canonical.digest(columns) == f"IFNULL(SHA2({canonical.text(columns)}, 256), {fail})"
 
 
-def test_what_has_no_room_goes_by_its_digest() -> None:
+def test_columns_beyond_size_limit_are_replaced_by_digests() -> None:
     many = [column(f"j{number}", "json", nullable=True) for number in range(9)]
-    said = canonical.text(many)
-    assert said.count("JSON_STORAGE_SIZE") == canonical.LARGEST_TEXT // canonical.LARGEST_JSON
-    assert said.count("IFNULL(IF(`j8` IS NULL, NULL, IFNULL(SHA2(NULLIF(CAST(`j8` AS CHAR), ''), 256), ") == 1
+    given_text = canonical.text(many)
+    assert given_text.count("JSON_STORAGE_SIZE") == canonical.LARGEST_TEXT // canonical.LARGEST_JSON
+    assert given_text.count("IFNULL(IF(`j8` IS NULL, NULL, IFNULL(SHA2(NULLIF(CAST(`j8` AS CHAR), ''), 256), ") == 1
 
 
-def test_a_table_of_virtual_columns_has_a_digest() -> None:
+def test_table_with_only_virtual_columns_has_a_digest() -> None:
     virtual = column("v", generated="1", stored=False)
     assert canonical.compared(Layout((virtual, A), ())) == (A,)
     assert canonical.text([]) == "''" and "CONCAT_WS" not in canonical.digest([])
 
 
-def test_a_columns_own_digest_tells_null() -> None:
+def test_column_digest_distinguishes_null() -> None:
     assert canonical.column_digest(M).startswith("IF(`m` IS NULL, '-', IFNULL(SHA2(")
     assert canonical.column_digest(A) == canonical.digest([A])
 
@@ -208,20 +208,20 @@ KEYS = [
 ]
 
 
-@pytest.mark.parametrize(("one", "said", "value"), KEYS)
-def test_a_key_is_read_exactly(one: ColumnFacts, said: object, value: object) -> None:
-    found = canonical.key_of([one], {"k0": said})
+@pytest.mark.parametrize(("one", "given_text", "value"), KEYS)
+def test_key_is_decoded_exactly(one: ColumnFacts, given_text: object, value: object) -> None:
+    found = canonical.key_of([one], {"k0": given_text})
     assert found == (value,) and type(found[0]) is type(value)
 
 
 @pytest.mark.parametrize(
-    ("data_type", "said"),
+    ("data_type", "given_text"),
     [
-        ("bit", "LEFT(CAST(`c` + 0 AS CHAR), 200)"),  # its bytes are no text
-        ("float", "LEFT(CAST(CAST(`c` AS DOUBLE) AS CHAR), 200)"),  # six digits hide what differs
+        ("bit", "LEFT(CAST(`c` + 0 AS CHAR), 200)"),  # its bytes are not text
+        ("float", "LEFT(CAST(CAST(`c` AS DOUBLE) AS CHAR), 200)"),  # six digits would hide the difference
         ("varbinary", "LEFT(HEX(`c`), 200)"),
         ("varchar", "LEFT(CAST(`c` AS CHAR), 200)"),
     ],
 )
-def test_what_differs_can_be_seen(data_type: str, said: str) -> None:
-    assert canonical.shown_value(column("c", data_type)) == said
+def test_shown_value_makes_differences_visible(data_type: str, given_text: str) -> None:
+    assert canonical.shown_value(column("c", data_type)) == given_text

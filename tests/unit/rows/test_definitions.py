@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A table of a server that was upgraded is the same as that of a newer replica."""
+"""A table on an upgraded server has the same normalized definition as on a newer replica."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.definitions
         ),
     ],
 )
-def test_what_only_tells_how_old_it_is(old: str, new: str) -> None:
+def test_version_dependent_spelling_is_normalized(old: str, new: str) -> None:
     assert as_now(old) == as_now(new) == new
 
 
@@ -54,5 +54,5 @@ def test_what_only_tells_how_old_it_is(old: str, new: str) -> None:
         "COMMENT=' AUTO_INCREMENT=7'",
     ],
 )
-def test_what_means_something_stays(text: str) -> None:
+def test_significant_text_is_unchanged(text: str) -> None:
     assert as_now(text) == text

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What a table is like, and whether two are the same."""
+"""Reading and comparing table layouts."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.layout impo
 from ansible_collections.lossless.mysql_ha.tests.unit.rows.columns import KEYED, column
 
 
-def test_a_layout_says_what_may_name_a_row() -> None:
+def test_layout_lists_only_keys_that_identify_a_row() -> None:
     columns = [
         {"name": name, "data_type": "int", "type": "int unsigned", "charset": None, "collation": None, "nullable": "NO",
          "formula": ""}
@@ -28,13 +28,13 @@ def test_a_layout_says_what_may_name_a_row() -> None:
     assert layout_of([], []) is None
 
 
-def test_a_key_that_cannot_be_named_is_none() -> None:
+def test_key_that_cannot_be_matched_exactly_is_unusable() -> None:
     assert Layout((column("g", "point"), column("n")), (("g",), ("n",))).key == ("n",)
     assert Layout((column("g", "point"),), (("g",),)).key == ()
 
 
 def one_column(**more: Any) -> Layout:
-    """A table whose only column is as information_schema says."""
+    """Build the layout of a single-column table from an information_schema row."""
     column = {"name": "c", "data_type": "varchar", "type": "varchar(9)", "charset": None, "collation": None,
               "nullable": "NO", "formula": "", "extra": ""}  # fmt: skip
     found = layout_of([{**column, **more}], [])
@@ -42,8 +42,8 @@ def one_column(**more: Any) -> Layout:
     return found
 
 
-def test_the_two_names_of_a_character_set_are_one() -> None:
-    """Up to 8.0.29 information_schema says utf8; the replica may be newer than the primary."""
+def test_utf8_and_utf8mb3_are_the_same_charset() -> None:
+    """Up to 8.0.29 information_schema reports utf8, and the replica may be newer than the primary."""
     for old, middle, new, collation in (
         ("utf8_general_ci", "utf8_general_ci", "utf8mb3_general_ci", "utf8mb3_general_ci"),
         ("utf8_unicode_520_ci", "utf8_unicode_520_ci", "utf8mb3_unicode_520_ci", "utf8mb3_unicode_520_ci"),
@@ -63,7 +63,7 @@ def test_the_two_names_of_a_character_set_are_one() -> None:
         assert layout_difference(there, one_column(charset="utf8", collation="utf8_general_ci"))[0] == "columns"
 
 
-def test_what_the_server_sets_by_itself_is_known_and_makes_no_difference() -> None:
+def test_on_update_is_recorded_but_not_compared() -> None:
     plain = one_column(data_type="timestamp", type="timestamp")
     for extra in ("on update CURRENT_TIMESTAMP", "DEFAULT_GENERATED on update CURRENT_TIMESTAMP(6)"):
         stamped = one_column(data_type="timestamp", type="timestamp", extra=extra)
@@ -74,7 +74,7 @@ def test_what_the_server_sets_by_itself_is_known_and_makes_no_difference() -> No
     assert not one_column(extra="VIRTUAL GENERATED").columns[0].on_update
 
 
-def test_layouts_differ_in_words() -> None:
+def test_layout_difference_returns_code_and_columns() -> None:
     other = Layout((column("id", "int"), KEYED.columns[1], column("more")), KEYED.keys)
     assert layout_difference(KEYED, KEYED) == ("", ())
     assert layout_difference(None, None) == ("", ())

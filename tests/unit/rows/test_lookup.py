@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Where rows are: conditions with exact, bound values."""
+"""WHERE conditions with exact, bound values."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from hypothesis import strategies as st
 
 
 @pytest.mark.parametrize(
-    ("data_type", "value", "said", "bound"),
+    ("data_type", "value", "expected", "bound"),
     [
         ("bigint", 1, "`c` = %s", 1),
         ("bit", 1, "`c` = %s", 1),
@@ -41,9 +41,9 @@ from hypothesis import strategies as st
         ("set", 3, "`c` = %s", 3),
     ],
 )
-def test_a_value_is_named_as_its_type_wants(data_type: str, value: Any, said: str, bound: Any) -> None:
+def test_value_is_bound_according_to_column_type(data_type: str, value: Any, expected: str, bound: Any) -> None:
     found = term(column("c", data_type, charset="gbk", collation="gbk_bin"), value, "=")
-    assert found == (said, (bound,)) and found is not None and type(found[1][0]) is type(bound)
+    assert found == (expected, (bound,)) and found is not None and type(found[1][0]) is type(bound)
 
 
 @pytest.mark.parametrize(
@@ -58,24 +58,24 @@ def test_a_value_is_named_as_its_type_wants(data_type: str, value: Any, said: st
         ("int", None),
     ],
 )
-def test_a_value_that_is_not_of_the_columns_type_is_not_looked_for(data_type: str, value: Any) -> None:
-    """It would find nothing, on both servers, and nothing equals nothing."""
+def test_value_of_wrong_type_is_rejected(data_type: str, value: Any) -> None:
+    """It would match nothing on both servers, and two empty results would pass."""
     with pytest.raises(Unfit):
         term(column("c", data_type), value, "=")
 
 
-def test_a_key_is_named_by_names_that_an_older_and_a_newer_server_know() -> None:
-    """The same statement goes to both, whichever of them said what the table is like."""
-    said = {"name": "k", "data_type": "char", "type": "char(9)", "nullable": "NO", "formula": ""}
+def test_key_condition_uses_charset_names_known_to_all_versions() -> None:
+    """The same statement runs on both servers, whichever one provided the layout."""
+    expected = {"name": "k", "data_type": "char", "type": "char(9)", "nullable": "NO", "formula": ""}
     key = [{"name": "PRIMARY", "part": "k", "prefix": None, "nullable": ""}]
     for charset, collation in (("utf8", "utf8_general_ci"), ("utf8mb3", "utf8mb3_general_ci")):
-        layout = layout_of([{**said, "charset": charset, "collation": collation}], key)
+        layout = layout_of([{**expected, "charset": charset, "collation": collation}], key)
         assert layout is not None
         found = within(layout, Range((b"a",), None))
         assert found == ("`k` > _utf8mb3 X%s COLLATE utf8mb3_general_ci", ("61",))
 
 
-def test_what_no_predicate_can_name_is_not_compared() -> None:
+def test_value_without_exact_condition_is_left_out() -> None:
     layout = Layout((column("j", "json"),), ())
     with pytest.raises(Unfit):
         fits(layout, Lookup(("j",), ("{}",)))
@@ -84,7 +84,7 @@ def test_what_no_predicate_can_name_is_not_compared() -> None:
         fits(big, Lookup(("b",), (b"x" * (LARGEST_BOUND + 1),)))
 
 
-# Ranges: a database evaluates the condition, and tuples are ordered by Python
+# Ranges: a database evaluates the condition, and Python's tuple order is the reference
 
 NUMBERS = st.integers(-3, 3)
 
@@ -111,7 +111,7 @@ def ranges(draw: st.DrawFn) -> tuple[list[tuple[int, ...]], Optional[tuple[int, 
 
 
 @given(ranges())
-def test_a_range_is_what_lies_between_its_bounds(
+def test_range_condition_selects_rows_between_bounds(
     drawn: tuple[list[tuple[int, ...]], Optional[tuple[int, ...]], Optional[tuple[int, ...]]],
 ) -> None:
     keys, after, upto = drawn
@@ -121,8 +121,8 @@ def test_a_range_is_what_lies_between_its_bounds(
     assert condition.count("%s") == len(values)
 
 
-def test_the_optimizer_can_make_a_range_of_the_whole_key() -> None:
-    """Or each range of a table whose first column is the same in all rows reads the whole table."""
+def test_range_condition_allows_range_scan_on_whole_key() -> None:
+    """Otherwise, if the first column is constant, each range would scan the whole table."""
     condition, values = within(composite(2), Range((1, 2), (4, 5)))
     assert condition == (
         "(`k0` > %s OR (`k0` = %s AND `k1` > %s)) AND (`k0` < %s OR (`k0` = %s AND `k1` <= %s))"
@@ -131,7 +131,7 @@ def test_the_optimizer_can_make_a_range_of_the_whole_key() -> None:
     assert within(composite(2), Range(None, None)) == ("TRUE", ())
 
 
-def test_mutants_of_a_range_are_seen() -> None:
+def test_range_mutants_are_detected() -> None:
     keys = [(one, two) for one in range(4) for two in range(4)]
     after = (1, 2)
     wanted = {key for key in keys if key > after}
@@ -142,7 +142,7 @@ def test_mutants_of_a_range_are_seen() -> None:
     assert rows_that_hold(condition, bound, keys) == wanted
 
 
-def test_a_bound_is_of_the_keys_types() -> None:
+def test_range_bound_must_match_key_types() -> None:
     for bad in (("1", 2), (None, 2), (1, b"x")):
         with pytest.raises(Unfit):
             within(composite(2), Range(bad, None))
@@ -154,7 +154,7 @@ def test_a_bound_is_of_the_keys_types() -> None:
 
 
 @given(st.lists(st.tuples(NUMBERS, NUMBERS), min_size=1, max_size=20, unique=True), st.data())
-def test_rows_are_found_by_their_whole_key(keys: list[tuple[int, ...]], data: st.DataObject) -> None:
+def test_rows_are_found_by_full_key(keys: list[tuple[int, ...]], data: st.DataObject) -> None:
     wanted = data.draw(st.lists(st.tuples(NUMBERS, NUMBERS), min_size=1, max_size=5))
     layout = composite(2)
     condition, values = predicate(layout, [Lookup(layout.key, key) for key in wanted], "=")

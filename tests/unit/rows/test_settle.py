@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""When a difference means something."""
+"""When a mismatch is a confirmed difference."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 
-def test_the_same_once_is_settled_for_good() -> None:
+def test_single_match_settles_a_row() -> None:
     settling = Settling()
     settling.see({"a": "1", "b": "1"}, {"a": "1", "b": "0"})
     assert not settling.settled and settling.open is not None and set(settling.open) == {"b"}
@@ -19,7 +19,7 @@ def test_the_same_once_is_settled_for_good() -> None:
     assert settling.settled and not settling.different and not settling.restless
 
 
-def test_a_difference_counts_when_the_primarys_row_rests() -> None:
+def test_difference_is_confirmed_when_primary_row_is_unchanged() -> None:
     settling = Settling()
     for number in range(CONFIRMED_BY):
         assert not settling.settled and not settling.different
@@ -27,7 +27,7 @@ def test_a_difference_counts_when_the_primarys_row_rests() -> None:
     assert settling.settled and settling.different["a"].there == "1"
 
 
-def test_a_row_that_never_rests_is_no_difference() -> None:
+def test_constantly_changing_row_is_not_a_difference() -> None:
     settling = Settling()
     for number in range(20):
         settling.see({"a": str(number)}, {"a": str(number - 1)})
@@ -35,7 +35,7 @@ def test_a_row_that_never_rests_is_no_difference() -> None:
 
 
 @pytest.mark.parametrize("there", [{}, {"a": "1"}])
-def test_a_row_that_only_one_has_differs(there: dict[str, str]) -> None:
+def test_row_on_only_one_server_differs(there: dict[str, str]) -> None:
     settling = Settling()
     for _number in range(CONFIRMED_BY):
         settling.see(there, {} if there else {"a": "1"})
@@ -46,7 +46,7 @@ ANSWERS = st.dictionaries(st.sampled_from("abc"), st.sampled_from("012"), max_si
 
 
 @given(st.lists(st.tuples(ANSWERS, ANSWERS), min_size=1, max_size=8))
-def test_what_is_open_was_never_the_same_and_what_is_different_rested(rounds: list[tuple[Any, Any]]) -> None:
+def test_open_rows_never_matched_and_different_rows_were_stable(rounds: list[tuple[Any, Any]]) -> None:
     settling = Settling()
     for there, here in rounds:
         settling.see(there, here)
