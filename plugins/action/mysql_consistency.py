@@ -1,6 +1,6 @@
 # GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""How far a comparison is, on the screen while it runs."""
+"""Show the progress of a consistency check while it runs."""
 
 from __future__ import annotations
 
@@ -8,6 +8,6 @@ from ansible_collections.lossless.mysql_ha.plugins.plugin_utils.followed import 
 
 
 class ActionModule(Followed):
-    """Calls the module until everything is compared."""
+    """Calls the module repeatedly until everything is compared."""
 
     WORD = "consistency"

@@ -8,111 +8,112 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: mysql_consistency
-short_description: Compare the data of a primary and its replicas, row by row, without trusting replication
+short_description: Check data consistency between a primary and its replicas, row by row
 version_added: 0.1.0
 description:
   - >-
-    Reads the same rows on the primary and on each replica and compares them, whatever replication says. Nothing is
-    written on any server, and nothing is repaired; it names every row that differs, and proposes what a person may do.
+    Reads the same rows on the primary and on each replica and compares them, independently of replication status. It
+    writes nothing and repairs nothing. It reports the rows that differ and proposes a repair plan.
   - >-
-    It never takes a row in flight for a difference. In each round the primary is read first, then the replica executes
-    all that the primary had executed, then it is read. A difference counts when it was seen in several rounds in a row
-    with the primary's row unchanged; a row that is written too often for that is compared under a short shared lock.
+    In-flight transactions are never reported as differences. Each round reads the primary, waits until the replica
+    has applied all that the primary had executed, and reads the replica. A difference must appear in several
+    consecutive rounds with the primary's row unchanged. A row that changes too often is compared under a short shared
+    lock.
   - >-
-    V(recent_time) in O(modes) compares the rows that carry a recent date, in a window that no long transaction escapes;
-    it does not see deletes. V(recent_binlog) compares the rows that the binary log touched, read from its files without
-    a query; what the log does not tell exactly is compared as a whole.
+    V(recent_time) in O(modes) compares rows with a recent timestamp, in a window that also covers long transactions; it
+    does not detect deletes. V(recent_binlog) compares the rows that the binlog files show as changed, without querying
+    for them; a table whose changed rows cannot be identified exactly is compared in full.
   - >-
-    V(whole) compares whole tables by digests that the servers compute, range by range of a key, down to the rows. Two
-    rows have the same digest only if all columns are the same, whatever they hold. V(snapshot) does that for one
-    replica after the other in two snapshots at one GTID, for which its applier stands still for a moment, so that
-    nothing is in flight. V(business) runs statements that the application's people wrote, on both sides.
+    V(whole) compares whole tables by server-side checksums of key ranges, and narrows mismatches down to rows. Two rows
+    have the same checksum only if all columns are equal, whatever they contain. V(snapshot) does the same for one
+    replica at a time, in two snapshots at the same GTID set, so that nothing is in flight; this briefly stops the
+    replica's applier. V(business) runs application-defined SQL assertions on both servers.
   - >-
-    Only V(pass) in RV(verdict) is a pass. A table that could not be compared is never one.
+    Only V(pass) in RV(verdict) means success. A table that could not be compared never passes.
 options:
   primary:
     description:
-      - The member to compare with. Without it, the one that the cluster's term row names, else the only one that takes
-        writes.
+      - The member to compare against. By default, the primary in the cluster's membership record, or else the only
+        writable member.
     type: str
     default: ""
   replicas:
     description:
-      - The members to compare, by name. Without it, all others that are not delayed.
+      - The names of the members to check. By default, all other members except delayed replicas.
     type: list
     elements: str
     default: []
   modes:
     description:
-      - What is compared.
+      - The comparison modes to run.
     type: list
     elements: str
     choices: [recent_time, recent_binlog, whole, snapshot, business]
     default: [whole]
   admin_user:
     description:
-      - For V(snapshot) in O(modes), an account that may hold the primary's commits for an instant, and stop a replica's
-        applier for a moment.
+      - For V(snapshot) in O(modes), an account that may briefly block commits on the primary and stop a replica's
+        applier.
     type: str
     default: lossless_admin
   admin_password:
     description:
-      - Its password.
+      - The password of O(admin_user).
     type: str
   time_column:
     description:
-      - For V(recent_time) in O(modes), the column that tells when a row was changed. Without it, it is detected, by
-        C(ON UPDATE CURRENT_TIMESTAMP) or by its name (C(last_modify_date), C(updated_at) and the like).
+      - For V(recent_time) in O(modes), the column with a row's modification time. By default it is detected by
+        C(ON UPDATE CURRENT_TIMESTAMP) or by name (C(last_modify_date), C(updated_at) and similar).
     type: str
     default: ""
   time_zone:
     description:
-      - The time zone of such a column of type DATETIME, V(+02:00) or a name that the server knows. Without it, the
-        primary's own.
+      - The time zone of that column if it is a DATETIME, as an offset (V(+02:00)) or a name that the server knows. By
+        default, the primary's time zone.
     type: str
     default: ""
   look_back:
     description:
-      - For V(recent_time), seconds that a run looks back at most; 60 at least.
+      - For V(recent_time), the maximum number of seconds that a run looks back. At least 60.
     type: float
     default: 86400.0
   first_window:
     description:
-      - For V(recent_time) and V(recent_binlog), seconds that a first run looks back; 60 at least.
+      - For V(recent_time) and V(recent_binlog), the number of seconds that the first run looks back. At least 60.
     type: float
     default: 3600.0
   binlog_index:
     description:
-      - For V(recent_binlog), the index file of the primary's binary log (or of files that were copied from it), on the
-        host that runs the module.
+      - For V(recent_binlog), the index file of the primary's binlog (or of archived copies of it) on the host that runs
+        the module.
     type: path
     default: ""
   assertions:
     description:
       - >-
-        For V(business) in O(modes): what the application's people know to be true of their data, each with C(name),
-        C(sql) (one statement that reads; or C(sql_primary) and C(sql_replica)), C(expect) (V(equal) on both sides,
-        V(zero_rows) on each, V(tolerance)), and if wanted C(tolerance), C(severity) (V(critical), V(warning), V(info)),
-        C(timeout) in seconds, C(max_rows). Only critical ones count for RV(verdict).
+        For V(business) in O(modes), the invariants of the application's data. Each has C(name), C(sql) (one read-only
+        statement; or C(sql_primary) and C(sql_replica)), C(expect) (V(equal) on both servers, V(zero_rows) on each, or
+        V(tolerance)), and optionally C(tolerance), C(severity) (V(critical), V(warning), V(info)), C(timeout) in
+        seconds and C(max_rows). Only critical assertions affect RV(verdict).
     type: list
     elements: dict
     default: []
   include:
     description:
-      - Patterns of tables, V(schema.table) with V(*) and V(?); a schema's name alone stands for all its tables. Without
-        it, every table but those of the schemas that belong to one server (C(mysql), C(sys) and the like).
+      - The tables to check, as V(schema.table) patterns with V(*) and V(?). A schema name alone matches all its tables.
+        By default, all tables outside the system schemas (C(mysql), C(sys) and so on).
     type: list
     elements: str
     default: []
   exclude:
     description:
-      - Patterns of tables that are left out.
+      - Patterns of tables to skip.
     type: list
     elements: str
     default: []
   reveal:
     description:
-      - Show the values of rows that differ. Without it, only their keys and the names of the columns that differ.
+      - Show the values of differing rows. Otherwise only their keys and the names of the differing columns are shown.
     type: bool
     default: false
   fail_on_difference:
@@ -122,87 +123,86 @@ options:
     default: true
   state_directory:
     description:
-      - A directory on the host that runs the module. A run that was cut off goes on from what is kept there.
-      - One run of a cluster at a time; another one that names it meanwhile is refused.
+      - A directory for checkpoints on the host that runs the module. An interrupted run resumes from there.
+      - Only one run per cluster can use the directory at a time; a concurrent run is refused.
     type: path
     default: ""
   report_directory:
     description:
-      - A directory on the host that runs the module, for a report as JSON and as a page. The newest ones are
-        C(CLUSTER-consistency.json) and C(.html); those of the last 50 runs stay, by when they began. Mode 0640.
+      - A directory for JSON and HTML reports on the host that runs the module. The latest report is
+        C(CLUSTER-consistency.json) and C(.html). The last 50 are also kept, named by start time. File mode 0640.
     type: path
     default: ""
   statement_timeout:
     description:
-      - Seconds for one statement.
+      - Timeout for each statement, in seconds.
     type: float
     default: 30.0
   catch_up_timeout:
     description:
-      - Seconds for a replica to be where the primary was, each time.
+      - Timeout for each wait until a replica has caught up with the primary, in seconds.
     type: float
     default: 60.0
   within:
     description:
-      - Seconds for the whole run; 0 for no limit. A run that ends for that says what it has covered.
+      - Time limit for the whole run in seconds; 0 for no limit. A run that reaches it reports how much it covered.
     type: float
     default: 0.0
   lock_timeout:
     description:
-      - Seconds for which a row that is written all the time may be locked (shared) on the primary; 0 for never.
+      - The longest time in seconds that a frequently updated row is share-locked on the primary; 0 disables locking.
     type: float
     default: 2.0
   max_threads_running:
     description:
-      - Wait before each range as long as more threads than that are at work on a server; 0 for no bound.
+      - Pause before each chunk while C(Threads_running) on any server exceeds this value; 0 for no limit.
     type: int
     default: 0
   max_latency:
     description:
-      - Wait before each range as long as a server takes longer than so many seconds to answer; 0 for no bound.
+      - Pause before each chunk while any server takes longer than this many seconds to respond; 0 for no limit.
     type: float
     default: 0.0
   max_differences:
     description:
-      - A table in which so many rows differ is not read to its end.
+      - Stop checking a table after this many differing rows.
     type: int
     default: 10000
   listed:
     description:
-      - So many differing rows of each table are named.
+      - The maximum number of differing rows listed per table.
     type: int
     default: 100
   max_rows_without_key:
     description:
-      - A table without a usable key is read as a whole, if it has no more rows than that; otherwise it is skipped.
+      - A table without a usable key is compared by full scans up to this many rows. A larger one is skipped.
     type: int
     default: 1000000
   progress_every:
     description:
-      - Seconds between two lines that say how far it is; V(0) for none. A table in which something is open yet is
-        finished first.
+      - Seconds between progress lines; V(0) for none. A table with unresolved rows is finished first.
     type: float
     default: 5.0
   pause_after:
     description:
-      - Seconds after which the module returns where it is; V(0) for not before its end.
-      - It is between the action plugin and the module, and is set by the plugin.
+      - Seconds after which the module pauses and returns its state; V(0) to run to the end.
+      - Internal. The action plugin sets it.
     type: float
     default: 0.0
   under_way:
     description:
-      - What the module returned when it paused, to go on from there. Likewise set by the plugin.
+      - The state returned by a paused invocation, to resume from. Internal. The action plugin sets it.
     type: dict
 extends_documentation_fragment:
   - lossless.mysql_ha.attributes
   - lossless.mysql_ha.login
   - lossless.mysql_ha.members
 notes:
-  - "Grants: those of the account C(lossless_reconcile); see M(lossless.mysql_ha.mysql_account)."
-  - Reads only; the same in check mode. A snapshot stops the applier of the replica that is compared, and starts it.
+  - "Requires the privileges of the account C(lossless_reconcile); see M(lossless.mysql_ha.mysql_account)."
+  - Read-only, and the same in check mode. A snapshot stops and restarts the applier of the replica being checked.
   - >-
-    A statement that changes the definition of a table waits until the range of rows that is being read there is done; a
-    snapshot says then that the definition of that table was changed.
+    DDL on a table waits until the chunk being read from that table is finished. In mode V(snapshot), the table is then
+    reported as having a changed definition.
 seealso:
   - module: lossless.mysql_ha.mysql_topology_info
   - module: lossless.mysql_ha.mysql_clone
@@ -219,7 +219,7 @@ EXAMPLES = r"""
     login_password: "{{ mysql_ha_reconcile_password }}"
     ca_cert: /etc/lossless-mysql-ha/tls/ca.pem
 
-- name: Compare one schema, gently, and show the values that differ
+- name: Compare one schema with throttling, and show the differing values
   lossless.mysql_ha.mysql_consistency:
     cluster: ledger
     members: "{{ query('lossless.mysql_ha.members') }}"
@@ -237,25 +237,25 @@ EXAMPLES = r"""
 RETURN = r"""
 verdict:
   description: >-
-    The worst of all verdicts. V(pass), V(skipped), V(lagging), V(unstable), V(error), V(schema_differs), V(different).
+    The worst verdict of the run. V(pass), V(skipped), V(lagging), V(unstable), V(error), V(schema_differs) or
+    V(different).
   returned: success
   type: str
   sample: pass
 summary:
   description: >-
-    The report in words: a sentence for all of it, then one for each finding, the gravest first. No value of a row is
-    in it.
-  returned: always, but while it has paused
+    The report as text: a headline, then one line per finding, most severe first. It contains no row values.
+  returned: always, except when paused
   type: list
   elements: str
-  sample: ["Everything compared is the same on db1, db2 and db3."]
+  sample: ["All compared data is identical on db1, db2 and db3."]
 files:
-  description: Where the newest report is, as C(json) and as C(page).
-  returned: when O(report_directory) is given, but while it has paused
+  description: The paths of the latest report, as C(json) and C(page).
+  returned: when O(report_directory) is set, except when paused
   type: dict
   sample: {"json": "/srv/reports/ledger-consistency.json", "page": "/srv/reports/ledger-consistency.html"}
 primary:
-  description: The member that was compared with.
+  description: The member that the replicas were compared against.
   returned: success
   type: str
   sample: db1
@@ -267,30 +267,32 @@ replicas:
   sample: [db2, db3]
 servers:
   description: >-
-    What was found of a whole replica, each with C(replica), C(verdict), C(code), C(why), C(next_step): transactions of
-    its own, filters, an applier that stands still, no answer.
+    Findings about a whole replica, each with C(replica), C(verdict), C(code), C(why) and C(next_step): errant
+    transactions, replication filters, a stopped applier, or an unreachable server.
   returned: success
   type: list
   elements: dict
   sample: []
 tables:
   description: >-
-    One for each table, replica and mode: C(schema), C(table), C(replica), C(mode), C(verdict), C(code), C(why),
-    C(next_step), C(rows) compared, C(rechecked), C(difference_count), C(differences) (the first of them, each with
-    C(key), C(kind), C(columns), and the rows on both sides when O(reveal)), C(covered) from 0 to 1, C(seconds).
+    One entry per table, replica and mode: C(schema), C(table), C(replica), C(mode), C(verdict), C(code), C(why),
+    C(next_step), C(rows) compared, C(rechecked), C(difference_count), C(differences) (the first ones, each with C(key),
+    C(kind), C(columns) and, with O(reveal), the row on both servers), C(covered) from 0 to 1, and C(seconds).
   returned: success
   type: list
   elements: dict
 assertions:
   description: >-
-    One for each assertion and server, with C(name), C(replica), C(side), C(verdict), C(severity), C(why), the number of
-    rows, and the first C(differences).
+    One entry per assertion and server, with C(name), C(replica), C(side), C(verdict), C(severity), C(why), the row
+    counts, and the first C(differences).
   returned: success
   type: list
   elements: dict
   sample: []
 repair:
-  description: What a person may do, C(table), C(replica), C(way), C(rows), C(sql) to read, C(why). Nothing is run.
+  description: >-
+    Repair plans for review, with C(table), C(replica), C(way) (the method), C(rows), C(sql) and C(why). They are never
+    executed.
   returned: success
   type: list
   elements: dict
@@ -300,36 +302,36 @@ counts:
   returned: success
   type: dict
 progress:
-  description: When it has paused, C(line) says how far it is.
+  description: When paused, C(line) is the progress message.
   returned: always
   type: dict
   sample: {"line": ""}
 under_way:
-  description: When it has paused, what it needs to go on.
+  description: When paused, the state needed to resume.
   returned: always
   type: dict
 finished:
-  description: Whether everything was compared; otherwise running again goes on, if there is a state directory.
+  description: Whether everything was compared. If not, the next run resumes, provided O(state_directory) is set.
   returned: success
   type: bool
   sample: true
 seconds:
-  description: How long it took.
+  description: The duration in seconds.
   returned: success
   type: float
   sample: 12.4
 evidence:
   description: >-
-    On failure, what it rests on. Where something was compared, C(report) holds all that is returned otherwise.
+    On failure, supporting details. If anything was compared, C(report) holds the normal return values.
   returned: failure
   type: dict
 code:
-  description: On failure, a stable identifier.
+  description: On failure, a stable error code.
   returned: failure
   type: str
   sample: not_the_same
 next_step:
-  description: On failure, what to do now.
+  description: On failure, the recommended action.
   returned: failure
   type: str
 """
@@ -338,7 +340,7 @@ import time
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import ansible as glue
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.findings import MODES
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.prepare import Wish
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.prepare import RecentOptions
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.window import Policy
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.report import files as report_file
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.report.as_failure import failure
@@ -381,7 +383,7 @@ SPEC = dict(
 
 
 def compare(params, check_mode, warn):
-    """One run; see ``consistency/run.py``. It reads only, so check mode is the same."""
+    """Run one check; see ``consistency/run.py``. It only reads, so check mode behaves the same."""
     report = run(
         Request(
             params["cluster"],
@@ -390,7 +392,7 @@ def compare(params, check_mode, warn):
             primary=params["primary"],
             replicas=tuple(params["replicas"]),
             modes=tuple(params["modes"]),
-            recent=Wish(
+            recent=RecentOptions(
                 params["time_column"],
                 params["time_zone"],
                 Policy(first=params["first_window"], look_back=params["look_back"]),
@@ -423,15 +425,15 @@ def compare(params, check_mode, warn):
     )
     if report["under_way"]:
         return glue.Outcome(False, report)
-    told = {"summary": list(lines(report))}
+    extra = {"summary": list(lines(report))}
     if params["report_directory"]:
         place = report_file.Place(params["report_directory"], params["cluster"])
         written = report_file.write(report, place)
-        told["files"] = {"json": written.json, "page": written.page}
+        extra["files"] = {"json": written.json, "page": written.page}
     error = failure(report)
     if error is not None and params["fail_on_difference"]:
         raise error
-    return glue.Outcome(False, dict(report, **told))
+    return glue.Outcome(False, dict(report, **extra))
 
 
 def main():

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The configuration of one run that a timer starts: one private JSON file, checked as a whole before any of it is used.
+"""The configuration of a scheduled consistency check: one private JSON file, fully validated before use.
 
-``docs/consistency.md`` lists every key. The password stands in the file, or in a private file that it names.
+``docs/consistency.md`` lists every key. The password is in the file itself or in a private file that it names.
 """
 
 from __future__ import annotations
@@ -15,18 +15,18 @@ from ..server.session import Login
 from ..server.state import Member
 from . import findings
 from .business import assertions
-from .recent.prepare import Wish
+from .recent.prepare import RecentOptions
 from .recent.window import LEAST, Policy
 from .report.files import KEEP, RUN, Place
 from .run import Limits
 
 DIRECTORY = "/etc/lossless-mysql-ha/consistency"
-"""Of these files: one for each run, by its name."""
+"""The configuration directory: one file per run, named after the run."""
 STATE_DIRECTORY = "/var/lib/lossless-mysql-ha-consistency/state"
 REPORT_DIRECTORY = "/var/lib/lossless-mysql-ha-consistency/reports"
 
-_NEXT_STEP = "Correct the variables of the role consistency and run it again."
-_WRITES = "Run the role consistency: it writes this file."
+_NEXT_STEP = "Correct the variables of the consistency role and run playbook consistency_service again."
+_MISSING_FILE_HINT = "Run playbook consistency_service, which writes this file."
 
 LIMITS: Mapping[str, str] = {
     "statement_timeout": "statement",
@@ -39,16 +39,16 @@ LIMITS: Mapping[str, str] = {
     "listed": "listed",
     "max_rows_without_key": "rows_without_key",
 }
-"""The names of limits in the file, which are the module's, and in ``run.Limits``."""
+"""Maps limit names in the file (the same as the module's options) to the fields of ``run.Limits``."""
 _MUST_BE_POSITIVE = frozenset({"statement_timeout", "catch_up_timeout", "max_differences"})
 
 
 @dataclasses.dataclass(frozen=True)
 class Config:
-    """What is compared, and where the report goes.
+    """What to compare, and where to write the report.
 
-    :param assertions: as they are written, see docs/consistency-assertions.md; they have been checked.
-    :param admin: for the mode ``snapshot``.
+    :param assertions: validated but unparsed; see docs/consistency-assertions.md.
+    :param admin: the login for mode ``snapshot``.
     """
 
     members: tuple[Member, ...]
@@ -59,7 +59,7 @@ class Config:
     replicas: tuple[str, ...] = ()
     include: tuple[str, ...] = ()
     exclude: tuple[str, ...] = ()
-    recent: Wish = Wish()
+    recent: RecentOptions = RecentOptions()
     assertions: tuple[Mapping[str, Any], ...] = ()
     reveal: bool = False
     limits: Limits = Limits()
@@ -99,27 +99,27 @@ _OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
 
 
 def load(path: str) -> Config:
-    """Read and check the file, and the password file that it names.
+    """Read and validate the configuration file and any password file that it names.
 
-    :raises HaError: ``config_unreadable``, ``config_not_private``, ``config_invalid`` with the line; and those of
-        ``assertions.parse``, which name what is wrong with an assertion.
+    :raises HaError: ``config_unreadable``, ``config_not_private``, ``config_invalid`` with the line number; and the
+        errors of ``assertions.parse``.
     """
-    return parse(read_private(path, _WRITES), path)
+    return parse(read_private(path, _MISSING_FILE_HINT), path)
 
 
 def parse(text: str, path: str) -> Config:
-    """The configuration in a text. Errors as ``load``; none of them quotes a secret."""
+    """Parse the configuration text. Raises as ``load``; no error quotes a secret."""
     document = Document(text, path, _NEXT_STEP)
     values = document.fields(document.data, (), _REQUIRED, _OPTIONAL)
     if not RUN.fullmatch(values["run"]):
         raise document.invalid(
-            ("run",), "run must be of small letters, digits and underscores, and begin with a letter"
+            ("run",), "run must consist of lowercase letters, digits and underscores, and begin with a letter"
         )
     if values["keep"] < 0:
         raise document.invalid(("keep",), "keep must not be negative")
     for key in ("look_back", "first_window"):
         if values[key] < LEAST:
-            raise document.invalid((key,), f"{key} must be {LEAST:g} seconds at least")
+            raise document.invalid((key,), f"{key} must be at least {LEAST:g} seconds")
     document.require_absolute(values, "state_directory", "report_directory", "metrics_directory", "binlog_index")
     for key in ("state_directory", "report_directory"):
         if not values[key]:
@@ -130,9 +130,9 @@ def parse(text: str, path: str) -> Config:
     password = _password(document, values, "password")
     admin_password = _password(document, values, "admin_password")
     if findings.SNAPSHOT in modes and not admin_password:
-        raise document.invalid(("modes",), "the mode snapshot needs admin_password: it stops an applier for a moment")
+        raise document.invalid(("modes",), "mode snapshot requires admin_password: it briefly stops the applier")
     login = Login(values["user"], password, ca=values["ca"])
-    # Of each run its own: another question would make the run of this one begin anew.
+    # One directory per run: a different request would invalidate this run's checkpoint.
     state_directory = os.path.join(values["state_directory"], values["run"])
     return Config(
         members=members,
@@ -145,7 +145,7 @@ def parse(text: str, path: str) -> Config:
         replicas=replicas,
         include=_patterns(document, values, "include"),
         exclude=_patterns(document, values, "exclude"),
-        recent=Wish(
+        recent=RecentOptions(
             values["time_column"],
             values["time_zone"],
             Policy(first=float(values["first_window"]), look_back=float(values["look_back"])),
@@ -164,13 +164,13 @@ def parse(text: str, path: str) -> Config:
 
 
 def _password(document: Document, values: Mapping[str, Any], key: str) -> str:
-    """The value, or the only line of the private file that is named instead of it."""
+    """Return the password, given either inline or as the only line of a private file."""
     path = values[f"{key}_file"]
     if not path:
         return str(values[key])
     if values[key]:
-        raise document.invalid((f"{key}_file",), f"give one of {key} and {key}_file")
-    return read_private(path, _WRITES).rstrip("\n")
+        raise document.invalid((f"{key}_file",), f"set only one of {key} and {key}_file")
+    return read_private(path, _MISSING_FILE_HINT).rstrip("\n")
 
 
 def _members(document: Document, entries: list[Any]) -> tuple[Member, ...]:
@@ -187,26 +187,26 @@ def _members(document: Document, entries: list[Any]) -> tuple[Member, ...]:
                 raise document.invalid((*place, key), f"{key} must be between 1 and 65535")
         if (fields["host"], fields["port"]) in [(member.host, member.port) for member in found]:
             raise document.invalid(
-                (*place, "host"), "two members have one address: a server would be compared with itself"
+                (*place, "host"), "two members have the same host and port: a server would be compared with itself"
             )
         found.append(Member(**fields))
     return tuple(found)
 
 
 def _names(document: Document, values: Mapping[str, Any], members: tuple[Member, ...]) -> tuple[str, ...]:
-    """The replicas that are named."""
+    """Validate the names of the primary and the replicas; return the replicas."""
     names = [member.name for member in members]
     if values["primary"] and values["primary"] not in names:
-        raise document.invalid(("primary",), "the primary is none of the members")
+        raise document.invalid(("primary",), "the primary is not listed in members")
     for number, name in enumerate(values["replicas"]):
         place = ("replicas", number)
         document.require_kind(name, place, str)
         if name not in names:
-            raise document.invalid(place, "this replica is none of the members")
+            raise document.invalid(place, "this replica is not listed in members")
         if name == values["primary"]:
             raise document.invalid(place, "the primary cannot be compared with itself")
         if name in values["replicas"][:number]:
-            raise document.invalid(place, "this replica is there twice")
+            raise document.invalid(place, "this replica is listed twice")
     return tuple(values["replicas"])
 
 
@@ -217,15 +217,15 @@ def _modes(document: Document, values: Mapping[str, Any]) -> tuple[str, ...]:
         place = ("modes", number)
         document.require_kind(mode, place, str)
         if mode not in findings.MODES:
-            raise document.invalid(place, f"unknown mode; known are {', '.join(findings.MODES)}")
+            raise document.invalid(place, f"unknown mode; valid modes are {', '.join(findings.MODES)}")
         if mode in values["modes"][:number]:
-            raise document.invalid(place, "this mode is there twice")
+            raise document.invalid(place, "this mode is listed twice")
     for number, entry in enumerate(values["assertions"]):
         document.require_kind(entry, ("assertions", number), dict)
     if (findings.BUSINESS in values["modes"]) != bool(values["assertions"]):
         raise document.invalid(
             ("assertions",) if values["assertions"] else ("modes",),
-            "the mode business and assertions belong together: one of them is missing",
+            "mode business and assertions must be set together: one of them is missing",
         )
     if values["assertions"]:
         assertions.parse(values["assertions"])
@@ -236,7 +236,7 @@ def _patterns(document: Document, values: Mapping[str, Any], key: str) -> tuple[
     for number, pattern in enumerate(values[key]):
         document.require_kind(pattern, (key, number), str)
         if not pattern:
-            raise document.invalid((key, number), f"{key} takes schema.table with * and ?, or a schema's name")
+            raise document.invalid((key, number), f"{key} takes schema.table patterns with * and ?, or a schema name")
     return tuple(values[key])
 
 

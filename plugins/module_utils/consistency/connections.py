@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""A run's connections, set up for reading. One that broke over a table is opened again for the next one.
+"""The connections of a run, configured for reading. A broken connection is reopened for the next table.
 
-They are thrown away between two stages of a run (``close``), so nothing is put back, and nothing can fail that way.
+They are closed between the stages of a run (``close``), so there are no session settings to restore, and no restore can
+fail.
 """
 
 from __future__ import annotations
@@ -14,12 +15,12 @@ from ..rows.barrier import prepare
 from ..server.session import Session
 from ..topology.observe import Members
 
-_AGAIN_AFTER = 15.0
-"""Seconds for which a server that did not answer is not asked again: each attempt keeps the others waiting."""
+_RETRY_AFTER = 15.0
+"""Seconds before an unreachable server is retried: each attempt delays the other servers."""
 
 
-class Sides:
-    """By name, the connections of one pool."""
+class Connections:
+    """The connections of one pool, by server name."""
 
     def __init__(self, pool: Members, *, statement: float, clock: Callable[[], float] = time.monotonic) -> None:
         self._pool = pool
@@ -29,15 +30,15 @@ class Sides:
         self._failed: dict[str, tuple[float, HaError]] = {}
 
     def session(self, name: str, settings: Optional[Mapping[str, Any]] = None) -> Session:
-        """The connection to a server; ``settings``: of a new one, besides those of every comparison.
+        """Return the connection to a server. ``settings`` are extra session variables for a new connection.
 
-        :raises HaError: there is none, and none can be opened.
+        :raises HaError: the connection cannot be opened.
         """
         current = self._ready.get(name)
         if current is not None and current.usable:
             return current
         at, error = self._failed.get(name, (0.0, None))
-        if error is not None and self._clock() - at < _AGAIN_AFTER:
+        if error is not None and self._clock() - at < _RETRY_AFTER:
             raise error
         try:
             session = self._pool.session(name)
@@ -50,7 +51,7 @@ class Sides:
         return session
 
     def close(self) -> None:
-        """Drop them all; the servers roll back what is open."""
+        """Close all connections; the servers roll back open transactions."""
         self._ready.clear()
         self._failed.clear()
         self._pool.close()

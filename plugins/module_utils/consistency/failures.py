@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What an error says of the table over which it came."""
+"""Map an error raised while reading a table to that table's verdict."""
 
 from __future__ import annotations
 
@@ -11,8 +11,8 @@ from . import findings
 from .masked import masked
 
 
-class Said(NamedTuple):
-    """As ``findings.TableResult`` has them."""
+class TableVerdict(NamedTuple):
+    """A verdict with its code, reason and hint, as in ``findings.TableResult``."""
 
     verdict: str
     code: str
@@ -20,30 +20,35 @@ class Said(NamedTuple):
     next_step: str
 
 
-CHANGED = Said(findings.UNSTABLE, "definition_changed", "its definition was changed while it was read", "Run again.")
-DROPPED = Said(findings.PASS, "dropped_meanwhile", "it was dropped meanwhile on both", "")
-AHEAD = Said(
+CHANGED = TableVerdict(
+    findings.UNSTABLE, "definition_changed", "the table definition changed during the check", "Run the check again."
+)
+DROPPED = TableVerdict(findings.PASS, "dropped_meanwhile", "the table was dropped on both servers during the check", "")
+AHEAD = TableVerdict(
     findings.UNSTABLE,
     "replica_ahead",
-    "rows differ, but it has executed transactions that the primary has not, so it is not known which is right",
-    "See whether the primary's commits wait for acknowledgements, or whether another server is the primary now; repair"
-    " nothing; then run again.",
+    "rows differ, but the replica has transactions that the primary has not executed, so the result is inconclusive",
+    "Do not repair anything. Run playbook status to see whether commits on the primary are waiting for semi-sync"
+    " acknowledgements or the primary has changed, then run the check again.",
 )
 _CHANGED_SINCE = frozenset({1049, 1054, 1146, 1412})
-"""No such database, column, table; its definition has changed: inside of a snapshot, that it was changed since."""
+"""Unknown database, column or table, or changed definition. Within a snapshot they mean DDL after its start."""
 _WRONG_VALUE, _TOO_LARGE = 1411, "'larger than max_allowed_packet'"
-"""The error that ``canonical`` provokes, and what it has a server quote in it."""
+"""The error that ``canonical`` triggers on purpose, and the text that the server quotes in it."""
 
 
-def said_of(error: Exception, *, exact: bool) -> Said:
-    """:param error: ``HaError``; or that rows cannot be read (``lookup.Unfit``). ``exact``: inside of a snapshot."""
+def verdict_for_error(error: Exception, *, exact: bool) -> TableVerdict:
+    """Return the verdict for an error.
+
+    :param error: an ``HaError``, or ``lookup.Unfit`` for unreadable rows. ``exact``: raised within a snapshot.
+    """
     if exact and isinstance(error, StatementFailed) and error.errno in _CHANGED_SINCE:
         return CHANGED
     if isinstance(error, StatementFailed):
         ours = error.errno == _WRONG_VALUE and _TOO_LARGE in error.message
-        # A table's rows and keys are read: whatever else the server quotes may be of them.
+        # Any other quoted text may be a row or key value.
         why = error.message if ours else masked(error.message, error.errno)
-        return Said(findings.ERROR, error.code, why, error.next_step)
+        return TableVerdict(findings.ERROR, error.code, why, error.next_step)
     if isinstance(error, HaError):
-        return Said(findings.ERROR, error.code, error.message, error.next_step)
-    return Said(findings.ERROR, "rows_unreadable", str(error), "Check the table (CHECK TABLE).")
+        return TableVerdict(findings.ERROR, error.code, error.message, error.next_step)
+    return TableVerdict(findings.ERROR, "rows_unreadable", str(error), "Run CHECK TABLE on this table.")

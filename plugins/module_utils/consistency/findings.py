@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What a comparison finds, and what it is called. Pure. Only ``pass`` is pass.
+"""The verdicts and result types of a consistency check. Pure. Only ``pass`` counts as success.
 
-* ``pass``: everything that was to be compared was compared, and is the same;
-* ``different``: rows, a table or a result differ, and it was confirmed;
-* ``unstable``: something kept changing faster than it could be compared;
-* ``lagging``: the replica did not catch up in time, or its applier stands still;
-* ``skipped``: not compared, and why (no key and too large, not asked for by a limit of this run);
-* ``schema_differs``: the table is not the same table on both, so its rows were not compared;
-* ``error``: a server answered with an error.
+* ``pass``: everything requested was compared and is identical;
+* ``different``: a confirmed difference in rows, a table or an assertion result;
+* ``unstable``: data kept changing faster than it could be compared;
+* ``lagging``: the replica did not catch up in time, or its applier is stopped;
+* ``skipped``: not compared, with the reason (too large without a key, or excluded by a limit of this run);
+* ``schema_differs``: the table definitions differ, so the rows were not compared;
+* ``error``: a server returned an error.
 """
 
 from __future__ import annotations
@@ -17,31 +17,31 @@ from typing import Any, Iterable, Mapping, Optional, Sequence
 
 PASS, DIFFERENT, UNSTABLE, LAGGING = "pass", "different", "unstable", "lagging"
 SKIPPED, SCHEMA_DIFFERS, ERROR = "skipped", "schema_differs", "error"
-GRAVITY = (PASS, SKIPPED, LAGGING, UNSTABLE, ERROR, SCHEMA_DIFFERS, DIFFERENT)
-"""From the best to the worst."""
+BY_SEVERITY = (PASS, SKIPPED, LAGGING, UNSTABLE, ERROR, SCHEMA_DIFFERS, DIFFERENT)
+"""Verdicts from least to most severe."""
 
 MISSING, EXTRA, VALUE, COUNT = "missing", "extra", "value", "count"
-"""Kinds of a difference, as seen on the replica: it lacks the row; it has one that the primary lacks; another value; in
-a table without a key, another number of rows that are the same."""
+"""Kinds of difference on the replica: a missing row, an extra row, a different value, or (in a table without a key) a
+different number of identical rows."""
 
 WHOLE, SNAPSHOT, RECENT_TIME, RECENT_BINLOG, BUSINESS = "whole", "snapshot", "recent_time", "recent_binlog", "business"
 MODES = (RECENT_TIME, RECENT_BINLOG, WHOLE, SNAPSHOT, BUSINESS)
 
 
 def worst(verdicts: Iterable[str]) -> str:
-    """The gravest of these; ``skipped`` when there is none, for nothing compared is no pass."""
-    return max(verdicts, key=GRAVITY.index, default=SKIPPED)
+    """Return the most severe verdict; ``skipped`` if there is none, because comparing nothing is not a pass."""
+    return max(verdicts, key=BY_SEVERITY.index, default=SKIPPED)
 
 
 @dataclasses.dataclass(frozen=True)
 class Difference:
-    """One row that is not the same.
+    """A row that differs. The field names are JSON keys.
 
-    :param key: the columns of its key, as text; empty for a table without one.
+    :param key: the key columns as text; empty for a table without a key.
     :param kind: ``missing``, ``extra``, ``value`` or ``count``.
-    :param columns: which columns differ (``value``).
-    :param primary: the row there, columns as text or None for NULL; only when values may be shown. None: no such row.
-    :param last_writer: the GTID that last wrote the row, where it is known.
+    :param columns: the columns that differ (kind ``value``).
+    :param primary: the primary's row, as text or None for NULL; only with ``reveal``. None if there is no such row.
+    :param last_writer: the GTID that last wrote the row, if known.
     """
 
     key: Mapping[str, Optional[str]]
@@ -57,12 +57,12 @@ class Difference:
 
 @dataclasses.dataclass(frozen=True)
 class TableResult:
-    """What one mode found of one table on one replica.
+    """The result of one mode for one table on one replica. The field names are JSON keys.
 
-    :param code: stable, why it is not a pass; empty when there is nothing to say. ``why``: the sentence.
-    :param rows: rows that were compared; ``rechecked``: those of them that were looked at again one by one.
-    :param difference_count: all that were found; ``differences`` are the first of them.
-    :param covered: how much of the table was compared, 0 to 1.
+    :param code: a stable identifier of the reason, or empty. ``why``: the reason as a sentence.
+    :param rows: rows compared; ``rechecked``: how many of them were rechecked individually.
+    :param difference_count: all differences found; ``differences`` lists the first ones.
+    :param covered: the fraction of the table that was compared, 0 to 1.
     """
 
     schema: str
@@ -88,12 +88,12 @@ class TableResult:
         return {**vars(self), "differences": [each.as_result() for each in self.differences]}
 
 
-def result_from(kept: Mapping[str, Any]) -> TableResult:
-    """A result of ``as_result``, read again."""
-    differences = tuple(Difference(**{**each, "columns": tuple(each["columns"])}) for each in kept["differences"])
-    return TableResult(**{**kept, "differences": differences})
+def result_from(stored: Mapping[str, Any]) -> TableResult:
+    """Deserialize the output of ``TableResult.as_result``."""
+    differences = tuple(Difference(**{**each, "columns": tuple(each["columns"])}) for each in stored["differences"])
+    return TableResult(**{**stored, "differences": differences})
 
 
 def merged(results: Sequence[TableResult]) -> str:
-    """The verdict of several results."""
+    """Return the overall verdict of several results."""
     return worst(result.verdict for result in results)

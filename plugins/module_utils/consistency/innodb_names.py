@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Which table InnoDB means by a name. Pure.
+"""Map InnoDB's internal table names to tables. Pure.
 
-``information_schema.INNODB_TABLES`` names tables as their files are named: ``schema/table``, a partition with ``#p#``
-and more behind it, and what is no letter, digit or underscore as ``@``: with four hexadecimal digits, or with two
-characters of a table of its own that no statement shows. Those two stand for any letter here, so it is rather one table
-too many.
+``information_schema.INNODB_TABLES`` uses the file name encoding: ``schema/table``, with a ``#p#`` suffix for a
+partition. A character other than a letter, digit or underscore is written as ``@`` followed by four hex digits, or by
+two characters from an internal table that no statement exposes. The two-character form matches any character here, so a
+name may match too many tables, but never too few.
 """
 
 from __future__ import annotations
@@ -18,8 +18,8 @@ _PARTITION = re.compile("#p#.*", re.IGNORECASE | re.DOTALL)
 _CODE = re.compile("[0-9a-f]{4}")
 
 
-def meant(names: Iterable[str], tables: Iterable[Named]) -> set[Named]:
-    """Those of ``tables`` that one of these names stands for."""
+def match_tables(names: Iterable[str], tables: Iterable[Named]) -> set[Named]:
+    """Return the ``tables`` that match any of these InnoDB names."""
     patterns = [_pattern(name) for name in names]
     return {named for named in tables if any(pattern.fullmatch("/".join(named)) for pattern in patterns)}
 
@@ -32,5 +32,5 @@ def _pattern(name: str) -> re.Pattern[str]:
         if _CODE.match(part):
             either.append(re.escape(chr(int(part[:4], 16)) + part[4:]))
         found += f"(?:{'|'.join(either)})"
-    # A server may keep names in small letters only.
+    # The server may store names in lower case (lower_case_table_names).
     return re.compile(found, re.IGNORECASE | re.DOTALL)

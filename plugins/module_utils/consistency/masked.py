@@ -1,19 +1,19 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What a server says in an error, without what it quotes: that may be a value of a row, or a whole statement. Pure.
+"""Redact quoted text in MySQL error messages, since it may be a row value or a whole statement. Pure.
 
-A report is sent to others, and a journal is read by many. What is left says what happened: the error's number, the
-table, the transaction, the place in the log. What cannot be told from a value is not left.
+Reports are forwarded and the systemd journal has many readers. The error number, table, transaction and binlog position
+are kept. Anything that cannot be distinguished from a value is removed.
 """
 
 from __future__ import annotations
 
 import re
 
-# Errors whose message quotes names, and never a value of a row.
+# Errors whose messages quote only identifiers, never row values.
 _NAMES_ONLY = frozenset({1044, 1046, 1049, 1052, 1054, 1055, 1140, 1142, 1143, 1146, 1222, 1248, 1305, 1356, 1370})
-# Before anything that is quoted; empty or a word where a transaction has no GTID.
+# The GTID precedes all other quoted text. It is empty or a word for a transaction without a GTID.
 _TRANSACTION = re.compile(r"\A([^'\"]*failed executing transaction )'([\w:-]*)'")
-# How an applier's message ends, behind whatever it quotes; it has an apostrophe of its own.
+# The end of an applier error, after the quoted text. It contains an apostrophe itself.
 _APPLIERS_END = re.compile(
     r"(, Error_code: (MY-)?\d{1,6})?(; handler error (HA_ERR_\w+|<unknown>))?"
     r"(; the event's (source|master) log [\w./-]+, end_log_pos \d+)?\Z"
@@ -22,19 +22,18 @@ _QUOTE = re.compile(r"['\"]")
 
 
 def masked(message: str, errno: int = 0) -> str:
-    """The message, without all that stands from its first quote to what MySQL is known to end such a message with.
+    """Return the message without the text from its first quote up to a known MySQL message suffix.
 
-    From the first quote on, and not from quote to quote: a value may have quotes of its own, and a message that is
-    cut off has no last one.
+    Quotes are not paired, because a value may contain quotes and a truncated message has no closing quote.
 
-    :param errno: the error's number, which may stand in parentheses at the end; 0 for none. Messages of some quote
-        names only, and are left as they are.
+    :param errno: the error number, which may end the message in parentheses; 0 if unknown. Messages that quote only
+        identifiers are returned unchanged.
     """
     if errno in _NAMES_ONLY:
         return message
     number = f" ({errno})" if errno and message.endswith(f" ({errno})") else ""
-    said = _TRANSACTION.sub(r"\1\2", message[: len(message) - len(number)], count=1)
-    end = _APPLIERS_END.search(said)
-    place = end.start() if end else len(said)
-    quote = _QUOTE.search(said, 0, place)
-    return (f"{said[: quote.start()]}'...'{said[place:]}" if quote else said) + number
+    text = _TRANSACTION.sub(r"\1\2", message[: len(message) - len(number)], count=1)
+    end = _APPLIERS_END.search(text)
+    place = end.start() if end else len(text)
+    quote = _QUOTE.search(text, 0, place)
+    return (f"{text[: quote.start()]}'...'{text[place:]}" if quote else text) + number

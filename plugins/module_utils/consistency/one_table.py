@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""One table in one mode, on the primary and its replicas: is it the same table, and does it hold the same."""
+"""Check one table in one mode on the primary and its replicas: first its definition, then its rows."""
 
 from __future__ import annotations
 
@@ -14,9 +14,9 @@ from ..rows.lookup import Unfit
 from ..server.executed import executed, wait_executed
 from ..server.session import Session, StatementFailed
 from . import findings, multiset, recheck, repair, whole
-from .checkpoint import Place, State, name_of
+from .checkpoint import State, TablePosition, name_of
 from .chunks import ordered
-from .failures import CHANGED, DROPPED, said_of
+from .failures import CHANGED, DROPPED, verdict_for_error
 from .findings import TableResult
 from .queries import Table
 from .recent import time_column, window
@@ -24,20 +24,20 @@ from .recent.by_binlog import RecentByBinlog
 from .recent.by_time import RecentByTime
 from .recent.prepare import Recent
 from .recent.time_column import Skip
-from .tables import INNODB, Listed, layout
-from .whole import Reached, WholeTable
+from .tables import INNODB, TableInfo, layout
+from .whole import ChunkProgress, WholeTable
 
 _SAVE_EVERY = 10.0
 """Seconds between two checkpoints within a table."""
 _LAYOUT_PAUSES = (0.0, 0.5, 2.0)
-"""Seconds before each look at a table that is not the same on both: its definition may be on its way."""
+"""Seconds before each read of a table definition that differs: the DDL may still be replicating."""
 
 
 @dataclasses.dataclass(frozen=True)
-class How:
-    """What is the same for all tables of a run: limits, the clock, and whom to tell. See ``run.Limits``.
+class TableContext:
+    """What all tables of a run share: limits, the clock and callbacks. See ``run.Limits``.
 
-    ``pause``: whether this part of the run is over; ``until``: when all of it is, by the clock.
+    ``pause``: whether this invocation should return now; ``until``: the deadline of the whole run, by the clock.
     """
 
     rechecking: recheck.Limits
@@ -49,44 +49,44 @@ class How:
     before_range: Callable[[], None]
     pause: Callable[[], bool]
     save: Callable[[State], None]
-    say: Callable[[str], None]
+    log: Callable[[str], None]
     clock: Callable[[], float]
     sleep: Callable[[float], None]
 
 
-class OneTable:
-    """``compare`` it once. ``repair``: what a person may do afterwards, for each replica on which it differs."""
+class TableCheck:
+    """The check of one table. Call ``compare`` once; ``repair`` then has a plan for each replica that differs."""
 
-    def __init__(self, listed: Listed, mode: str, there: Session, how: How, state: State) -> None:
+    def __init__(self, listed: TableInfo, mode: str, primary: Session, context: TableContext, state: State) -> None:
         self._named = listed.named
         self._listed = listed
         self._mode = mode
-        self._there = there
-        self._how = how
+        self._primary = primary
+        self._context = context
         self._state = state
-        self._rechecking = dataclasses.replace(how.rechecking, exact=mode == findings.SNAPSHOT)
+        self._rechecking = dataclasses.replace(context.rechecking, exact=mode == findings.SNAPSHOT)
         self.repair: list[dict[str, Any]] = []
         self._windows: dict[str, window.Window] = {}
 
     def compare(self, sessions: Mapping[str, Session]) -> dict[str, TableResult]:
-        """By replica. Never raises for what a server does: that is its verdict, or everybody's for the primary."""
-        named, mode, how = self._named, self._mode, self._how
-        if how.clock() >= how.until:
-            return {name: _unread(named, name, mode) for name in sessions}
+        """Return results by replica. A server error becomes a verdict: for all replicas if the primary failed."""
+        named, mode, context = self._named, self._mode, self._context
+        if context.clock() >= context.until:
+            return {name: _timed_out_result(named, name, mode) for name in sessions}
         if self._rechecking.exact and self._listed.engine != INNODB:
             return {name: _without_snapshot(self._listed, name, mode) for name in sessions}
         results: dict[str, TableResult] = {}
         layouts: dict[str, Layout] = {}
         for name, session in sessions.items():
             try:
-                said, found = self._layout(session)
+                outcome, found = self._layout(session)
             except StatementFailed as error:
-                said, found = self._failed(name, error), None
-            if said is not None:
-                results[name] = said
+                outcome, found = self._failed(name, error), None
+            if outcome is not None:
+                results[name] = outcome
             elif found is not None:
                 layouts[name] = found
-        # Of more than one kind only when it was changed between two looks.
+        # There is more than one layout only if the table was altered between two reads.
         for kind in dict.fromkeys(layouts.values()):
             table = Table(named, kind)
             same = {name: sessions[name] for name in layouts if layouts[name] == kind}
@@ -98,68 +98,84 @@ class OneTable:
         return results
 
     def _rows(self, table: Table, sessions: Mapping[str, Session]) -> dict[str, TableResult]:
-        """By replica, what was found of its rows, unless the table became another one meanwhile."""
+        """Compare the rows and return results by replica, unless the table was altered in the meantime."""
         try:
-            found = self._in_mode(table, sessions)
+            found = self._compare_in_mode(table, sessions)
         except (HaError, Unfit) as error:
             found = {name: self._failed(name, error) for name in sessions}
-        found = {name: self._still_so(table, sessions[name], result) for name, result in found.items()}
+        found = {name: self._recheck_definition(table, sessions[name], result) for name, result in found.items()}
         while self._windows:
-            name, wanted = self._windows.popitem()
-            after = wanted.remember(finished=found[name].verdict == findings.PASS)
-            self._how.recent.remembered.keep_window(self._named, name, after)
+            name, time_window = self._windows.popitem()
+            after = time_window.remember(finished=found[name].verdict == findings.PASS)
+            self._context.recent.remembered.store_window(self._named, name, after)
         return found
 
     def _failed(self, name: str, error: Exception) -> TableResult:
-        return _said(self._named, name, self._mode, *said_of(error, exact=self._rechecking.exact))
+        return _uncompared_result(
+            self._named, name, self._mode, *verdict_for_error(error, exact=self._rechecking.exact)
+        )
 
-    def _still_so(self, table: Table, here: Session, result: TableResult) -> TableResult:
-        """Rows that are the same by columns of before are not known to be the same now; and an error may only say that
-        the table is no more."""
-        if self._rechecking.exact or result.verdict not in (findings.PASS, findings.ERROR) or not here.usable:
+    def _recheck_definition(self, table: Table, replica_session: Session, result: TableResult) -> TableResult:
+        """Recheck the table definition after a pass or an error.
+
+        A pass for the old columns says nothing about the altered table, and an error may only mean that it was dropped.
+        """
+        if (
+            self._rechecking.exact
+            or result.verdict not in (findings.PASS, findings.ERROR)
+            or not replica_session.usable
+        ):
             return result
         try:
-            if layout(self._there, self._named, within=self._rechecking.statement) == table.layout:
+            if layout(self._primary, self._named, within=self._rechecking.statement) == table.layout:
                 return result
-            said, _same = self._layout(here)
+            outcome, _same = self._layout(replica_session)
         except StatementFailed as error:
-            return self._failed(here.name, error)
-        return said or _said(self._named, here.name, self._mode, *CHANGED)
+            return self._failed(replica_session.name, error)
+        return outcome or _uncompared_result(self._named, replica_session.name, self._mode, *CHANGED)
 
-    def _layout(self, here: Session) -> tuple[Optional[TableResult], Optional[Layout]]:
-        """The table as both have it; else the verdict that they do not have the same."""
-        named, mode, there = self._named, self._mode, self._there
+    def _layout(self, replica_session: Session) -> tuple[Optional[TableResult], Optional[Layout]]:
+        """Return the table definition if both servers agree on it, and otherwise a verdict."""
+        named, mode, primary = self._named, self._mode, self._primary
         limits = self._rechecking
         within = limits.statement
         what = ""
         columns: tuple[str, ...] = ()
         for pause in _LAYOUT_PAUSES[: 1 if limits.exact else None]:
-            self._how.sleep(pause)
-            theirs = layout(there, named, within=within)
+            self._context.sleep(pause)
+            primary_layout = layout(primary, named, within=within)
             if not limits.exact:
-                gtids = executed(there, within=within)
-                if not wait_executed(here, gtids, patience=limits.catch_up, statement=within):
-                    return _late(named, here.name, mode, limits.catch_up), None
-            ours = layout(here, named, within=within)
-            what, columns = layout_difference(theirs, ours)
+                gtids = executed(primary, within=within)
+                if not wait_executed(replica_session, gtids, patience=limits.catch_up, statement=within):
+                    return _lagging_result(named, replica_session.name, mode, limits.catch_up), None
+            replica_layout = layout(replica_session, named, within=within)
+            what, columns = layout_difference(primary_layout, replica_layout)
             if not what:
-                # Dropped meanwhile on both: there is nothing to compare, and nothing that differs.
-                return (None, theirs) if theirs else (_gone(named, here.name, mode), None)
+                # If it was dropped on both servers, there is nothing to compare and no difference.
+                return (
+                    (None, primary_layout)
+                    if primary_layout
+                    else (_dropped_result(named, replica_session.name, mode), None)
+                )
         if limits.exact:
-            # Inside of a snapshot the definitions are those of now, and a change may be on its way to the replica.
-            if not wait_executed(here, executed(there, within=within), patience=limits.catch_up, statement=within):
-                return _late(named, here.name, mode, limits.catch_up), None
-            if not layout_difference(layout(there, named, within=within), layout(here, named, within=within))[0]:
-                return _said(named, here.name, mode, *CHANGED), None
-        told = {
-            "only_on_primary": f"{here.name} has no such table",
-            "only_on_returning": f"only {here.name} has this table",
-            "keys": "its unique keys are not the same",
-        }.get(what, f"columns that are not the same: {', '.join(columns)}")
-        step = "Compare SHOW CREATE TABLE on both; clone the replica."
-        return _said(named, here.name, mode, findings.SCHEMA_DIFFERS, what, told, step), None
+            # Even in a snapshot, definitions are read as of now, and the DDL may still be replicating.
+            if not wait_executed(
+                replica_session, executed(primary, within=within), patience=limits.catch_up, statement=within
+            ):
+                return _lagging_result(named, replica_session.name, mode, limits.catch_up), None
+            if not layout_difference(
+                layout(primary, named, within=within), layout(replica_session, named, within=within)
+            )[0]:
+                return _uncompared_result(named, replica_session.name, mode, *CHANGED), None
+        detail = {
+            "only_on_primary": f"the table does not exist on {replica_session.name}",
+            "only_on_returning": f"the table exists only on {replica_session.name}",
+            "keys": "the unique keys differ",
+        }.get(what, f"column definitions differ: {', '.join(columns)}")
+        step = "Compare SHOW CREATE TABLE on both servers; rebuild the replica (playbook replace_server)."
+        return _uncompared_result(named, replica_session.name, mode, findings.SCHEMA_DIFFERS, what, detail, step), None
 
-    def _in_mode(self, table: Table, sessions: Mapping[str, Session]) -> dict[str, TableResult]:
+    def _compare_in_mode(self, table: Table, sessions: Mapping[str, Session]) -> dict[str, TableResult]:
         if self._mode == findings.RECENT_TIME:
             return self._recent_time(table, sessions)
         if self._mode == findings.RECENT_BINLOG:
@@ -168,187 +184,197 @@ class OneTable:
 
     # --- recent rows -------------------------------------------------------------------------------------------------
     def _recent_time(self, table: Table, sessions: Mapping[str, Session]) -> dict[str, TableResult]:
-        how, named = self._how, self._named
-        recent = how.recent
+        context, named = self._context, self._named
+        recent = context.recent
         within = self._rechecking.statement
         column = time_column.time_column(
             named,
             table.layout,
-            on_update=self._there.query(time_column.ON_UPDATE, named, within=within),
+            on_update=self._primary.query(time_column.ON_UPDATE, named, within=within),
             indexes=[
-                each.query(time_column.INDEXES, named, within=within) for each in (self._there, *sessions.values())
+                each.query(time_column.INDEXES, named, within=within) for each in (self._primary, *sessions.values())
             ],
-            given=recent.wish.time_column,
+            given=recent.options.time_column,
         )
         if isinstance(column, Skip):
             return {
-                name: _said(named, name, self._mode, findings.SKIPPED, column.code, column.why, column.next_step)
+                name: _uncompared_result(
+                    named, name, self._mode, findings.SKIPPED, column.code, column.why, column.next_step
+                )
                 for name in sessions
             }
         found = {}
         for name, session in sessions.items():
-            # Each replica's window is its own: one that was late begins earlier.
-            wanted = window.window(recent.remembered.window(named, name), recent.activity, recent.wish.policy)
-            comparing = RecentByTime(
+            # Each replica has its own window: that of a replica that was lagging starts earlier.
+            time_window = window.window(recent.remembered.window(named, name), recent.activity, recent.options.policy)
+            comparison = RecentByTime(
                 table,
                 column,
-                wanted,
-                self._there,
+                time_window,
+                self._primary,
                 {name: session},
                 self._limits,
-                time_zone=recent.wish.time_zone,
-                reveal=how.reveal,
-                before_range=how.before_range,
-                clock=how.clock,
-                sleep=how.sleep,
+                time_zone=recent.options.time_zone,
+                reveal=context.reveal,
+                before_range=context.before_range,
+                clock=context.clock,
+                sleep=context.sleep,
             )
-            found.update(self._told(table, comparing))
-            self._windows[name] = wanted
+            found.update(self._run_with_last_writers(table, comparison))
+            self._windows[name] = time_window
         return found
 
     def _recent_binlog(self, table: Table, sessions: Mapping[str, Session]) -> dict[str, TableResult]:
-        how, named = self._how, self._named
-        reasons = how.recent.reasons(named)
-        its = how.recent.touched.tables.get(named)
-        if its is not None and its.columns != table.layout.key:
+        context, named = self._context, self._named
+        reasons = context.recent.reasons(named)
+        touched_keys = context.recent.touched.tables.get(named)
+        if touched_keys is not None and touched_keys.columns != table.layout.key:
             reasons = (*reasons, "another_key")
         if reasons:
             found = self._whole(table, sessions)
-            said = f"compared as a whole, for the log does not tell which rows ({', '.join(reasons)})"
+            outcome = f"compared in full because the binlog does not identify the changed rows ({', '.join(reasons)})"
             found = {
-                name: dataclasses.replace(each, why=f"{each.why}; {said}" if each.why else said)
+                name: dataclasses.replace(each, why=f"{each.why}; {outcome}" if each.why else outcome)
                 for name, each in found.items()
             }
         else:
-            comparing = RecentByBinlog(
+            comparison = RecentByBinlog(
                 table,
-                its or (),
-                its.keys if its else 0,
-                self._there,
+                touched_keys or (),
+                touched_keys.keys if touched_keys else 0,
+                self._primary,
                 sessions,
                 self._limits,
-                reveal=how.reveal,
-                before_range=how.before_range,
-                clock=how.clock,
-                sleep=how.sleep,
+                reveal=context.reveal,
+                before_range=context.before_range,
+                clock=context.clock,
+                sleep=context.sleep,
             )
-            found = self._told(table, comparing)
+            found = self._run_with_last_writers(table, comparison)
         return found
 
     # --- whole tables ------------------------------------------------------------------------------------------------
     @property
     def _limits(self) -> whole.Limits:
-        return whole.Limits(self._rechecking, differences=self._how.differences, until=self._how.until)
+        return whole.Limits(self._rechecking, differences=self._context.differences, until=self._context.until)
 
     def _whole(self, table: Table, sessions: Mapping[str, Session]) -> dict[str, TableResult]:
-        how = self._how
+        context = self._context
         if ordered(table.layout):
             return self._by_ranges(table, sessions)
-        bounds = multiset.Limits(self._rechecking, how.rows_without_key, how.differences, how.until)
+        bounds = multiset.Limits(self._rechecking, context.rows_without_key, context.differences, context.until)
         found = {}
         for name, session in sessions.items():
-            comparing = multiset.Multiset(
+            comparison = multiset.Multiset(
                 table,
-                self._there,
+                self._primary,
                 session,
                 bounds,
-                reveal=how.reveal,
-                before_question=how.before_range,
-                clock=how.clock,
-                sleep=how.sleep,
+                reveal=context.reveal,
+                before_scan=context.before_range,
+                clock=context.clock,
+                sleep=context.sleep,
             )
-            found[name] = comparing.run(self._listed.estimate)
+            found[name] = comparison.run(self._listed.estimate)
         return found
 
     def _by_ranges(self, table: Table, sessions: Mapping[str, Session]) -> dict[str, TableResult]:
-        how, state = self._how, self._state
+        context, state = self._context, self._state
         resumable = self._mode in (findings.WHOLE, findings.RECENT_BINLOG)
         name = name_of(self._mode, *self._named)
         kind = hashlib.sha256(repr(table.layout).encode()).hexdigest()
         place = state.place if resumable else None
         if place is not None and (place.table != name or place.layout != kind or {*sessions} - {*place.replicas}):
-            place = None  # of another table, or not of all these replicas
-        saved = how.clock()
+            place = None  # it is for another table, or does not cover all these replicas
+        saved = context.clock()
 
-        def reached(how_far: Reached) -> bool:
+        def reached(position: ChunkProgress) -> bool:
             nonlocal saved
             pauses = False
-            if how_far.clean and resumable and how_far.upto is not None:
-                state.place = Place(name, kind, sorted(sessions), _kept(how_far.upto), how_far.rows)
-                pauses = how.pause()
-            if pauses or how.clock() - saved >= _SAVE_EVERY:
-                saved = how.clock()
-                state.line = f"{table}: {how_far.rows} rows, {how_far.covered:.0%}"
-                how.say(state.line)
-                how.save(state)
+            if position.clean and resumable and position.upto is not None:
+                state.place = TablePosition(name, kind, sorted(sessions), _encode_key(position.upto), position.rows)
+                pauses = context.pause()
+            if pauses or context.clock() - saved >= _SAVE_EVERY:
+                saved = context.clock()
+                state.line = f"{table}: {position.rows} rows, {position.covered:.0%}"
+                context.log(state.line)
+                context.save(state)
             return pauses
 
-        comparing = WholeTable(
+        comparison = WholeTable(
             table,
-            self._there,
+            self._primary,
             sessions,
             self._limits,
-            reveal=how.reveal,
-            after=_bound(place.after) if place else None,
+            reveal=context.reveal,
+            after=_decode_key(place.after) if place else None,
             rows=place.rows if place else 0,
-            before_range=how.before_range,
+            before_range=context.before_range,
             reached=reached,
-            clock=how.clock,
-            sleep=how.sleep,
+            clock=context.clock,
+            sleep=context.sleep,
         )
-        return self._told(table, comparing)
+        return self._run_with_last_writers(table, comparison)
 
-    def _told(self, table: Table, comparing: WholeTable) -> dict[str, TableResult]:
-        """What it finds, with who last wrote the rows that differ, where the log's files are at hand."""
-        found = comparing.run()
+    def _run_with_last_writers(self, table: Table, comparison: WholeTable) -> dict[str, TableResult]:
+        """Run the comparison and add the last writer's GTID to each difference, if binlog files are available."""
+        found = comparison.run()
         for name, result in found.items():
-            if self._how.clock() >= self._how.until:
-                break  # who wrote is the least that this run owes
+            if self._context.clock() >= self._context.until:
+                break  # the last writer is optional information
             try:
-                writers = self._how.recent.last_writers(self._named, table.key, comparing.keys[name])
+                writers = self._context.recent.last_writers(self._named, table.key, comparison.keys[name])
             except HaError as error:
-                self._how.say(f"who last wrote the rows of {table} is not known: {error.message}")
+                self._context.log(f"cannot determine the last writer of the differing rows in {table}: {error.message}")
                 continue
-            told = tuple(
+            detail = tuple(
                 dataclasses.replace(each, last_writer=writer) for each, writer in zip(result.differences, writers)
             )
-            found[name] = dataclasses.replace(result, differences=told)
+            found[name] = dataclasses.replace(result, differences=detail)
         return found
 
 
-def _kept(key: Sequence[Any]) -> list[Any]:
-    """A key as JSON has it."""
+def _encode_key(key: Sequence[Any]) -> list[Any]:
+    """Encode a key for JSON."""
     return [{"hex": value.hex()} if isinstance(value, bytes) else value for value in key]
 
 
-def _bound(kept: Sequence[Any]) -> tuple[Any, ...]:
-    return tuple(bytes.fromhex(value["hex"]) if isinstance(value, dict) else value for value in kept)
+def _decode_key(stored: Sequence[Any]) -> tuple[Any, ...]:
+    return tuple(bytes.fromhex(value["hex"]) if isinstance(value, dict) else value for value in stored)
 
 
-def _said(
+def _uncompared_result(
     named: Named, replica: str, mode: str, verdict: str, code: str = "", why: str = "", next_step: str = ""
 ) -> TableResult:
-    """Of a table that was not compared."""
+    """Build the result for a table that was not compared."""
     return TableResult(named.schema, named.table, replica, mode, verdict, code, why, next_step, covered=0.0)
 
 
-def _unread(named: Named, replica: str, mode: str) -> TableResult:
-    why = "the time for this run is over"
-    return _said(named, replica, mode, findings.SKIPPED, "not_finished", why, "Run again: it goes on from there.")
-
-
-def _without_snapshot(listed: Listed, replica: str, mode: str) -> TableResult:
-    why = f"a table of {listed.engine or 'no engine'} goes on while it is read"
-    step = "Compare it as a whole while nobody writes to it; or convert it (ALTER TABLE ... ENGINE=InnoDB)."
-    return _said(listed.named, replica, mode, findings.SKIPPED, "no_snapshot", why, step)
-
-
-def _late(named: Named, replica: str, mode: str, patience: float) -> TableResult:
-    why = f"it did not catch up within {patience:g} s"
-    return _said(
-        named, replica, mode, findings.LAGGING, "replica_late", why, "See why its applier is late; then run again."
+def _timed_out_result(named: Named, replica: str, mode: str) -> TableResult:
+    why = "the time limit of the run was reached"
+    return _uncompared_result(
+        named, replica, mode, findings.SKIPPED, "not_finished", why, "Run the check again to resume."
     )
 
 
-def _gone(named: Named, replica: str, mode: str) -> TableResult:
-    return dataclasses.replace(_said(named, replica, mode, *DROPPED), covered=1.0)
+def _without_snapshot(listed: TableInfo, replica: str, mode: str) -> TableResult:
+    why = f"the storage engine ({listed.engine or 'none'}) does not support consistent snapshots"
+    step = "Use mode whole while the table is not written to, or convert it (ALTER TABLE ... ENGINE=InnoDB)."
+    return _uncompared_result(listed.named, replica, mode, findings.SKIPPED, "no_snapshot", why, step)
+
+
+def _lagging_result(named: Named, replica: str, mode: str, patience: float) -> TableResult:
+    why = f"the replica did not catch up within {patience:g} s"
+    return _uncompared_result(
+        named,
+        replica,
+        mode,
+        findings.LAGGING,
+        "replica_late",
+        why,
+        "Check replication lag with SHOW REPLICA STATUS, then run the check again.",
+    )
+
+
+def _dropped_result(named: Named, replica: str, mode: str) -> TableResult:
+    return dataclasses.replace(_uncompared_result(named, replica, mode, *DROPPED), covered=1.0)

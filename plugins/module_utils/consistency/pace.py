@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Holding the comparison back while a server has better things to do.
+"""Throttle the consistency check while a server is busy.
 
-Asked before each range: how many threads work on each server, and how long it took to say so. Deciding is pure.
+Before each chunk, Threads_running is read on every server and the latency of that query is measured. The decision
+itself is pure.
 """
 
 from __future__ import annotations
@@ -13,14 +14,19 @@ from typing import Callable, Sequence
 from ..errors import HaError
 from ..server.session import Session
 
-_ASK = "SELECT VARIABLE_VALUE AS running FROM performance_schema.global_status WHERE VARIABLE_NAME = 'Threads_running'"
+_THREADS_RUNNING = (
+    "SELECT VARIABLE_VALUE AS running FROM performance_schema.global_status WHERE VARIABLE_NAME = 'Threads_running'"
+)
 _PAUSES = (0.1, 0.2, 0.4, 0.8, 1.6)
 
 
 @dataclasses.dataclass(frozen=True)
-class Bounds:
-    """A server is busy when more threads run there, ours not counted, or when it takes longer to say so (seconds).
-    0: no bound. ``patience``: seconds after which the next range is read all the same, so that a run ends."""
+class Thresholds:
+    """Throttling thresholds; 0 disables one.
+
+    A server is busy above ``threads_running`` (not counting the check's own thread) or above ``latency`` seconds. After
+    ``patience`` seconds of waiting the next chunk is read anyway, so that the run finishes.
+    """
 
     threads_running: int = 0
     latency: float = 0.0
@@ -29,44 +35,45 @@ class Bounds:
 
 @dataclasses.dataclass(frozen=True)
 class Load:
-    """What a server said of itself. ``latency`` in seconds."""
+    """One server's measured load. ``latency`` is in seconds."""
 
     server: str
     threads_running: int
     latency: float
 
 
-def busy(loads: Sequence[Load], bounds: Bounds) -> str:
-    """Which server is too busy, and how; empty when none is."""
+def busy(loads: Sequence[Load], bounds: Thresholds) -> str:
+    """Describe the first server that exceeds a threshold; return an empty string if none does."""
     for load in loads:
         if bounds.threads_running and load.threads_running > bounds.threads_running:
-            return f"{load.server}: {load.threads_running} threads run"
+            return f"{load.server}: {load.threads_running} threads running"
         if bounds.latency and load.latency > bounds.latency:
-            return f"{load.server}: it took {load.latency:.3f} s to answer"
+            return f"{load.server}: query latency {load.latency:.3f} s"
     return ""
 
 
-class Pace:
-    """Waits before each range as long as a server is busy. One that does not say how busy it is holds nobody back: what
-    becomes of it is its comparison's finding.
+class Throttle:
+    """Waits before each chunk while a server is busy.
 
-    :param session: the connection to a server, by its name.
-    :param until: the clock's time at which the run ends.
-    :param before: called first each time: nothing is to be held on a server while it is waited for.
+    A server whose load cannot be read causes no wait: the comparison itself reports its failure.
 
-    ``held``: how often and for how many seconds it had to wait; ``overrun``: how often patience ended first.
+    :param session: returns the connection to a server by name.
+    :param until: the deadline of the run, by the clock.
+    :param before: called first each time, to release anything held on a server before waiting.
+
+    ``held`` and ``seconds``: the number and total duration of waits; ``overrun``: how many waits timed out.
     """
 
     def __init__(
         self,
         names: Sequence[str],
         session: Callable[[str], Session],
-        bounds: Bounds,
+        bounds: Thresholds,
         *,
         statement: float,
         until: float = float("inf"),
         before: Callable[[], None] = lambda: None,
-        say: Callable[[str], None] = lambda line: None,
+        log: Callable[[str], None] = lambda line: None,
         clock: Callable[[], float] = time.monotonic,
         sleep: Callable[[float], None] = time.sleep,
     ) -> None:
@@ -74,10 +81,10 @@ class Pace:
         self._session = session
         self._until = until
         self._before = before
-        self._mute: set[str] = set()
+        self._unreadable: set[str] = set()
         self._bounds = bounds
         self._statement = statement
-        self._say = say
+        self._log = log
         self._clock = clock
         self._sleep = sleep
         self.held = 0
@@ -85,7 +92,7 @@ class Pace:
         self.overrun = 0
 
     def wait(self) -> None:
-        """Return when no server is busy, or when patience ends.
+        """Wait until no server is busy or the wait times out.
 
         :raises HaError: from ``before``.
         """
@@ -94,7 +101,7 @@ class Pace:
             return
         began = self._clock()
         ends = min(began + self._bounds.patience, self._until)
-        said = ""
+        logged = ""
         for number in range(1_000_000):
             why = busy([self._load(name) for name in self._names], self._bounds)
             if not why:
@@ -102,21 +109,21 @@ class Pace:
             if self._clock() >= ends:
                 self.overrun += 1
                 break
-            if not said:
-                said = why
-                self._say(f"waiting: {why}")
+            if not logged:
+                logged = why
+                self._log(f"throttling: {why}")
             self._sleep(_PAUSES[min(number, len(_PAUSES) - 1)])
-        if said:
+        if logged:
             self.held += 1
             self.seconds += self._clock() - began
 
     def _load(self, name: str) -> Load:
         began = self._clock()
         try:
-            row = self._session(name).one(_ASK, within=self._statement)
+            row = self._session(name).one(_THREADS_RUNNING, within=self._statement)
         except HaError as error:
-            if name not in self._mute:
-                self._mute.add(name)
-                self._say(f"{name} does not say how busy it is: {error.message}")
+            if name not in self._unreadable:
+                self._unreadable.add(name)
+                self._log(f"cannot read the load of {name}: {error.message}")
             return Load(name, 0, 0.0)
         return Load(name, max(int(row["running"]) - 1, 0), self._clock() - began)

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What is known of a replica before its data are looked at. Pure: the servers' states in, findings out.
+"""Preflight checks of a replica before its data is read. Pure: server states in, findings out.
 
-Each finding keeps the run from passing. Some say that nothing can be compared there; the others do not stop anything.
+Every finding prevents a pass. Some also prevent the replica's tables from being compared.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from .masked import masked
 
 @dataclasses.dataclass(frozen=True)
 class ServerFinding:
-    """Something about a whole replica. ``stops``: its tables cannot be compared, and get the same verdict."""
+    """A finding about a whole replica. ``stops``: its tables cannot be compared and get the same verdict."""
 
     replica: str
     verdict: str
@@ -30,36 +30,39 @@ class ServerFinding:
         return {name: value for name, value in dataclasses.asdict(self).items() if name != "stops"}
 
 
-def look(primary: ServerState, name: str, replica: Answer, *, live: bool = True) -> tuple[ServerFinding, ...]:
-    """What keeps this replica from being called the same as the primary, whatever its tables hold.
+def check_replica(primary: ServerState, name: str, replica: Answer, *, live: bool = True) -> tuple[ServerFinding, ...]:
+    """Return the findings that make this replica fail regardless of its table contents.
 
-    :param live: tables are compared while both servers go on.
+    :param live: tables are compared while replication is running (not in a snapshot).
     """
     if isinstance(replica, NoAnswer):
         return (ServerFinding(name, findings.ERROR, "no_answer", replica.message, replica.next_step, stops=True),)
-    return tuple(_of_a_replica(primary, name, replica, live))
+    return tuple(_check_reachable_replica(primary, name, replica, live))
 
 
-def _of_a_replica(primary: ServerState, name: str, replica: ServerState, live: bool) -> Iterator[ServerFinding]:
+def _check_reachable_replica(
+    primary: ServerState, name: str, replica: ServerState, live: bool
+) -> Iterator[ServerFinding]:
     if replica.server_uuid == primary.server_uuid:
-        # By another address, perhaps: every row would be the same.
+        # Possibly under another address; every row would trivially match.
         yield ServerFinding(
             name,
             findings.ERROR,
             "same_server",
-            f"it is the same server as {primary.name}",
-            "Correct its address.",
+            f"the replica is the same server as {primary.name}",
+            "Correct its host and port in members.",
             stops=True,
         )
         return
-    written = primary.settings.get("binlog_format", "ROW").upper()
-    if live and written != "ROW":
+    binlog_format = primary.settings.get("binlog_format", "ROW").upper()
+    if live and binlog_format != "ROW":
         yield ServerFinding(
             name,
             findings.ERROR,
             "not_row_format",
-            f"{primary.name} writes binlog_format={written}: a row that differs may look the same while it is changed",
-            "Set binlog_format=ROW; or compare by snapshot.",
+            f"{primary.name} uses binlog_format={binlog_format}:"
+            " a differing row may appear to match while it is updated",
+            "Set binlog_format=ROW, or use mode snapshot.",
         )
     extra = errant(primary, replica)
     if extra:
@@ -67,8 +70,8 @@ def _of_a_replica(primary: ServerState, name: str, replica: ServerState, live: b
             name,
             findings.DIFFERENT,
             "errant_transactions",
-            f"it has {extra}, which {primary.name} lacks",
-            "Archive them (mysql_binlog_archive), look at their rows, and bring the server back (playbook rejoin).",
+            f"the replica has errant transactions {extra}, which {primary.name} does not have",
+            "Archive them (mysql_binlog_archive), review their rows, then run playbook rejoin for this server.",
         )
     applier = replica.applier
     if applier is not None and applier.filtered:
@@ -76,8 +79,8 @@ def _of_a_replica(primary: ServerState, name: str, replica: ServerState, live: b
             name,
             findings.DIFFERENT,
             "replication_filters",
-            "it applies only some of what it receives (replication filters)",
-            "Take the filters away, and clone it: what they left out does not come back.",
+            "replication filters are set, so the replica applies only part of what it receives",
+            "Remove the filters and rebuild the replica (playbook replace_server): filtered changes are not recovered.",
         )
     stopped = _stopped(primary, replica)
     if stopped is not None:
@@ -85,27 +88,29 @@ def _of_a_replica(primary: ServerState, name: str, replica: ServerState, live: b
 
 
 def errant(primary: ServerState, replica: ServerState) -> GtidSet:
-    """What only the replica has, but for what began on the primary: that was committed since the primary was asked."""
+    """Return the replica's errant GTIDs, ignoring those that the primary committed after its state was read."""
     extra = replica.executed - primary.executed
     return extra - extra.of(primary.origins)
 
 
 def _stopped(primary: ServerState, replica: ServerState) -> Optional[ServerFinding]:
-    """It cannot catch up, unless it has everything already (a restored instance that replicates from nobody)."""
+    """Report a replica that cannot catch up. One that has all GTIDs, such as a restored instance, need not."""
     applier, receiver = replica.applier, replica.receiver
     behind = primary.executed - replica.executed
     if not behind or replica.in_quorum:
         return None
     if receiver is None or not receiver.source_uuid:
-        what = "it replicates from nobody"
-        step = "Let it replicate from the primary; until then nothing of it can be compared."
+        what = "the replica has no replication source"
+        step = "Point it at the primary (playbook rejoin); it cannot be compared until then."
     elif receiver.state != ON and receiver.source_uuid:
-        what = "its receiver does not run"
-        step = "See why (SHOW REPLICA STATUS), and start it."
+        what = "the receiver (I/O thread) is not running"
+        step = "Find the cause with SHOW REPLICA STATUS, then run START REPLICA."
     elif applier is None or applier.state != ON:
-        said = f": {masked(applier.error)} ({applier.error_number})" if applier and applier.error else ""
-        what = f"its applier does not run{said}"
-        step = "See why its applier stopped; nothing is skipped."
+        detail = f": {masked(applier.error)} ({applier.error_number})" if applier and applier.error else ""
+        what = f"the applier (SQL thread) is not running{detail}"
+        step = "Find the cause with SHOW REPLICA STATUS. Do not skip transactions."
     else:
         return None
-    return ServerFinding("", findings.LAGGING, "replica_stands_still", f"{what}; it lacks {behind}", step, stops=True)
+    return ServerFinding(
+        "", findings.LAGGING, "replica_stands_still", f"{what}; missing GTIDs: {behind}", step, stops=True
+    )

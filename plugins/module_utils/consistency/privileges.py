@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Whether the account sees every table: information_schema leaves out what it may not read, as if it were not there.
+"""Check that the account can read every table: information_schema silently omits tables that it cannot.
 
-Judged from SHOW GRANTS, with the roles that are active. Source: the reference manual, "SHOW GRANTS Statement" and
-"Privilege Restriction Using Partial Revokes" (a partial revoke is shown as a REVOKE).
+The check parses SHOW GRANTS, including active roles. See the reference manual, "SHOW GRANTS Statement" and "Privilege
+Restriction Using Partial Revokes" (a partial revoke is shown as a REVOKE).
 """
 
 from __future__ import annotations
@@ -20,56 +20,57 @@ _SCHEMA = re.compile(r"`(?P<schema>(?:[^`]|``)*)`\.\*")
 
 
 def grants(session: Session, *, within: float) -> list[str]:
-    """What SHOW GRANTS tells of this account, with the roles that are active.
+    """Return the SHOW GRANTS lines of the current account, including its active roles.
 
-    :raises StatementFailed: it could not be asked.
+    :raises StatementFailed: the query failed.
     """
-    told = _told(session, "", within)
-    if not any(_ROLE.match(line) for line in told):
-        return told
+    grant_lines = _show_grants(session, "", within)
+    if not any(_ROLE.match(line) for line in grant_lines):
+        return grant_lines
     roles = str(session.one("SELECT CURRENT_ROLE() AS roles", within=within).get("roles") or "NONE")
-    # The server has quoted the names that it shows.
-    return told if roles == "NONE" else _told(session, f" USING {roles}", within)
+    # CURRENT_ROLE() returns the names already quoted.
+    return grant_lines if roles == "NONE" else _show_grants(session, f" USING {roles}", within)
 
 
-def _told(session: Session, using: str, within: float) -> list[str]:
+def _show_grants(session: Session, using: str, within: float) -> list[str]:
     rows = session.query(f"SHOW GRANTS FOR CURRENT_USER(){using}", within=within)
     return [str(value) for row in rows for value in row.values()]
 
 
-def unseen(told: Sequence[str], include: Sequence[str], exclude: Sequence[str]) -> str:
-    """What of the tables that are wanted this account may not read; empty: it reads them all. Pure.
+def unreadable_schemas(grant_lines: Sequence[str], include: Sequence[str], exclude: Sequence[str]) -> str:
+    """Describe the requested schemas that the account cannot read; empty if it can read them all. Pure.
 
-    :param told: lines of SHOW GRANTS. ``include``, ``exclude``: the patterns ``schema.table`` of the run; of those that
-        name a schema without wildcards it is enough to read that schema.
+    :param grant_lines: the output of SHOW GRANTS.
+    :param include: with ``exclude``, the run's ``schema.table`` patterns. For a schema named without wildcards, SELECT
+        on that schema is sufficient.
     """
     everywhere, schemas, revoked = False, set(), set()
-    for line in told:
+    for line in grant_lines:
         grant = _GRANT.match(line)
-        if grant and _reads(grant["what"]):
+        if grant and _allows_select(grant["what"]):
             within = _SCHEMA.fullmatch(grant["where"])
             everywhere |= grant["where"] == "*.*"
             if within:
-                # As a pattern: what it may match besides its own name does not matter here.
+                # The name is a pattern; other schemas that it may match are irrelevant here.
                 schemas.add(_name(within["schema"]).replace("\\_", "_").replace("\\%", "%"))
         revoke = _REVOKE.match(line)
-        if revoke and _reads(revoke["what"]):
+        if revoke and _allows_select(revoke["what"]):
             revoked.add(_name(revoke["schema"]))
-    wanted = [_whole_schema(pattern) for pattern in include]
+    included = [_whole_schema(pattern) for pattern in include]
     left_out = {_whole_schema(pattern, alone=True) for pattern in exclude}
     if everywhere:
         hidden = sorted(revoked - set(SYSTEM) - left_out)
-        if include and None not in wanted:
-            hidden = [schema for schema in hidden if schema in wanted]
+        if include and None not in included:
+            hidden = [schema for schema in hidden if schema in included]
         return f"the schemas {', '.join(hidden)}" if hidden else ""
-    if not include or None in wanted:
+    if not include or None in included:
         return "all schemas (SELECT ON *.*)"
-    lacking = sorted({schema for schema in wanted if schema is not None and schema not in schemas})
+    lacking = sorted({schema for schema in included if schema is not None and schema not in schemas})
     return f"the schemas {', '.join(lacking)}" if lacking else ""
 
 
-def _reads(privileges: str) -> bool:
-    """Whether SELECT is among them, of whole tables."""
+def _allows_select(privileges: str) -> bool:
+    """Return whether the privileges include SELECT on whole tables."""
     return any(each.strip().upper() in ("SELECT", "ALL PRIVILEGES", "ALL") for each in privileges.split(","))
 
 
@@ -78,7 +79,7 @@ def _name(quoted: str) -> str:
 
 
 def _whole_schema(pattern: str, *, alone: bool = False) -> Optional[str]:
-    """The schema that a pattern names; None: it may name several. ``alone``: and all of it."""
+    """Return the schema that a pattern names; None if it has wildcards or, with ``alone``, names only some tables."""
     schema, dot, table = pattern.partition(".")
     if re.search(r"[*?\[]", schema) or (alone and dot and table != "*"):
         return None

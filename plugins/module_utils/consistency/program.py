@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""One comparison, started by a timer: ``python3 -m ...module_utils.consistency.program --config PATH [--check]``.
+"""Run one scheduled consistency check: ``python3 -m ...module_utils.consistency.program --config PATH [--check]``.
 
-It compares, says each finding in one line of the journal, writes the report, and ends with
+It logs one line per finding to the systemd journal, writes the report, and exits with
 
 * 0: pass;
-* 1: no pass: something differs, or could not be compared;
-* 75: it could not run at all, or not say what it found: no server, no permission, no room. Trying again may help;
-* 78: the configuration is wrong, and would be again.
+* 1: a difference was found, or something could not be compared;
+* 75: the check could not run or write its report (no server, no permission, no disk space). A retry may help;
+* 78: invalid configuration. A retry does not help.
 
-``--check`` only reads the configuration.
+``--check`` only validates the configuration.
 """
 
 from __future__ import annotations
@@ -32,42 +32,42 @@ ERROR, WARNING, INFO = 3, 4, 6
 """journald's priorities."""
 
 _CONFIG_CODES = ("config_", "assertion", "unknown_m", "admin_login_needed")
-"""How the codes of what is wrong in the file begin."""
+"""Prefixes of the error codes that mean an invalid configuration."""
 
 PROGRESS_EVERY = 60.0
-"""Seconds between two lines that say how far it is."""
+"""Seconds between progress lines."""
 
-Say = Callable[[int, str], None]
+Log = Callable[[int, str], None]
 Compare = Callable[[Config, float, Callable[[str], None]], Mapping[str, Any]]
-"""Runs the comparison of a configuration that began at a time, since the epoch, and says how far it is; gives
-``run.run``'s report."""
+"""Runs the check for a configuration, a start time (epoch seconds) and a progress callback; returns the report of
+``run.run``."""
 
 
-def say(priority: int, text: str) -> None:
-    """One line for the journal; journald reads the priority from its ``<6>``."""
+def log(priority: int, text: str) -> None:
+    """Write one line to the systemd journal; journald reads the priority from the ``<6>`` prefix."""
     sys.stderr.write(f"<{priority}>{text}\n")
     sys.stderr.flush()
 
 
 class Progress:
-    """How far it is, in the journal, not more often than once in a while: there may be thousands of tables."""
+    """A rate-limited progress logger: there may be thousands of tables."""
 
-    def __init__(self, telling: Say, clock: Callable[[], float]) -> None:
-        self._telling = telling
+    def __init__(self, logger: Log, clock: Callable[[], float]) -> None:
+        self._logger = logger
         self._clock = clock
-        self._told = clock()
+        self._last_logged = clock()
 
     def __call__(self, line: str) -> None:
         now = self._clock()
-        if now - self._told >= PROGRESS_EVERY:
-            self._told = now
-            self._telling(INFO, line)
+        if now - self._last_logged >= PROGRESS_EVERY:
+            self._last_logged = now
+            self._logger(INFO, line)
 
 
-def compare(settings: Config, now: float, saying: Callable[[str], None]) -> Mapping[str, Any]:
-    """The comparison itself.
+def compare(settings: Config, now: float, progress: Callable[[str], None]) -> Mapping[str, Any]:
+    """Run the consistency check.
 
-    :raises HaError: what keeps all of it from being done.
+    :raises HaError: the check could not run at all.
     """
     return run.run(
         run.Request(
@@ -87,75 +87,77 @@ def compare(settings: Config, now: float, saying: Callable[[str], None]) -> Mapp
             now=now,
             admin=settings.admin,
         ),
-        say=saying,
+        say=progress,
     )
 
 
-def work(settings: Config, clock: Callable[[], float], comparing: Compare, telling: Say) -> int:
-    """Compare, tell, write. :returns: the exit code."""
+def work(settings: Config, clock: Callable[[], float], run_check: Compare, logger: Log) -> int:
+    """Run the check, log the findings and write the report. Return the exit code."""
     now = clock()
     try:
-        report = comparing(settings, now, Progress(telling, clock))
+        report = run_check(settings, now, Progress(logger, clock))
     except HaError as error:
-        telling(ERROR, str(error))
-        _tell_failure(error, now, settings, telling)
+        logger(ERROR, str(error))
+        _write_failure_metrics(error, now, settings, logger)
         return WRONG_CONFIG if error.code.startswith(_CONFIG_CODES) else COULD_NOT_RUN
-    _tell(report, telling)
-    ended = 0 if report_words.passed(report) else NO_PASS
+    _log_report(report, logger)
+    exit_code = 0 if report_words.passed(report) else NO_PASS
     try:
         written = report_file.write(report, settings.place)
     except HaError as error:
-        telling(ERROR, str(error))
-        return ended or COULD_NOT_RUN
-    telling(INFO, f"report: {written.page}")
-    return ended
+        logger(ERROR, str(error))
+        return exit_code or COULD_NOT_RUN
+    logger(INFO, f"report: {written.page}")
+    return exit_code
 
 
-def _tell(report: Mapping[str, Any], telling: Say) -> None:
-    """The headline, then a line for each finding; never a value of a row."""
+def _log_report(report: Mapping[str, Any], logger: Log) -> None:
+    """Log the headline, then one line per finding. Row values are never logged."""
     verdict = report.get("verdict")
     first, *others = report_words.lines(report)
     priority = INFO if report_words.passed(report) else WARNING if verdict == PASS else _priority(verdict)
-    telling(priority, f"{report.get('cluster')}: {first}")
+    logger(priority, f"{report.get('cluster')}: {first}")
     for line in others:
-        telling(_priority(line.partition(":")[0]), line)
+        logger(_priority(line.partition(":")[0]), line)
 
 
 def _priority(verdict: Any) -> int:
     return ERROR if report_words.gravity(verdict) >= report_words.gravity(SCHEMA_DIFFERS) else WARNING
 
 
-def _tell_failure(error: HaError, now: float, settings: Config, telling: Say) -> None:
+def _write_failure_metrics(error: HaError, now: float, settings: Config, logger: Log) -> None:
     try:
         report_file.write_failure(error, now, settings.place)
     except HaError as second:
-        telling(ERROR, str(second))
+        logger(ERROR, str(second))
 
 
 def main(
     arguments: Optional[Sequence[str]] = None,
-    comparing: Compare = compare,
+    run_check: Compare = compare,
     clock: Callable[[], float] = time.time,
-    telling: Say = say,
+    logger: Log = log,
 ) -> int:
-    parser = argparse.ArgumentParser(prog="mysql-ha-consistency", description="Compares a primary with its replicas.")
+    parser = argparse.ArgumentParser(
+        prog="mysql-ha-consistency", description="Check data consistency between a primary and its replicas."
+    )
     parser.add_argument("--config", required=True, help="the configuration file of the run")
-    parser.add_argument("--check", action="store_true", help="only check the configuration")
+    parser.add_argument("--check", action="store_true", help="validate the configuration and exit")
     options = parser.parse_args(arguments)
 
-    def tell(priority: int, text: str) -> None:
-        # Here, for all of it: names of clusters, servers and tables may hold what begins a line of its own.
-        telling(priority, report_words.one_line(text))
+    def log_escaped(priority: int, text: str) -> None:
+        # Escape every line here: cluster, server and table names may contain line breaks.
+        logger(priority, report_words.one_line(text))
 
     try:
         settings = config.load(options.config)
     except HaError as error:
-        tell(ERROR, str(error))
+        log_escaped(ERROR, str(error))
         return WRONG_CONFIG
     if options.check:
         return 0
     with signals.as_exit():
-        return work(settings, clock, comparing, tell)
+        return work(settings, clock, run_check, log_escaped)
 
 
 if __name__ == "__main__":

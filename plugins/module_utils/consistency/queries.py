@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What is asked of one table, as SQL. Pure. The same is asked of both servers."""
+"""SQL statements for comparing one table. Pure. Both servers run the same statements."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ from .chunks import counted
 
 Key = tuple[Any, ...]
 Rows = Mapping[Key, str]
-"""Rows by their key: the digest of all their columns."""
+"""Maps a row's key to the digest of all its columns."""
 
 
 class Table:
-    """One table: its name and what it is like, the same on both servers."""
+    """A table's name and definition, which are the same on both servers."""
 
     def __init__(self, named: Named, layout: Layout) -> None:
         self.named = named
@@ -37,35 +37,35 @@ class Table:
         return within(self.layout, range_)
 
     def aggregate(self, range_: Range) -> Statement:
-        """``number`` and ``digest`` of a range's rows."""
+        """Build the query for the row count (``number``) and checksum (``digest``) of a key range."""
         condition, values = self._within(range_)
         return _statement(f"SELECT {canonical.aggregate(self.columns)} {self._from} WHERE {condition}", values)
 
     def rows_of(self, range_: Range, most: int) -> Statement:
-        """Key and digest of each row of a range, ``most`` of them and one."""
+        """Build the query for the key and digest of each row in a range, limited to ``most`` + 1 rows."""
         condition, values = self._within(range_)
         return _statement(f"{self._rows()} WHERE {condition} LIMIT {most + 1}", values)
 
     def boundary(self, after: Range, number: int) -> Statement:
-        """The key of the row that stands ``number`` rows after the beginning of a range; no row: it has not so many."""
+        """Build the query for the key of row ``number`` in a range. It returns no row if the range is smaller."""
         condition, values = self._within(after)
-        # With the table's name, for a column may be called like one of ours: k0.
+        # Qualify the columns: one may have the same name as an alias such as k0.
         order = ", ".join(f"{quoted(self.named.table)}.{quoted(column.name)}" for column in self.key)
         sql = f"SELECT {canonical.key_values(self.key)} {self._from} WHERE {condition}"
         return _statement(f"{sql} ORDER BY {order} LIMIT 1 OFFSET {max(number, 1) - 1}", values)
 
     def edges(self) -> Statement:
-        """The smallest and the greatest value ``least``, ``most`` of a key that is one column."""
+        """Build the query for the minimum (``least``) and maximum (``most``) of a single-column key."""
         name = quoted(self.key[0].name)
         return _statement(f"SELECT MIN({name}) AS least, MAX({name}) AS most {self._from}", ())
 
     # Single rows
     def rows_at(self, keys: Sequence[Key], *, lock: bool = False, within: float = 0.0) -> Statement:
-        """Key and digest of the rows with these keys.
+        """Build the query for the key and digest of the rows with these keys.
 
-        :param lock: nobody changes them until the transaction ends.
-        :param within: seconds after which the server gives up, when they are fewer than the session's own.
-        :raises Unfit: a key is not of the key's types.
+        :param lock: take shared locks on the rows until the transaction ends.
+        :param within: a statement timeout in seconds, if shorter than the session's.
+        :raises Unfit: a key value does not match its column type.
         """
         condition, values = self._at(keys)
         sql = f"{self._rows()} WHERE {condition}" + (" FOR SHARE" if lock else "")
@@ -74,8 +74,11 @@ class Table:
         return _statement(sql, values)
 
     def details_at(self, keys: Sequence[Key], *, reveal: bool) -> Statement:
-        """Of each of these rows: its key; as text ``n0``, ``n1``; each column's digest ``d0``, ``d1``; and with
-        ``reveal`` the beginning of its value, ``v0``, ``v1``."""
+        """Build the query for the details of these rows.
+
+        It returns the key, the key as text (``n0``, ``n1``), each column's digest (``d0``, ``d1``) and, with
+        ``reveal``, the truncated values (``v0``, ``v1``).
+        """
         condition, values = self._at(keys)
         shown = [canonical.key_values(self.key)]
         shown += canonical.shown_columns(self.key, "n")
@@ -85,7 +88,7 @@ class Table:
 
     def _at(self, keys: Sequence[Key]) -> Statement:
         if counted(self.layout) and all(isinstance(key[0], int) for key in keys):
-            # Far cheaper to parse and to plan than as many conditions.
+            # Much cheaper to parse and optimize than a chain of OR conditions.
             return f"{quoted(self.key[0].name)} IN ({', '.join(['%s'] * len(keys))})", tuple(key[0] for key in keys)
         return predicate(self.layout, [Lookup(self.layout.key, key) for key in keys], "=")
 
@@ -99,33 +102,34 @@ class Table:
         return self.key_of(row)
 
     def read(self, rows: Sequence[Mapping[str, Any]]) -> Rows:
-        """The answer to ``rows_of`` or ``rows_at``.
+        """Parse the result of ``rows_of`` or ``rows_at``.
 
-        :raises Unfit: two rows have the same key, which a unique key rules out: an index is damaged.
+        :raises Unfit: two rows have the same unique key, which means that an index is corrupt.
         """
         found: dict[Key, str] = {}
         for row in rows:
             key = self._row_key(row)
             if key in found:
-                raise Unfit("two rows have the same key: its index is damaged")
+                raise Unfit("two rows have the same key: the index is corrupt")
             found[key] = str(row["content"])
         return found
 
-    # Without a key: every row is its digest. Grouped by place, for a column may be called like one of ours: identity.
+    # Without a key, a row is identified by its digest. GROUP BY uses positions because a column may have the same name
+    # as an alias such as identity.
     def multiset(self, prefix: str = "") -> Statement:
-        """``number``, ``digest`` and ``total`` of all rows, or of those whose digest begins so."""
-        condition, values = self._beginning([prefix] if prefix else [])
+        """Build the query for ``number``, ``digest`` and ``total`` of all rows, or of those with a digest prefix."""
+        condition, values = self._prefix_condition([prefix] if prefix else [])
         return _statement(f"SELECT {canonical.aggregate(self.columns, multiset=True)} {self._from}{condition}", values)
 
-    def buckets(self, prefixes: Sequence[str], letters: int) -> Statement:
-        """``number`` and ``total`` of the rows whose digests begin so, of all rows without a prefix, by the first
-        letters of their digests, ``bucket``: by so many more than the prefixes have.
+    def buckets(self, prefixes: Sequence[str], digits: int) -> Statement:
+        """Build the query for ``number`` and ``total`` per ``bucket``, a digest prefix that is ``digits`` longer.
 
-        :param prefixes: as long as each other, here and in ``digests``.
+        :param prefixes: restrict to rows with these digest prefixes; empty for all rows. They must have equal length,
+            here and in ``digests``.
         """
-        condition, values = self._beginning(prefixes)
+        condition, values = self._prefix_condition(prefixes)
         row = canonical.digest(self.columns)
-        length = letters + (len(prefixes[0]) if prefixes else 0)
+        length = digits + (len(prefixes[0]) if prefixes else 0)
         return _statement(
             f"SELECT LEFT({row}, {length}) AS bucket, COUNT(*) AS number,"
             f" CAST(SUM(CAST(CONV(RIGHT({row}, 16), 16, 10) AS DECIMAL(20))) AS CHAR) AS total"
@@ -134,45 +138,51 @@ class Table:
         )
 
     def digests(self, prefixes: Sequence[str], most: int) -> Statement:
-        """``identity`` and how often, ``content``, of the different rows whose digests begin so, or are so: ``most`` of
-        them and one."""
-        condition, values = self._beginning(prefixes)
+        """Build the query for the digest (``identity``) and count (``content``) of each distinct row.
+
+        It is restricted to these digests or digest prefixes, and limited to ``most`` + 1 rows.
+        """
+        condition, values = self._prefix_condition(prefixes)
         row = canonical.digest(self.columns)
         return _statement(
             f"SELECT {row} AS identity, COUNT(*) AS content {self._from}{condition} GROUP BY 1 LIMIT {most + 1}",
             values,
         )
 
-    def shown_with(self, identities: Sequence[str], most: int) -> Statement:
-        """``identity`` and the beginnings ``v0``, ``v1`` of the values of the rows with these digests, ``most`` of
-        them, equal rows each time."""
+    def values_of_digests(self, identities: Sequence[str], most: int) -> Statement:
+        """Build the query for ``identity`` and the truncated values (``v0``, ``v1``) of the rows with these digests.
+
+        It returns at most ``most`` rows, including duplicates.
+        """
         row = canonical.digest(self.columns)
         shown = ", ".join([f"{row} AS identity", *canonical.shown_columns(self.columns, "v")])
-        wanted = ", ".join(["%s"] * len(identities))
+        placeholders = ", ".join(["%s"] * len(identities))
         return _statement(
-            f"SELECT {shown} {self._from} WHERE {row} IN ({wanted}) LIMIT {most}",
+            f"SELECT {shown} {self._from} WHERE {row} IN ({placeholders}) LIMIT {most}",
             tuple(identities),
         )
 
-    def _beginning(self, prefixes: Sequence[str]) -> Statement:
+    def _prefix_condition(self, prefixes: Sequence[str]) -> Statement:
         if not prefixes:
             return "", ()
-        wanted = ", ".join(["%s"] * len(prefixes))
-        return f" WHERE LEFT({canonical.digest(self.columns)}, {len(prefixes[0])}) IN ({wanted})", tuple(prefixes)
+        placeholders = ", ".join(["%s"] * len(prefixes))
+        return f" WHERE LEFT({canonical.digest(self.columns)}, {len(prefixes[0])}) IN ({placeholders})", tuple(prefixes)
 
-    # What an answer means
+    # Parsing results
     def key_text(self, row: Mapping[str, Any]) -> dict[str, Any]:
-        """The key of a row of ``details_at``, for a person."""
+        """Return the key of a ``details_at`` row as readable text."""
         return {column.name: _text(row[f"n{place}"]) for place, column in enumerate(self.key)}
 
-    def differing(self, there: Mapping[str, Any], here: Mapping[str, Any]) -> tuple[ColumnFacts, ...]:
-        """The columns in which two rows of ``details_at`` differ."""
+    def differing(self, primary_row: Mapping[str, Any], replica_row: Mapping[str, Any]) -> tuple[ColumnFacts, ...]:
+        """Return the columns in which two ``details_at`` rows differ."""
         return tuple(
-            column for place, column in enumerate(self.columns) if there.get(f"d{place}") != here.get(f"d{place}")
+            column
+            for place, column in enumerate(self.columns)
+            if primary_row.get(f"d{place}") != replica_row.get(f"d{place}")
         )
 
     def values(self, row: Mapping[str, Any], columns: Sequence[ColumnFacts]) -> dict[str, Any]:
-        """These columns' values in a row that was read with ``reveal``."""
+        """Return the values of these columns from a row that was read with ``reveal``."""
         places = {column.name: place for place, column in enumerate(self.columns)}
         return {column.name: _text(row.get(f"v{places[column.name]}")) for column in columns}
 
@@ -182,5 +192,5 @@ def _text(value: Any) -> Any:
 
 
 def _statement(sql: str, values: tuple[Any, ...]) -> Statement:
-    # Only beside bound values is a percent sign written twice.
+    # Percent signs are doubled only in a statement with bound values.
     return sql if values else sql.replace("%%", "%"), values

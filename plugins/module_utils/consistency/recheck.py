@@ -1,24 +1,25 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Rows that looked different, looked at again one by one, until each is the same, different, or will not rest.
+"""Recheck suspect rows individually until each is identical, confirmed different, or unstable.
 
-**Why "the same once" is enough.** In each round the rows are read on the primary first (at t1), then the primary's
-gtid_executed (at t2), then the replica executes all of that, and only then its rows are read (at t3). Equal means: the
-replica's row at t3 is the primary's row at t1. At t3 it has executed everything that the primary had at t1, and maybe
-more. If nothing that came since touched the row, the two were compared at the same state. If something did, the
-replica's row is what that change wrote: binlog_row_image is FULL, so the primary's whole row. (Reading the other way
-round would compare with a primary of later, and waiting for nothing with a replica of earlier: then a row that is yet
-to be overwritten could look the same, and be judged before it was.)
+**Why one match is sufficient.** Each round reads the rows on the primary (t1), then the primary's gtid_executed (t2),
+waits until the replica has applied that set, and reads the rows on the replica (t3). A match means that the replica's
+row at t3 equals the primary's row at t1. At t3 the replica has applied everything the primary had at t1, and possibly
+more. If no later transaction touched the row, both were compared in the same state. If one did, the replica's row is
+what that transaction wrote, and with binlog_row_image=FULL that is the primary's entire row. (Reading in the opposite
+order would compare against a later primary, and skipping the wait against an earlier replica. A row that is about to be
+overwritten could then match and be judged too early.)
 
-**Why "different once" means nothing**, and when it does: see ``settle``.
+**Why one mismatch proves nothing**, and when it does: see ``settle``.
 
-A replica may also be *ahead*: it can hold a transaction that waits on the primary for its acknowledgements, or one of a
-new primary. So before anything is called different, the primary executes what the replica had, and the rows are read
-once more.
+A replica can also be *ahead*: it may have a transaction that is still waiting for semi-sync acknowledgements on the
+primary, or one from a new primary. Before a row is reported as different, the check therefore waits until the primary
+has executed all that the replica had, and reads the rows once more.
 
-A row that changes faster than that is looked at under a short shared lock, which the primary's writers wait for: nobody
-can change it meanwhile, so once the replica has executed everything of before the lock it has to be equal. What is not
-there cannot be locked (a lock of the gap would stop inserts of other rows): of such a key only "the same" counts. Nor
-can the replica be ahead in a row that is locked on a primary: a commit that waits there holds the row, so we wait.
+A row that changes too fast for this is compared under a short shared lock, which blocks writers on the primary. The row
+cannot change meanwhile, so it must match once the replica has applied everything from before the lock. A row that does
+not exist cannot be locked (a gap lock would block inserts of other rows), so for such a key only a match is conclusive.
+The replica cannot be ahead on a locked row: a commit waiting on the primary holds the row lock, so the check waits for
+it.
 """
 
 from __future__ import annotations
@@ -37,23 +38,25 @@ from .findings import EXTRA, MISSING, VALUE, Difference
 from .queries import Key, Rows, Table
 
 BATCH = 200
-_AHEAD_AGAIN = 0.1
-"""Seconds for which a replica that was found ahead is given the time not to be."""
+_AHEAD_RETRY_TIMEOUT = 0.1
+"""Seconds to wait for the primary when the replica has already been found to be ahead."""
 _LOCK_ROUNDS = (0.0, 0.05, 0.2, 0.5)
 _UNDECIDED = frozenset({1205, 3572, 1213, 3024})
-"""Errors of a row whose lock is held by somebody else (the time-out, NOWAIT, a deadlock), and of a look that took
-longer than ours may be held."""
+"""Errors for a row locked by another session (lock wait timeout, NOWAIT, deadlock), and for a read that took longer
+than the check may hold its own lock."""
 _HELD_OVER = 1.0
-"""Seconds for which a server that does not answer at all keeps the lock held longer."""
+"""Extra seconds for which the lock may be held if a server does not respond at all."""
 
 
 @dataclasses.dataclass(frozen=True)
 class Limits:
-    """Seconds: ``statement`` for one; ``catch_up`` for the replica to be where the primary was, each time; ``lock`` for
-    which a restless row may be locked at most, 0 for never. ``listed``: differences that are told in full.
+    """Limits for rechecking rows. Times are in seconds.
 
-    ``exact``: both servers are seen at the same GTID (``snapshot``), so that what differs once, differs.
-    ``errant``: by replica, what it alone had when the run began: the primary will never execute that.
+    :param statement: per statement. ``catch_up``: for each wait until the replica reaches the primary's GTID set.
+    :param lock: the longest time that a hot row may be locked; 0 disables locking.
+    :param listed: the number of differences reported in detail.
+    :param exact: both servers are read at the same GTID set (``snapshot``), so a single mismatch is conclusive.
+    :param errant: each replica's errant GTIDs at the start of the run; the primary will never execute them.
     """
 
     statement: float = 30.0
@@ -69,7 +72,7 @@ class Lagging(Exception):
 
 
 class Recheck:
-    """The doubtful rows of one table, between the primary and one replica. ``add`` keys, then ``flush``."""
+    """The recheck of one table's suspect rows between the primary and one replica. ``add`` keys, then ``flush``."""
 
     def __init__(
         self,
@@ -96,17 +99,18 @@ class Recheck:
         self.rows = 0
         self.restless = 0
         self.ahead = 0
-        """Rows that differ, on a replica that has transactions which the primary has not."""
+        """Rows that differ while the replica is ahead of the primary."""
 
     @property
     def pending(self) -> int:
-        """Keys that are not judged yet."""
+        """Return the number of keys that have not been rechecked yet."""
         return len(self._pending)
 
     def add(self, keys: Sequence[Key]) -> None:
-        """
-        :raises Lagging: the replica did not catch up; the keys of that batch are not judged.
-        :raises StatementFailed: a server did not answer.
+        """Queue keys, and recheck them whenever a batch is full.
+
+        :raises Lagging: the replica did not catch up; the keys of that batch get no result.
+        :raises StatementFailed: a query failed.
         """
         for key in keys:
             self._pending[key] = None
@@ -114,7 +118,7 @@ class Recheck:
                 self.flush()
 
     def flush(self) -> None:
-        """Judge what is pending. Errors as ``add``."""
+        """Recheck the pending keys. Raises as ``add``."""
         keys = list(self._pending)
         self._pending.clear()
         if not keys:
@@ -124,27 +128,27 @@ class Recheck:
         self._rounds(keys, settling)
         different = dict(settling.different)
         if different and not self._limits.exact:
-            different = self._once_more(different)
+            different = self._confirm_after_primary_catches_up(different)
         if settling.restless:
             restless = self._under_lock(list(settling.restless))
             different.update({key: each for key, each in restless.items() if each is not None})
             self.restless += sum(each is None for each in restless.values())
         if different:
-            self._tell(different)
+            self._record_differences(different)
 
     def _rounds(self, keys: Sequence[Key], settling: Settling[Key]) -> None:
         left = list(keys)
         if self._limits.exact:
-            there, here = self._read(self._primary, left), self._read(self._replica, left)
+            on_primary, on_replica = self._read(self._primary, left), self._read(self._replica, left)
             for _time in range(ROW_CONFIRMED_BY):
-                settling.see(there, here)
+                settling.see(on_primary, on_replica)
             return
         for pause in ROW_PAUSES:
             if pause:
                 self._sleep(pause)
-            there = self._read(self._primary, left)
+            on_primary = self._read(self._primary, left)
             self._catch_up(self._limits.catch_up, self._limits.statement)
-            settling.see(there, self._read(self._replica, left))
+            settling.see(on_primary, self._read(self._replica, left))
             if settling.settled:
                 return
             left = list(settling.open or ())
@@ -158,31 +162,31 @@ class Recheck:
         if not wait_executed(self._replica, gtids, patience=patience, statement=statement):
             raise Lagging(f"{self._replica.name} did not catch up within {patience:g} s")
 
-    def _once_more(self, different: dict[Key, Open]) -> dict[Key, Open]:
-        """Those that still differ when the primary has executed what the replica had."""
-        patience = _AHEAD_AGAIN if self.ahead else self._limits.catch_up
+    def _confirm_after_primary_catches_up(self, different: dict[Key, Open]) -> dict[Key, Open]:
+        """Return the rows that still differ after the primary has executed all that the replica had."""
+        patience = _AHEAD_RETRY_TIMEOUT if self.ahead else self._limits.catch_up
         if is_ahead(self._primary, self._replica, self._limits, patience):
             self.ahead += len(different)
             return {}
         keys = list(different)
-        there = self._read(self._primary, keys)
+        on_primary = self._read(self._primary, keys)
         self._catch_up(self._limits.catch_up, self._limits.statement)
-        here = self._read(self._replica, keys)
+        on_replica = self._read(self._replica, keys)
         left = {}
         for key, seen in different.items():
-            if there.get(key) == here.get(key):
+            if on_primary.get(key) == on_replica.get(key):
                 continue
-            if there.get(key) == seen.there:
+            if on_primary.get(key) == seen.there:
                 left[key] = seen
             else:
                 self.restless += 1
         return left
 
-    # --- rows that will not rest -------------------------------------------------------------------------------------
+    # --- hot rows ----------------------------------------------------------------------------------------------------
     def _under_lock(self, keys: Sequence[Key]) -> dict[Key, Optional[Open]]:
-        """By key: how the row differs while it is locked; None: not known. What is equal is left out.
+        """Compare rows under a shared lock. Return each difference by key, or None if inconclusive; omit matches.
 
-        One row at a time: a writer waits for one row, and for no more than ``limits.lock`` seconds.
+        Rows are locked one at a time, so a writer waits for one row only, and at most ``limits.lock`` seconds.
         """
         found: dict[Key, Optional[Open]] = {}
         for key in keys:
@@ -190,7 +194,7 @@ class Recheck:
                 found[key] = None
                 continue
             try:
-                said = self._locked(key)
+                mismatch = self._locked(key)
             except Lagging:
                 found[key] = None
                 continue
@@ -199,17 +203,18 @@ class Recheck:
                     raise
                 found[key] = None
                 continue
-            if said is not None:
-                found[key] = said
+            if mismatch is not None:
+                found[key] = mismatch
         return found
 
     def _locked(self, key: Key) -> Optional[Open]:
-        """
-        :raises Lagging: not known: the lock was held as long as it may be, or the primary has no row to lock.
+        """Compare one row under a shared lock; return None if it matches.
+
+        :raises Lagging: inconclusive: the lock time limit was reached, or the row does not exist on the primary.
         """
         primary, statement = self._primary, self._limits.statement
-        kept = primary.one("SELECT @@SESSION.wait_timeout AS seconds", within=statement)["seconds"]
-        # If this process stands still, the server itself ends the transaction.
+        saved_timeout = primary.one("SELECT @@SESSION.wait_timeout AS seconds", within=statement)["seconds"]
+        # If this process hangs, the server ends the transaction itself.
         primary.execute("SET SESSION wait_timeout = %s", (math.ceil(self._limits.lock + _HELD_OVER),), within=statement)
         try:
             primary.execute("START TRANSACTION READ ONLY", within=statement)
@@ -217,77 +222,78 @@ class Recheck:
         finally:
             if primary.usable:
                 primary.execute("ROLLBACK", within=statement)
-                primary.execute("SET SESSION wait_timeout = %s", (kept,), within=statement)
+                primary.execute("SET SESSION wait_timeout = %s", (saved_timeout,), within=statement)
 
     def _while_locked(self, key: Key) -> Optional[Open]:
         sql, values = self._table.rows_at([key], lock=True)
-        there = self._table.read(self._primary.query(sql, values, within=self._limits.statement))
+        on_primary = self._table.read(self._primary.query(sql, values, within=self._limits.statement))
         ends = self._clock() + self._limits.lock
-        here: Rows = {}
+        on_replica: Rows = {}
         for pause in _LOCK_ROUNDS:
             if pause:
                 self._sleep(pause)
-            # A commit of before the lock may not have been in gtid_executed yet: it is read again in each round.
-            self._catch_up(self._left(ends), _HELD_OVER)
-            left = self._left(ends)
+            # A commit from before the lock may not be in gtid_executed yet, so read that again in each round.
+            self._catch_up(self._time_left(ends), _HELD_OVER)
+            left = self._time_left(ends)
             sql, values = self._table.rows_at([key], within=left)
-            here = self._table.read(self._replica.query(sql, values, within=left + _HELD_OVER))
-            if here.get(key) == there.get(key):
+            on_replica = self._table.read(self._replica.query(sql, values, within=left + _HELD_OVER))
+            if on_replica.get(key) == on_primary.get(key):
                 return None
-        if key not in there:
-            raise Lagging("the primary has no row that could be locked")
-        return Open(there.get(key), here.get(key), len(_LOCK_ROUNDS))
+        if key not in on_primary:
+            raise Lagging("the row does not exist on the primary and cannot be locked")
+        return Open(on_primary.get(key), on_replica.get(key), len(_LOCK_ROUNDS))
 
-    def _left(self, ends: float) -> float:
+    def _time_left(self, ends: float) -> float:
         left = ends - self._clock()
         if left <= 0:
-            raise Lagging("the lock was held as long as it may be")
+            raise Lagging("the row lock time limit was reached")
         return left
 
-    # --- what differs ------------------------------------------------------------------------------------------------
-    def _tell(self, different: dict[Key, Open]) -> None:
+    # --- reporting differences ---------------------------------------------------------------------------------------
+    def _record_differences(self, different: dict[Key, Open]) -> None:
         self.difference_count += len(different)
-        room = self._limits.listed - len(self.differences)
-        if room <= 0:
+        free_slots = self._limits.listed - len(self.differences)
+        if free_slots <= 0:
             return
-        keys = list(different)[:room]
+        keys = list(different)[:free_slots]
         sql, values = self._table.details_at(keys, reveal=self._reveal)
-        there, here = (
+        on_primary, on_replica = (
             {self._table.key_of(row): row for row in session.query(sql, values, within=self._limits.statement)}
             for session in (self._primary, self._replica)
         )
         self.keys += keys
         for key in keys:
-            self.differences.append(self._difference(key, different[key], there.get(key), here.get(key)))
+            self.differences.append(self._difference(key, different[key], on_primary.get(key), on_replica.get(key)))
 
-    def _difference(self, key: Key, seen: Open, there: Any, here: Any) -> Difference:
+    def _difference(self, key: Key, seen: Open, on_primary: Any, on_replica: Any) -> Difference:
         kind = MISSING if seen.here is None else EXTRA if seen.there is None else VALUE
-        shown = there or here
-        name = self._table.key_text(shown) if shown else _plain(self._table, key)
-        columns = self._table.differing(there, here) if there and here else ()
-        told = columns if kind == VALUE else self._table.columns
+        shown = on_primary or on_replica
+        name = self._table.key_text(shown) if shown else _format_key(self._table, key)
+        columns = self._table.differing(on_primary, on_replica) if on_primary and on_replica else ()
+        reported = columns if kind == VALUE else self._table.columns
         return Difference(
             name,
             kind,
             tuple(column.name for column in columns) if kind == VALUE else (),
-            self._table.values(there, told) if self._reveal and there else None,
-            self._table.values(here, told) if self._reveal and here else None,
+            self._table.values(on_primary, reported) if self._reveal and on_primary else None,
+            self._table.values(on_replica, reported) if self._reveal and on_replica else None,
         )
 
 
 def is_ahead(primary: Session, replica: Session, limits: Limits, patience: float) -> bool:
-    """Whether the primary has not executed, within ``patience`` seconds, what the replica has: that may be newer than
-    what the primary shows.
+    """Wait up to ``patience`` seconds for the primary to execute the replica's GTIDs; return True if it does not.
 
-    :raises StatementFailed: a server did not answer.
+    The replica's rows may then be newer than those visible on the primary.
+
+    :raises StatementFailed: a query failed.
     """
-    theirs = GtidSet.parse(executed(replica, within=limits.statement))
-    wanted = theirs - limits.errant.get(replica.name, EMPTY)
-    return not wait_executed(primary, str(wanted), patience=patience, statement=limits.statement)
+    replica_gtids = GtidSet.parse(executed(replica, within=limits.statement))
+    expected = replica_gtids - limits.errant.get(replica.name, EMPTY)
+    return not wait_executed(primary, str(expected), patience=patience, statement=limits.statement)
 
 
-def _plain(table: Table, key: Key) -> dict[str, Optional[str]]:
-    """A key whose row has gone since, as ``Table.key_text`` shows one."""
+def _format_key(table: Table, key: Key) -> dict[str, Optional[str]]:
+    """Format the key of a row that has since been deleted, like ``Table.key_text``."""
 
     def shown(column: ColumnFacts, value: Any) -> str:
         if not isinstance(value, bytes):

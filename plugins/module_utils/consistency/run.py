@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""One run: the servers, their tables, the modes asked for, and a report. What the module and the service call.
+"""Run one consistency check over the servers, tables and modes requested. Entry point of module and service.
 
-Nothing that one table or one replica does stops the others: it is their verdict.
+A failure of one table or replica becomes its verdict and does not stop the others.
 """
 
 from __future__ import annotations
@@ -22,32 +22,35 @@ from . import failures, findings, innodb_names, privileges, recheck, snapshot, s
 from .business import assertions
 from .business import check as business
 from .business.verdict import Verdict
-from .checkpoint import Checkpoint, State, name_of, of_these_servers, question
-from .connections import Sides
+from .checkpoint import Checkpoint, State, drop_restarted, name_of, question
+from .connections import Connections
 from .findings import MODES, TableResult
-from .one_table import How, OneTable
-from .pace import Bounds, Pace
-from .preflight import ServerFinding, errant, look
+from .one_table import TableCheck, TableContext
+from .pace import Thresholds, Throttle
+from .preflight import ServerFinding, check_replica, errant
 from .recent import window
-from .recent.memory import Remembered
-from .recent.prepare import Recent, Wish
+from .recent.memory import RecentState
+from .recent.prepare import Recent, RecentOptions
 from .report import summary
-from .tables import Listed, chosen, idle, tables
+from .tables import TableInfo, select_tables, tables, unmatched_patterns
 from .whole import PAUSED
 
-_LOOK_WITHIN = 10.0
+_OBSERVE_TIMEOUT = 10.0
 _SAVE_EVERY = 5.0
 """Seconds between two checkpoints."""
 _SCANS = 5
-"""A part of a run takes so many times as long as reading the log's files, besides."""
+"""An invocation is extended by this multiple of the time it took to scan the binlog files."""
 RECENT = frozenset({findings.RECENT_TIME, findings.RECENT_BINLOG})
-_NO_FINDING_DEPENDS_ON = ("within", "threads_running", "latency")
+_NOT_IN_FINGERPRINT = ("within", "threads_running", "latency")
 
 
 @dataclasses.dataclass(frozen=True)
 class Limits:
-    """Seconds, but for counts. ``within``: for the whole run, 0 for no limit; the others as in ``recheck.Limits``,
-    ``whole.Limits``, ``multiset.Limits`` and ``pace.Bounds``."""
+    """Limits of a run, in seconds or as counts. The field names are part of the checkpoint's fingerprint.
+
+    ``within`` is the time limit of the whole run, 0 for none. For the others see ``recheck.Limits``, ``whole.Limits``,
+    ``multiset.Limits`` and the throttling thresholds.
+    """
 
     statement: float = 30.0
     catch_up: float = 60.0
@@ -62,21 +65,22 @@ class Limits:
 
 @dataclasses.dataclass(frozen=True)
 class Request:
-    """What is compared.
+    """What to compare.
 
-    :param primary: empty: the one that a group has elected or the newest term names, else the only writable one.
-    :param replicas: empty: all other members that are not delayed.
-    :param include: patterns ``schema.table`` or ``schema``; empty: every table. ``exclude``: those not.
-    :param recent: for the modes ``recent_time`` and ``recent_binlog``.
+    :param primary: if empty, the group's elected primary or the one in the newest membership record, else the only
+        writable member.
+    :param replicas: if empty, all other members except delayed replicas.
+    :param include: ``schema.table`` or ``schema`` patterns; empty for all tables. ``exclude``: patterns to omit.
+    :param recent: options of the modes ``recent_time`` and ``recent_binlog``.
     :param assertions: for mode ``business``.
-    :param reveal: show values of rows that differ.
-    :param state_directory: where an unfinished run is kept; empty: nowhere.
+    :param reveal: show the values of differing rows.
+    :param state_directory: where the checkpoint is stored; empty for no checkpoint.
     :param now: seconds since the epoch.
-    :param logins: of members that are reached in another way than the others, by name.
-    :param admin: for mode ``snapshot``: may lock the primary for an instant, and stop a replica's applier for a moment.
-    :param part: seconds after which the run returns where it is, with ``under_way`` in its report; called again with
-        that, it goes on. 0: it runs to its end. A table in which something is open yet is finished first.
-    :param state: what the part before has returned.
+    :param logins: login overrides by member name.
+    :param admin: for mode ``snapshot``: an account that may briefly lock the primary and stop a replica's applier.
+    :param part: seconds after which this invocation returns with ``under_way`` in its report; pass that as ``state`` to
+        continue. 0 runs to the end. A table with unresolved rows is finished first.
+    :param state: ``under_way`` from the previous invocation.
     """
 
     cluster: str
@@ -87,7 +91,7 @@ class Request:
     modes: tuple[str, ...] = (findings.WHOLE,)
     include: tuple[str, ...] = ()
     exclude: tuple[str, ...] = ()
-    recent: Wish = Wish()
+    recent: RecentOptions = RecentOptions()
     assertions: tuple[Mapping[str, Any], ...] = ()
     limits: Limits = Limits()
     reveal: bool = False
@@ -100,42 +104,46 @@ class Request:
     logins: Mapping[str, Login] = dataclasses.field(default_factory=dict)
 
 
-Say = Callable[[str], None]
+Log = Callable[[str], None]
 
 
 def run(
     request: Request,
     *,
-    say: Say = lambda line: None,
+    say: Log = lambda line: None,
     clock: Callable[[], float] = time.monotonic,
     sleep: Callable[[float], None] = time.sleep,
 ) -> dict[str, Any]:
-    """Compare, and report: see docs/consistency.md for the report's shape.
+    """Run the check and return the report; docs/consistency.md describes its structure.
 
-    :param say: takes a line about how far it is.
+    :param say: receives progress messages.
     :raises HaError: nothing could be compared: ``unknown_mode``, ``window_too_short``, ``admin_login_needed``,
         ``unknown_member``, ``primary_unknown``, ``primary_silent``, ``nothing_to_compare``, ``already_running``,
         ``state_unwritable``.
     """
     unknown = [mode for mode in request.modes if mode not in MODES]
     if unknown:
-        raise HaError("unknown_mode", f"no such mode: {', '.join(unknown)}", next_step=f"Use {', '.join(MODES)}.")
+        raise HaError(
+            "unknown_mode", f"unknown mode: {', '.join(unknown)}", next_step=f"Set modes to any of {', '.join(MODES)}."
+        )
     policy = request.recent.policy
     if RECENT & {*request.modes} and min(policy.first, policy.look_back) < window.LEAST:
         raise HaError(
             "window_too_short",
-            f"a window of {min(policy.first, policy.look_back):g} s holds nothing, and nothing is always the same",
+            f"a window of {min(policy.first, policy.look_back):g} s is too short:"
+            " it would pass without comparing any rows",
             evidence={"first_window": policy.first, "look_back": policy.look_back, "least": window.LEAST},
-            next_step=f"Give first_window and look_back, in seconds: {window.LEAST:g} at least.",
+            next_step=f"Set first_window and look_back to at least {window.LEAST:g} seconds.",
         )
     if findings.SNAPSHOT in request.modes and request.admin is None:
         raise HaError(
             "admin_login_needed",
-            "a snapshot holds commits, and the replica's applier, for a moment, which this account may not",
+            "cannot run mode snapshot: it needs an admin account to briefly block"
+            " commits and stop the replica's applier",
             evidence={"user": request.login.user},
-            next_step="Give admin_user and admin_password, or use another mode.",
+            next_step="Set admin_user and admin_password, or use another mode.",
         )
-    with state_file.alone(request.state_directory, request.cluster):
+    with state_file.lock_directory(request.state_directory, request.cluster):
         within = request.connect_timeout
         pool = Members(request.members, request.login, connect_within=within, logs=False, logins=request.logins)
         with closing(pool):
@@ -144,12 +152,12 @@ def run(
 
 class _Run:
     def __init__(
-        self, request: Request, pool: Members, say: Say, clock: Callable[[], float], sleep: Callable[[float], None]
+        self, request: Request, pool: Members, log: Log, clock: Callable[[], float], sleep: Callable[[float], None]
     ) -> None:
         self._request = request
         self._limits = request.limits
         self._pool = pool
-        self._say = say
+        self._log = log
         self._clock = clock
         self._sleep = sleep
         self._began = clock()
@@ -163,20 +171,20 @@ class _Run:
         self._state: State
         self._recent: Recent
         self._asserted: list[dict[str, Any]] = []
-        self._sides = Sides(pool, statement=request.limits.statement, clock=clock)
+        self._connections = Connections(pool, statement=request.limits.statement, clock=clock)
         self._primary_name = ""
-        self._listed: dict[Named, Listed] = {}
+        self._listed: dict[Named, TableInfo] = {}
         self._errant: dict[str, GtidSet] = {}
         self._seen: set[str] = set()
         self._assertions = assertions.parse(request.assertions) if findings.BUSINESS in request.modes else ()
 
     def run(self) -> dict[str, Any]:
         request = self._request
-        observation = self._pool.observe(within=_LOOK_WITHIN)
+        observation = self._pool.observe(within=_OBSERVE_TIMEOUT)
         primary = self._primary(observation)
         replicas = self._replicas(primary)
         for name in replicas:
-            self._servers += look(primary, name, observation.answers[name], live=bool(self._live_modes))
+            self._servers += check_replica(primary, name, observation.answers[name], live=bool(self._live_modes))
             state = observation.states.get(name)
             if state is not None:
                 self._errant[name] = errant(primary, state)
@@ -187,12 +195,12 @@ class _Run:
         names = [name for name in replicas if name not in stopped]
         self._recent = Recent(
             request.recent,
-            Remembered(
+            RecentState(
                 request.state_directory,
                 request.cluster,
                 {"include": sorted(request.include), "exclude": sorted(request.exclude)},
             ),
-            lambda: self._sides.session(primary.name),
+            lambda: self._connections.session(primary.name),
             servers=[primary.server_uuid, *(uuids[name] for name in names if name in uuids)],
             state=self._state,
             statement=self._limits.statement,
@@ -204,9 +212,9 @@ class _Run:
             with closing(self._recent):
                 if findings.RECENT_BINLOG in self._live_modes:
                     self._recent.begin()
-                self._tables(names, stopped, self._live_modes, self._sides.session)
+                self._tables(names, stopped, self._live_modes, self._connections.session)
                 if not self._paused:
-                    same = [uuids[name] for name in names if self._all_same(name, findings.RECENT_BINLOG)]
+                    same = [uuids[name] for name in names if self._all_passed(name, findings.RECENT_BINLOG)]
                     self._recent.finished([primary.server_uuid, *same] if same else [])
         if self._assertions and not self._paused:
             self._business(names, stopped)
@@ -216,7 +224,7 @@ class _Run:
         if report["finished"]:
             self._checkpoint.forget()
         else:
-            self._keep(self._state)
+            self._save_now(self._state)
         return report
 
     # --- the servers -------------------------------------------------------------------------------------------------
@@ -231,9 +239,9 @@ class _Run:
                 silent = "; ".join(answer.message for answer in observation.silent.values())
                 raise HaError(
                     "primary_unknown",
-                    "no member that answers is known to be the primary" + (f": {silent}" if silent else ""),
+                    "cannot identify the primary among the reachable members" + (f": {silent}" if silent else ""),
                     evidence={"writable": [state.name for state in writable], "term": term.term if term else None},
-                    next_step="Name it (primary), or bring it back.",
+                    next_step="Set primary, or bring the primary back online.",
                 )
             return found
         self._pool.member(name)
@@ -252,15 +260,15 @@ class _Run:
         for name in self._request.replicas:
             self._pool.member(name)
         current = [member.name for member in self._pool.members if not member.replication_delay]
-        wanted = [name for name in dict.fromkeys(self._request.replicas or current) if name != primary.name]
-        if not wanted:
+        selected = [name for name in dict.fromkeys(self._request.replicas or current) if name != primary.name]
+        if not selected:
             raise HaError(
                 "nothing_to_compare",
-                f"there is no member besides {primary.name}",
+                f"nothing to compare: there is no replica, only the primary {primary.name}",
                 evidence={"members": names},
-                next_step="Name at least one replica.",
+                next_step="List at least one replica in members, and in replicas if that is set.",
             )
-        return wanted
+        return selected
 
     def _begin(self, primary: ServerState, replicas: Sequence[str], states: Mapping[str, ServerState]) -> None:
         request = self._request
@@ -274,22 +282,22 @@ class _Run:
             exclude=sorted(request.exclude),
             time_column=request.recent.time_column,
             reveal=request.reveal,
-            # What another limit found (too large without a key, late) is not what this run would find.
-            limits={name: value for name, value in bounds.items() if name not in _NO_FINDING_DEPENDS_ON},
+            # Results depend on these limits (too large without a key, lagging), so other limits invalidate them.
+            limits={name: value for name, value in bounds.items() if name not in _NOT_IN_FINGERPRINT},
         )
-        kept = self._checkpoint.load(asked, request.now)
-        kept = kept and of_these_servers(kept, started, primary.name)
-        self._resumed = kept is not None
-        self._state = kept or State(asked, request.now, started=started)
+        stored = self._checkpoint.load(asked, request.now)
+        stored = stored and drop_restarted(stored, started, primary.name)
+        self._resumed = stored is not None
+        self._state = stored or State(asked, request.now, started=started)
         if request.limits.within:
-            # Of a run that was cut off long ago only the results count.
+            # When resuming from a checkpoint file, the earlier run's elapsed time does not count.
             spent = max(request.now - self._state.started_at, 0.0) if request.state else 0.0
             self._until = self._began + request.limits.within - spent
         if self._resumed:
-            self._say(f"goes on with a run that was cut off: {len(self._state.done)} results are there")
+            self._log(f"resuming an interrupted run: {len(self._state.done)} results in the checkpoint")
 
-    def _all_same(self, replica: str, mode: str) -> bool:
-        """Whatever made a result: one that is no pass says that rows were not compared, or differ."""
+    def _all_passed(self, replica: str, mode: str) -> bool:
+        """Return whether all of a replica's results in this mode passed. Any other verdict leaves rows unverified."""
         found = [each.verdict for each in self._results if (each.replica, each.mode) == (replica, mode)]
         return bool(found) and all(verdict == findings.PASS for verdict in found)
 
@@ -300,196 +308,203 @@ class _Run:
         stopped: Mapping[str, ServerFinding],
         modes: Sequence[str],
         session: Callable[[str], Session],
-        let_go: Callable[[], None] = lambda: None,
+        release_tables: Callable[[], None] = lambda: None,
     ) -> None:
         """Compare every table on these replicas.
 
-        :param session: the connection to a server; raises ``HaError``. ``let_go``: of what was read, after each range.
+        :param session: returns the connection to a server, or raises ``HaError``.
+        :param release_tables: releases the metadata locks after each chunk.
         """
         stopped = {**stopped, **self._list(names, session)}
-        going = [name for name in names if name not in stopped]
-        pace = Pace(
-            [self._primary_name, *going],
+        active = [name for name in names if name not in stopped]
+        pace = Throttle(
+            [self._primary_name, *active],
             session,
-            Bounds(self._limits.threads_running, self._limits.latency),
+            Thresholds(self._limits.threads_running, self._limits.latency),
             statement=self._limits.statement,
             until=self._until,
-            before=let_go,
-            say=self._say,
+            before=release_tables,
+            log=self._log,
             clock=self._clock,
             sleep=self._sleep,
         )
-        wanted = sorted(self._listed)
-        while wanted:
-            for number, named in enumerate(wanted, 1):
+        selected = sorted(self._listed)
+        while selected:
+            for number, named in enumerate(selected, 1):
                 if self._paused:
                     return
-                self._state.line = f"{number} of {len(wanted)}: {named.schema}.{named.table}"
-                self._say(self._state.line)
-                self._all_as_the_server(stopped.values(), [named], modes)
+                self._state.line = f"{number} of {len(selected)}: {named.schema}.{named.table}"
+                self._log(self._state.line)
+                self._apply_server_findings(stopped.values(), [named], modes)
                 for mode in modes:
-                    self._table(named, mode, going, session, pace)
-                    let_go()
-            wanted = [] if findings.SNAPSHOT in modes else self._came_in(modes)
+                    self._table(named, mode, active, session, pace)
+                    release_tables()
+            selected = [] if findings.SNAPSHOT in modes else self._new_tables(modes)
 
     def _list(self, names: Sequence[str], session: Callable[[str], Session]) -> dict[str, ServerFinding]:
-        """Which tables there are, anywhere. :returns: the replicas that do not say."""
+        """List the tables of all servers. Return findings for the replicas that could not be queried."""
         request, within = self._request, self._limits.statement
         silent: dict[str, ServerFinding] = {}
-        everywhere: dict[Named, Listed] = {}
+        everywhere: dict[Named, TableInfo] = {}
         for name in (self._primary_name, *names):
             try:
                 listed = tables(session(name), within=within)
-                self._may_read(name, session(name))
+                self._check_privileges(name, session(name))
             except HaError as error:
                 if name == self._primary_name:
                     raise
                 silent[name] = ServerFinding(name, findings.ERROR, error.code, error.message, error.next_step)
                 continue
             for named, each in listed.items():
-                everywhere[named] = everywhere[named].and_there(each) if named in everywhere else each
+                everywhere[named] = everywhere[named].merged_with(each) if named in everywhere else each
         self._servers += silent.values()
-        wanted = chosen(everywhere, request.include, request.exclude)
-        nothing = idle(everywhere, request.include)
-        if nothing or not wanted:
+        selected = select_tables(everywhere, request.include, request.exclude)
+        unmatched = unmatched_patterns(everywhere, request.include)
+        if unmatched or not selected:
             raise HaError(
                 "nothing_to_compare",
-                f"no table fits {', '.join(nothing)}" if nothing else "no table fits",
+                f"no table matches {', '.join(unmatched)}" if unmatched else "no table matches include and exclude",
                 evidence={"include": list(request.include), "exclude": list(request.exclude)},
-                next_step="Correct the patterns; a schema's name alone stands for all its tables.",
+                next_step="Correct include and exclude (in a playbook: mysql_ha_consistency_include and"
+                " mysql_ha_consistency_exclude). A schema name alone matches all tables in that schema.",
             )
-        self._listed = {named: everywhere[named] for named in wanted}
+        self._listed = {named: everywhere[named] for named in selected}
         return silent
 
-    def _may_read(self, name: str, session: Session) -> None:
-        """What the account may not see is as if it were not there, on both sides."""
+    def _check_privileges(self, name: str, session: Session) -> None:
+        """Record a finding if the account cannot read all requested tables, which would be silently omitted."""
         if name in self._seen:
             return
-        told = privileges.grants(session, within=self._limits.statement)
+        response = privileges.grants(session, within=self._limits.statement)
         self._seen.add(name)
-        hidden = privileges.unseen(told, self._request.include, self._request.exclude)
+        hidden = privileges.unreadable_schemas(response, self._request.include, self._request.exclude)
         if hidden:
             self._servers.append(
                 ServerFinding(
                     name,
                     findings.ERROR,
                     "account_sees_part",
-                    f"{self._request.login.user} may not read {hidden} there, so tables or columns can be hidden",
-                    "GRANT SELECT ON *.* to it (mysql_account, duty reconcile); or include only what it may read.",
+                    f"{self._request.login.user} cannot read {hidden} on this server,"
+                    " so tables or columns may be missed",
+                    "Grant it SELECT ON *.* (mysql_account, duty reconcile), or limit include to what it can read.",
                 )
             )
 
-    def _came_in(self, modes: Sequence[str]) -> list[Named]:
-        """Tables of the primary that were not there when all were listed, if any of those is gone: it may have been
-        renamed, and holds the rows of which none was compared."""
+    def _new_tables(self, modes: Sequence[str]) -> list[Named]:
+        """Return the primary's tables that appeared after the listing, if any listed table has disappeared.
+
+        The missing table may have been renamed, in which case none of its rows has been compared yet.
+        """
         if not any(each.code == failures.DROPPED.code and each.mode in modes for each in self._results):
             return []
         try:
-            now = tables(self._sides.session(self._primary_name), within=self._limits.statement)
+            now = tables(self._connections.session(self._primary_name), within=self._limits.statement)
         except HaError as error:
             self._servers.append(
                 ServerFinding(self._primary_name, findings.ERROR, error.code, error.message, error.next_step)
             )
             return []
-        wanted = chosen(now, self._request.include, self._request.exclude)
-        fresh = [named for named in wanted if named not in self._listed]
+        selected = select_tables(now, self._request.include, self._request.exclude)
+        fresh = [named for named in selected if named not in self._listed]
         self._listed.update({named: now[named] for named in fresh})
         return fresh
 
-    def _all_as_the_server(self, found: Iterable[ServerFinding], wanted: Iterable[Named], modes: Sequence[str]) -> None:
-        """What keeps a whole replica from being compared, of each of its tables that was not."""
-        said = {(each.schema, each.table, each.replica, each.mode) for each in self._results}
+    def _apply_server_findings(
+        self, found: Iterable[ServerFinding], selected: Iterable[Named], modes: Sequence[str]
+    ) -> None:
+        """Apply each server finding to that replica's tables that have no result yet."""
+        reported = {(each.schema, each.table, each.replica, each.mode) for each in self._results}
         for finding in found:
             self._results += [
-                _as_the_server(named, mode, finding)
-                for named in wanted
+                _table_result_from(named, mode, finding)
+                for named in selected
                 for mode in modes
-                if (*named, finding.replica, mode) not in said
+                if (*named, finding.replica, mode) not in reported
             ]
 
     @property
     def _live_modes(self) -> list[str]:
-        """Those that compare tables while both servers go on."""
+        """Return the requested modes that compare tables while replication is running."""
         return [mode for mode in self._request.modes if mode not in (findings.BUSINESS, findings.SNAPSHOT)]
 
     def _table(
-        self, named: Named, mode: str, names: Sequence[str], session: Callable[[str], Session], pace: Pace
+        self, named: Named, mode: str, names: Sequence[str], session: Callable[[str], Session], pace: Throttle
     ) -> None:
-        kept: dict[str, TableResult] = {}
+        stored: dict[str, TableResult] = {}
         left: list[str] = []
         for name in names:
             done = self._state.done.get(name_of(mode, *named, name))
             if done is None:
                 left.append(name)
             else:
-                kept[name] = findings.result_from(done)
-        found = self._compared(named, mode, left, session, pace) if left else {}
+                stored[name] = findings.result_from(done)
+        found = self._compare_table(named, mode, left, session, pace) if left else {}
         for name in names:
-            result = kept.get(name) or found[name]
+            result = stored.get(name) or found[name]
             if result.code == "not_finished" and result.why == PAUSED:
                 self._paused = True
                 continue
             self._results.append(result)
-            # Of a snapshot nothing is kept: another one holds other transactions.
-            if mode != findings.SNAPSHOT and not self._cut_off(result):
+            # Snapshot results are not checkpointed: a new snapshot would contain different transactions.
+            if mode != findings.SNAPSHOT and not self._is_interrupted(result):
                 self._state.done[name_of(mode, *named, name)] = result.as_result()
         self._save()
-        # Each part gets on by a table, or by a range of one.
-        self._paused |= bool(left) and mode in self._live_modes and self._part_is_over()
+        # Every invocation makes progress by at least one table or one chunk.
+        self._paused |= bool(left) and mode in self._live_modes and self._should_pause()
 
     def _save(self) -> None:
-        """Now and then: with thousands of tables the file is large."""
+        """Save the checkpoint, rate-limited because the file is large with thousands of tables."""
         if self._clock() - self._saved >= _SAVE_EVERY or not self._saved:
-            self._keep(self._state)
+            self._save_now(self._state)
 
-    def _keep(self, state: State) -> None:
+    def _save_now(self, state: State) -> None:
         self._saved = self._clock()
         state.saved_at = self._request.now + self._saved - self._began
         self._checkpoint.save(state)
 
-    def _part_is_over(self) -> bool:
-        # Each part reads the log's files once more: a fifth of its time, at most.
+    def _should_pause(self) -> bool:
+        # Every invocation rescans the binlog files; keep that to at most a fifth of its time.
         part = self._request.part + _SCANS * self._recent.scan_seconds
         return bool(self._request.part) and part <= self._clock() - self._began
 
-    def _compared(
-        self, named: Named, mode: str, names: Sequence[str], session: Callable[[str], Session], pace: Pace
+    def _compare_table(
+        self, named: Named, mode: str, names: Sequence[str], session: Callable[[str], Session], pace: Throttle
     ) -> dict[str, TableResult]:
-        """By replica. A connection that cannot be had is the verdict of those that need it."""
-        there, sessions, silent = self._connected(names, session)
-        found = {name: _as_the_server(named, mode, finding) for name, finding in silent.items()}
-        if there is None or not sessions:
+        """Compare one table and return results by replica. A connection failure is the verdict of those affected."""
+        primary_session, sessions, silent = self._connect(names, session)
+        found = {name: _table_result_from(named, mode, finding) for name, finding in silent.items()}
+        if primary_session is None or not sessions:
             return found
-        one = OneTable(self._listed[named], mode, there, self._how(pace), self._state)
+        one = TableCheck(self._listed[named], mode, primary_session, self._table_context(pace), self._state)
         found.update(one.compare(sessions))
         for plan in one.repair:
-            if not self._cut_off(found[plan["replica"]]):
+            if not self._is_interrupted(found[plan["replica"]]):
                 self._state.repair.append({**plan, "mode": mode})
         return found
 
-    def _connected(
+    def _connect(
         self, names: Sequence[str], session: Callable[[str], Session]
     ) -> tuple[Optional[Session], dict[str, Session], dict[str, ServerFinding]]:
-        """The primary's connection, those of the replicas, and the replicas for which there is none."""
+        """Return the primary's session, the replicas' sessions, and findings for those that cannot connect."""
         sessions: dict[str, Session] = {}
         silent: dict[str, ServerFinding] = {}
-        there = None
+        primary_session = None
         for name in names:
             try:
-                there = session(self._primary_name)
+                primary_session = session(self._primary_name)
                 sessions[name] = session(name)
             except HaError as error:
                 silent[name] = ServerFinding(name, findings.ERROR, error.code, error.message, error.next_step)
-        return there, sessions, silent
+        return primary_session, sessions, silent
 
-    def _cut_off(self, result: TableResult) -> bool:
-        """Whether it was ended by the time for this run: the next one goes on with it."""
+    def _is_interrupted(self, result: TableResult) -> bool:
+        """Return whether the run's time limit interrupted this table, so that the next run resumes it."""
         timed = result.verdict == findings.DIFFERENT and result.covered < 1.0 and self._clock() >= self._until
         return result.code == "not_finished" or timed
 
-    def _how(self, pace: Pace) -> How:
+    def _table_context(self, pace: Throttle) -> TableContext:
         limits = self._limits
-        return How(
+        return TableContext(
             rechecking=recheck.Limits(
                 limits.statement, limits.catch_up, limits.lock, limits.listed, errant=self._errant
             ),
@@ -499,15 +514,15 @@ class _Run:
             until=self._until,
             reveal=self._request.reveal,
             before_range=pace.wait,
-            pause=self._part_is_over,
-            save=self._keep,
-            say=self._say,
+            pause=self._should_pause,
+            save=self._save_now,
+            log=self._log,
             clock=self._clock,
             sleep=self._sleep,
         )
 
     def _snapshots(self, admin: Login, names: Sequence[str], stopped: Mapping[str, ServerFinding]) -> None:
-        """One replica after the other, each at one GTID with the primary."""
+        """Compare each replica in turn with the primary, in snapshots at the same GTID set."""
         request = self._request
         found = list(stopped.values())
         admins = Members(request.members, admin, connect_within=request.connect_timeout, logs=False)
@@ -522,25 +537,25 @@ class _Run:
                     self._servers.append(finding)
                     found.append(finding)
                 finally:
-                    # The snapshot was of these connections, and whatever they hold ends with them.
-                    self._sides.close()
+                    # Closing the connections ends their snapshots and releases their locks.
+                    self._connections.close()
                     admins.close()
         finally:
             admins.close()
         if not self._listed:
             try:
-                self._list([], self._sides.session)
+                self._list([], self._connections.session)
             except HaError as error:
                 if error.code == "nothing_to_compare":
                     raise
-                return  # what was found of the servers says so
-        self._all_as_the_server(found, sorted(self._listed), [findings.SNAPSHOT])
+                return  # the server findings already report the failure
+        self._apply_server_findings(found, sorted(self._listed), [findings.SNAPSHOT])
 
     def _snapshot(self, name: str, admins: Members) -> None:
-        self._sides.close()
+        self._connections.close()
         isolated = {"transaction_isolation": "REPEATABLE-READ"}
-        # These two and no others: a connection that was opened again would be outside of the snapshot.
-        fixed = {each: self._sides.session(each, isolated) for each in (self._primary_name, name)}
+        # Use only these two sessions: a reopened connection would be outside the snapshot.
+        fixed = {each: self._connections.session(each, isolated) for each in (self._primary_name, name)}
         with snapshot.at_one_gtid(
             fixed[self._primary_name],
             fixed[name],
@@ -551,56 +566,58 @@ class _Run:
             clock=self._clock,
             sleep=self._sleep,
         ) as held:
-            self._say(f"{name} is looked at where {self._primary_name} was: {held.gtids}")
+            self._log(f"comparing {name} with {self._primary_name} in a snapshot at {held.gtids}")
             try:
-                self._tables([name], {}, [findings.SNAPSHOT], fixed.__getitem__, held.let_tables_go)
+                self._tables([name], {}, [findings.SNAPSHOT], fixed.__getitem__, held.release_tables)
                 changed = held.changed()
             except HaError:
-                self._forget_snapshot(name, self._listed)  # nobody knows of which tables it was
+                self._forget_snapshot(name, self._listed)  # any of the tables may have been replaced
                 raise
-        for named in innodb_names.meant(changed, self._listed) if changed else ():
+        for named in innodb_names.match_tables(changed, self._listed) if changed else ():
             self._forget_snapshot(name, [named])
             self._results.append(
                 TableResult(named.schema, named.table, name, findings.SNAPSHOT, *failures.CHANGED, covered=0.0)
             )
 
     def _forget_snapshot(self, name: str, tables: Collection[Named]) -> None:
-        its = (findings.SNAPSHOT, name)
+        snapshot_key = (findings.SNAPSHOT, name)
         shown = {f"{named.schema}.{named.table}" for named in tables}
         self._results = [
             each
             for each in self._results
-            if (each.mode, each.replica) != its or Named(each.schema, each.table) not in tables
+            if (each.mode, each.replica) != snapshot_key or Named(each.schema, each.table) not in tables
         ]
         self._state.repair = [
-            each for each in self._state.repair if (each["mode"], each["replica"]) != its or each["table"] not in shown
+            each
+            for each in self._state.repair
+            if (each["mode"], each["replica"]) != snapshot_key or each["table"] not in shown
         ]
 
     # --- assertions --------------------------------------------------------------------------------------------------
     def _business(self, names: Sequence[str], stopped: Mapping[str, ServerFinding]) -> None:
-        there, sessions, silent = self._connected(names, self._sides.session)
+        primary_session, sessions, silent = self._connect(names, self._connections.session)
         self._servers += silent.values()
-        if there is not None and sessions:
-            self._assert(there, sessions)
+        if primary_session is not None and sessions:
+            self._run_assertions(primary_session, sessions)
         for name, finding in {**stopped, **silent}.items():
             for each in self._assertions:
                 verdict = Verdict(each.name, each.expect, each.severity, "replica", name, finding.verdict)
-                told = {**summary.asserted(verdict), "code": finding.code, "why": finding.why}
-                self._asserted.append(told)
+                response = {**summary.asserted(verdict), "code": finding.code, "why": finding.why}
+                self._asserted.append(response)
 
-    def _assert(self, there: Session, sessions: Mapping[str, Session]) -> None:
+    def _run_assertions(self, primary_session: Session, sessions: Mapping[str, Session]) -> None:
         def barrier(name: str, gtids: str, patience: float) -> bool:
             return wait_executed(sessions[name], gtids, patience=patience, statement=self._limits.statement)
 
         def ahead(name: str, patience: float) -> bool:
             limits = recheck.Limits(self._limits.statement, errant=self._errant)
-            return recheck.is_ahead(there, sessions[name], limits, patience)
+            return recheck.is_ahead(primary_session, sessions[name], limits, patience)
 
         left = self._until - self._clock()
         within = min(left, business.Limits.within * max(len(self._assertions), 1)) if left > 0 else 0.001
-        said = business.run(
+        reported = business.run(
             self._assertions,
-            there,
+            primary_session,
             sessions,
             barrier,
             ahead=ahead,
@@ -609,7 +626,7 @@ class _Run:
             limits=business.Limits(within, self._limits.catch_up),
             reveal=self._request.reveal,
         )
-        for verdict in said.verdicts:
+        for verdict in reported.verdicts:
             self._asserted.append(summary.asserted(verdict))
 
     def _outcome(self, primary: str, replicas: Sequence[str]) -> summary.Outcome:
@@ -621,9 +638,9 @@ class _Run:
             modes=self._request.modes,
             started_at=state.started_at,
             seconds=self._clock() - self._began,
-            finished=not self._paused and not any(self._cut_off(result) for result in self._results),
+            finished=not self._paused and not any(self._is_interrupted(result) for result in self._results),
             resumed=self._resumed,
-            under_way=state.as_kept() if self._paused else None,
+            under_way=state.as_json() if self._paused else None,
             line=state.line,
             servers=self._servers,
             results=self._results,
@@ -632,8 +649,8 @@ class _Run:
         )
 
 
-def _as_the_server(named: Named, mode: str, finding: ServerFinding) -> TableResult:
-    """What keeps a whole replica from being compared, of one table."""
+def _table_result_from(named: Named, mode: str, finding: ServerFinding) -> TableResult:
+    """Convert a server finding into the result of one table."""
     return TableResult(
         named.schema, named.table, finding.replica, mode, finding.verdict, finding.code, finding.why,
         finding.next_step, covered=0.0,
@@ -641,7 +658,7 @@ def _as_the_server(named: Named, mode: str, finding: ServerFinding) -> TableResu
 
 
 def _verdict_of(error: HaError) -> str:
-    """Of what kept a snapshot from being made."""
+    """Return the verdict for an error that prevented a snapshot."""
     if error.code == "errant_transactions":
         return findings.DIFFERENT
     return findings.LAGGING if error.code == "replica_late" else findings.ERROR

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""An end by a signal that is one like any other: what was stopped runs again, and what was locked is let go of."""
+"""Handle termination signals so that cleanup runs: stopped appliers are restarted and locks released."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ _SIGNALS = (signal.SIGTERM, signal.SIGHUP)
 
 @contextmanager
 def as_exit() -> Iterator[None]:
-    """SIGTERM (a service is stopped) and SIGHUP (a connection is lost) raise ``SystemExit`` meanwhile.
+    """Raise ``SystemExit`` on SIGTERM (service stop) and SIGHUP (lost connection) within this block.
 
-    Only the main thread can see to that; in any other nothing is done.
+    Only the main thread can install handlers; in other threads this does nothing.
     """
     if threading.current_thread() is not threading.main_thread():
         yield
@@ -29,19 +29,19 @@ def as_exit() -> Iterator[None]:
 
 
 @contextmanager
-def held_back() -> Iterator[None]:
-    """They come when this is over: what is put right must not be left half done."""
+def deferred() -> Iterator[None]:
+    """Defer those signals until the block ends, so that cleanup is not interrupted."""
     if threading.current_thread() is not threading.main_thread():
         yield
         return
-    came: list[int] = []
-    before = {number: signal.signal(number, lambda one, _frame: came.append(one)) for number in _SIGNALS}
+    received: list[int] = []
+    before = {number: signal.signal(number, lambda one, _frame: received.append(one)) for number in _SIGNALS}
     try:
         yield
     finally:
         for number, handler in before.items():
             signal.signal(number, handler)
-        for one in came[:1]:
+        for one in received[:1]:
             signal.raise_signal(one)
 
 

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Small JSON files that one run leaves for the next. What is not there is done again, which is never wrong; what
-cannot be written is an error, for nobody would notice that every run begins anew.
+"""Small JSON state files that one run leaves for the next.
 
-``path`` is empty where nothing is to be kept.
+A missing file only means that work is repeated, which is always safe. A write failure is an error, because otherwise
+every run would silently start over. An empty ``path`` means that nothing is stored.
 """
 
 from __future__ import annotations
@@ -17,8 +17,8 @@ from ..errors import HaError
 
 
 @contextlib.contextmanager
-def alone(directory: str, cluster: str) -> Iterator[None]:
-    """No other run of that cluster keeps its files in that directory meanwhile: they would take each other's place.
+def lock_directory(directory: str, cluster: str) -> Iterator[None]:
+    """Hold the cluster's lock in the state directory, so that concurrent runs cannot overwrite each other's files.
 
     :raises HaError: ``already_running``, ``state_unwritable``.
     """
@@ -28,14 +28,14 @@ def alone(directory: str, cluster: str) -> Iterator[None]:
     path = os.path.join(directory, f"{cluster}.lock")
     try:
         durable_file.make_directory(directory)
-        # Everybody may read it, for a run by hand, as root, leaves it behind.
+        # World-readable, because a manual run as root leaves the file behind.
         handle = durable_file.lock_file(path, mode=0o644)
     except BlockingIOError as error:
         raise HaError(
             "already_running",
-            f"another run of cluster {cluster} is at work with the state directory {directory}",
+            f"another consistency check of cluster {cluster} is running with the state directory {directory}",
             evidence={"path": path},
-            next_step="Wait until it has ended, or name another state directory.",
+            next_step="Wait until it has finished, or set a different state_directory.",
         ) from error
     except OSError as error:
         raise _unwritable(path, error) from error
@@ -46,23 +46,23 @@ def alone(directory: str, cluster: str) -> Iterator[None]:
 
 
 def read(path: str) -> dict[str, Any]:
-    """What was kept; nothing where there is no such file, or it cannot be understood."""
+    """Return the stored state; an empty dict if the file is missing or invalid."""
     try:
         with open(path, encoding="utf-8") as stream:
-            kept = json.load(stream)
+            state = json.load(stream)
     except (OSError, ValueError):
         return {}
-    return kept if isinstance(kept, dict) else {}
+    return state if isinstance(state, dict) else {}
 
 
-def write(path: str, kept: Mapping[str, Any]) -> None:
-    """All of it or nothing.
+def write(path: str, state: Mapping[str, Any]) -> None:
+    """Replace the file atomically.
 
     :raises HaError: ``state_unwritable``.
     """
     if not path:
         return
-    text = json.dumps(kept)
+    text = json.dumps(state)
     try:
         durable_file.make_directory(os.path.dirname(path))
         durable_file.replace(path, text + "\n").close()
@@ -71,7 +71,7 @@ def write(path: str, kept: Mapping[str, Any]) -> None:
 
 
 def remove(path: str) -> None:
-    """:raises HaError: ``state_unwritable``."""
+    """Delete the file if it exists. Raises ``HaError`` ``state_unwritable``."""
     if not path:
         return
     try:
@@ -87,5 +87,5 @@ def _unwritable(path: str, error: OSError) -> HaError:
         "state_unwritable",
         f"cannot write {path}: {error.strerror or error}",
         evidence={"path": path, "errno": error.errno},
-        next_step="Make room there, or name another state directory.",
+        next_step="Free disk space or fix the permissions there, or set a different state_directory.",
     )

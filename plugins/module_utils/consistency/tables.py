@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Which tables there are, and whether they are the same table on two servers."""
+"""List and filter a server's tables, and read their definitions."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from ..rows.layout import COLUMNS, UNIQUE_KEYS, Layout, layout_of
 from ..server.session import Session
 
 SYSTEM = ("mysql", "information_schema", "performance_schema", "sys", "ndbinfo")
-"""Schemas that belong to one server."""
+"""System schemas, which are specific to each server."""
 
 _TABLES = (
     "SELECT TABLE_SCHEMA AS `schema`, TABLE_NAME AS `table`, ENGINE AS engine, TABLE_ROWS AS estimate"
@@ -25,58 +25,58 @@ INNODB = "InnoDB"
 
 
 @dataclasses.dataclass(frozen=True)
-class Listed:
-    """A table as a server lists it. ``estimate``: rows, as the server estimates them."""
+class TableInfo:
+    """A table in information_schema.TABLES. ``estimate``: the server's row estimate."""
 
     named: Named
     engine: str
     estimate: int
 
-    def and_there(self, other: Listed) -> Listed:
-        """The table on two servers: the engine that is not InnoDB, if there is one, and the larger estimate."""
+    def merged_with(self, other: TableInfo) -> TableInfo:
+        """Merge with another server's entry: prefer a non-InnoDB engine, and take the larger estimate."""
         engine = other.engine if self.engine == INNODB else self.engine
-        return Listed(self.named, engine, max(self.estimate, other.estimate))
+        return TableInfo(self.named, engine, max(self.estimate, other.estimate))
 
 
 _IS_TABLE = "SELECT TABLE_TYPE AS kind FROM information_schema.TABLES WHERE TABLE_SCHEMA = %s AND TABLE_NAME = %s"
 
 
-def tables(session: Session, *, within: float) -> dict[Named, Listed]:
-    """All tables that hold data of their own."""
+def tables(session: Session, *, within: float) -> dict[Named, TableInfo]:
+    """Return all base tables outside the system schemas."""
     return {
-        Named(row["schema"], row["table"]): Listed(
+        Named(row["schema"], row["table"]): TableInfo(
             Named(row["schema"], row["table"]), str(row["engine"] or ""), int(row["estimate"] or 0)
         )
         for row in session.query(_TABLES, SYSTEM, within=within)
     }
 
 
-def chosen(named: Iterable[Named], include: Sequence[str], exclude: Sequence[str]) -> list[Named]:
-    """Those that a pattern of ``include`` (none: every table) and none of ``exclude`` fits, in their order. Pure.
+def select_tables(named: Iterable[Named], include: Sequence[str], exclude: Sequence[str]) -> list[Named]:
+    """Return the sorted tables that match ``include`` (all if empty) and do not match ``exclude``. Pure.
 
-    A pattern is ``schema.table`` with ``*`` and ``?``; ``schema`` alone stands for all its tables.
+    A pattern is ``schema.table`` with ``*`` and ``?``; ``schema`` alone matches all its tables.
     """
     return sorted(each for each in named if (not include or _fits(each, include)) and not _fits(each, exclude))
 
 
-def idle(named: Iterable[Named], include: Sequence[str]) -> list[str]:
-    """The patterns that no table fits: a misspelt one would leave its tables out, and nobody would know. Pure."""
+def unmatched_patterns(named: Iterable[Named], include: Sequence[str]) -> list[str]:
+    """Return the patterns that match no table; a misspelt one would silently omit its tables. Pure."""
     every = list(named)
     return [pattern for pattern in include if not any(_fits(each, [pattern]) for each in every)]
 
 
 def _fits(each: Named, patterns: Sequence[str]) -> bool:
-    whole = f"{each.schema}.{each.table}"
+    full_name = f"{each.schema}.{each.table}"
     for pattern in patterns:
-        # A bracket stands for itself.
-        wanted = (pattern if "." in pattern else f"{pattern}.*").replace("[", "[[]")
-        if fnmatch.fnmatchcase(whole, wanted):
+        # A bracket is a literal character.
+        glob = (pattern if "." in pattern else f"{pattern}.*").replace("[", "[[]")
+        if fnmatch.fnmatchcase(full_name, glob):
             return True
     return False
 
 
 def layout(session: Session, named: Named, *, within: float) -> Optional[Layout]:
-    """What the table is like there; None when there is none, or a view instead."""
+    """Return the table's definition on this server; None if it does not exist or is a view."""
     if session.one(_IS_TABLE, named, within=within).get("kind") != "BASE TABLE":
         return None
     columns: Sequence[Mapping[str, Any]] = session.query(COLUMNS, named, within=within)

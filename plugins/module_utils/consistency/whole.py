@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""A whole table, range by range: a digest of each from both servers; where they differ, down to the rows.
+"""Mode ``whole``: compare a table by chunk checksums, and narrow mismatches down to rows.
 
-Each range is read on the primary, then every replica catches up and reads it. A range in which a replica differs is cut
-into small ones, of which both list their rows; the keys that differ go to ``recheck``. On a busy table most ranges
-differ at first, for rows are in flight.
+Each chunk (key range) is read on the primary, then on every replica after it has caught up. A chunk that differs is
+split into small chunks whose rows are listed on both servers, and the differing keys go to ``recheck``. On a busy table
+most chunks differ at first because of in-flight transactions.
 """
 
 from __future__ import annotations
@@ -20,20 +20,23 @@ from ..server.pool import in_parallel
 from ..server.session import Row, Session, StatementFailed
 from . import findings, recheck
 from .chunks import Counter, Size, counted
-from .failures import AHEAD, said_of
+from .failures import AHEAD, verdict_for_error
 from .findings import TableResult
 from .queries import Key, Rows, Table
 from .recheck import Lagging, Recheck
 
-PAUSED = "it goes on in the next part of this run"
+PAUSED = "paused; continues in the next invocation of this run"
 SMALL = 2_000
-"""Rows of a range whose rows are listed."""
+"""Size of a chunk whose rows are listed individually."""
 
 
 @dataclasses.dataclass(frozen=True)
 class Limits:
-    """``rows`` and ``seconds`` of a range at most; ``differences``: a table with so many is not read to its end.
-    ``until``: the clock's time at which the run ends."""
+    """Limits for one table.
+
+    :param rows: with ``seconds``, the maximum size and read time of a chunk.
+    :param differences: stop after this many. ``until``: the deadline of the run, by the clock.
+    """
 
     rechecking: recheck.Limits = recheck.Limits()
     rows: int = 100_000
@@ -43,14 +46,14 @@ class Limits:
 
 
 @dataclasses.dataclass
-class Compared:
-    """One replica, and what was found on it so far."""
+class ReplicaProgress:
+    """One replica and its results so far."""
 
     session: Session
     recheck: Recheck
     lagging: int = 0
     seconds: float = 0.0
-    """How long it read the last range."""
+    """How long the replica took to read the last chunk."""
     problem: Optional[TableResult] = None
 
     @property
@@ -58,17 +61,22 @@ class Compared:
         return self.problem is not None
 
     @property
-    def doubtful(self) -> bool:
-        """Something of what was read so far is not known to be the same."""
-        again = self.recheck
+    def unverified(self) -> bool:
+        """Return whether any row read so far is not known to match."""
+        rechecked_rows = self.recheck
         return bool(
-            self.done or self.lagging or again.pending or again.difference_count or again.restless or again.ahead
+            self.done
+            or self.lagging
+            or rechecked_rows.pending
+            or rechecked_rows.difference_count
+            or rechecked_rows.restless
+            or rechecked_rows.ahead
         )
 
 
 @dataclasses.dataclass(frozen=True)
-class Reached:
-    """How far a table was compared: everything up to ``upto``. ``clean``: and all of it was the same everywhere."""
+class ChunkProgress:
+    """Progress in a table: compared up to key ``upto``. ``clean``: everything so far matched on all replicas."""
 
     upto: Bound
     rows: int
@@ -77,11 +85,11 @@ class Reached:
 
 
 class WholeTable:
-    """One table with a key, on the primary and its replicas.
+    """The comparison of one table with a key, on the primary and its replicas.
 
-    :param before_range: called before each range: holds the run back while the servers are busy.
-    :param reached: called after each range; true: go no further, for the rest is for later (``PAUSED``).
-    :param after: where an earlier run of the same table got to, and ``rows`` that it had compared.
+    :param before_range: called before each chunk, to throttle while the servers are busy.
+    :param reached: called after each chunk; returns True to pause (``PAUSED``).
+    :param after: the key at which to resume; ``rows``: the rows compared before that.
     """
 
     mode = findings.WHOLE
@@ -97,7 +105,7 @@ class WholeTable:
         after: Bound = None,
         rows: int = 0,
         before_range: Callable[[], None] = lambda: None,
-        reached: Callable[[Reached], bool] = lambda reached: False,
+        reached: Callable[[ChunkProgress], bool] = lambda reached: False,
         clock: Callable[[], float] = time.monotonic,
         sleep: Callable[[float], None] = time.sleep,
     ) -> None:
@@ -112,7 +120,7 @@ class WholeTable:
         self._rows = rows
         self._covered = 0.0
         self._replicas = {
-            name: Compared(
+            name: ReplicaProgress(
                 session,
                 Recheck(table, primary, session, limits.rechecking, reveal=reveal, clock=clock, sleep=sleep),
             )
@@ -120,36 +128,36 @@ class WholeTable:
         }
 
     def run(self) -> dict[str, TableResult]:
-        """By replica. Never raises for what one server does: that is its verdict.
+        """Compare the table and return results by replica. A server error becomes a verdict.
 
-        Afterwards ``keys`` are those of the differences that are listed, by replica.
+        Afterwards ``keys`` has the keys of the listed differences, by replica.
         """
         started = self._clock()
         stopped = ""
         try:
-            stopped = self._all()
+            stopped = self._compare_chunks()
             for replica in self._replicas.values():
                 if not replica.done:
                     self._guarded(replica, replica.recheck.flush)
         except (HaError, Unfit) as error:
-            self._everybody_fails(error)
+            self._fail_all(error)
         seconds = round(self._clock() - started, 3)
         return {name: self._result(name, replica, stopped, seconds) for name, replica in self._replicas.items()}
 
     # --- ranges ------------------------------------------------------------------------------------------------------
-    def _all(self) -> str:
-        """:returns: why it was not read to its end; empty when it was."""
+    def _compare_chunks(self) -> str:
+        """Compare all chunks; return the reason for stopping early, or an empty string."""
         size = Size(self._limits.seconds, self._limits.rows)
         counter = self._counter()
         after = self._after
         while True:
             if self._clock() >= self._limits.until:
-                return "the time for this run is over"
-            if all(self._enough(replica) for replica in self._replicas.values()):
-                return "so much differs that it was not read to its end"
+                return "the time limit of the run was reached"
+            if all(self._is_finished(replica) for replica in self._replicas.values()):
+                return "stopped early: too many differences (max_differences)"
             self._before_range()
-            upto = self._end(counter, after, size.rows)
-            rows, seconds = self._range(Range(after, upto))
+            upto = self._next_boundary(counter, after, size.rows)
+            rows, seconds = self._compare_chunk(Range(after, upto))
             size.took(rows, seconds)
             if counter:
                 counter.found(rows)
@@ -159,25 +167,25 @@ class WholeTable:
                 self._covered = 1.0
                 return ""
             after = upto
-            clean = not any(replica.doubtful for replica in self._replicas.values())
-            if self._reached(Reached(after, self._rows, self._covered, clean)):
+            clean = not any(replica.unverified for replica in self._replicas.values())
+            if self._reached(ChunkProgress(after, self._rows, self._covered, clean)):
                 return PAUSED
 
-    def _enough(self, replica: Compared) -> bool:
+    def _is_finished(self, replica: ReplicaProgress) -> bool:
         return replica.done or replica.recheck.difference_count >= self._limits.differences
 
     def _counter(self) -> Optional[Counter]:
         if not counted(self._table.layout):
             return None
-        row = self._ask(self._primary, self._table.edges())
+        row = self._query_one(self._primary, self._table.edges())
         if row["least"] is None:
             return None
         counter = Counter(int(row["least"]), int(row["most"]))
         counter.start(self._after)
         return counter
 
-    def _end(self, counter: Optional[Counter], after: Bound, rows: int) -> Bound:
-        """Where the next range ends; None: behind everything."""
+    def _next_boundary(self, counter: Optional[Counter], after: Bound, rows: int) -> Bound:
+        """Return the upper bound of the next chunk; None for the last, unbounded chunk."""
         upto = counter.next(rows) if counter else None
         if upto is None:
             behind, number = counter.beyond(after, rows) if counter else (after, rows)
@@ -187,28 +195,28 @@ class WholeTable:
         return upto
 
     def _boundary(self, range_: Range, number: int) -> Bound:
-        """The key of the row with that number; None when the range has not so many on the primary."""
-        row = self._ask(self._primary, self._table.boundary(range_, number))
+        """Return the key of row ``number`` in the range on the primary; None if it has fewer rows."""
+        row = self._query_one(self._primary, self._table.boundary(range_, number))
         return self._table.key_of(row) if row else None
 
-    def _range(self, range_: Range) -> tuple[int, float]:
-        """Compare a range with every replica.
+    def _compare_chunk(self, range_: Range) -> tuple[int, float]:
+        """Compare one chunk on every replica.
 
-        :returns: its rows on the primary, and how long the slowest server read it; waiting for a replica is no reason
-            for smaller ranges.
+        :returns: its row count on the primary, and the slowest server's read time. Time spent waiting for a replica is
+            excluded, since it is no reason for smaller chunks.
         """
-        question = self._table.aggregate(range_)
+        query = self._table.aggregate(range_)
         began = self._clock()
-        there = self._ask(self._primary, question)
+        primary_row = self._query_one(self._primary, query)
         seconds = self._clock() - began
         gtids = self._executed()
-        asked: dict[str, Callable[[], Optional[bool]]] = {
-            name: functools.partial(self._same, replica, gtids, question, there)
+        tasks: dict[str, Callable[[], Optional[bool]]] = {
+            name: functools.partial(self._checksum_matches, replica, gtids, query, primary_row)
             for name, replica in self._replicas.items()
-            if not self._enough(replica)
+            if not self._is_finished(replica)
         }
         patience = self._limits.rechecking.catch_up + 2 * self._statement
-        for name, same in in_parallel(asked, within=patience).items():
+        for name, same in in_parallel(tasks, within=patience).items():
             replica = self._replicas[name]
             if isinstance(same, HaError):
                 replica.problem = self._failed(name, same)
@@ -216,71 +224,75 @@ class WholeTable:
                 replica.lagging += 1
             elif not same:
                 self._guarded(replica, functools.partial(self._narrow, replica, range_))
-        return int(there["number"]), max([seconds, *(self._replicas[name].seconds for name in asked)])
+        return int(primary_row["number"]), max([seconds, *(self._replicas[name].seconds for name in tasks)])
 
-    def _same(self, replica: Compared, gtids: str, question: Statement, there: Row) -> Optional[bool]:
-        """None: it did not catch up."""
+    def _checksum_matches(
+        self, replica: ReplicaProgress, gtids: str, query: Statement, primary_row: Row
+    ) -> Optional[bool]:
+        """Return whether the replica's checksum matches; None if it did not catch up."""
         limits = self._limits.rechecking
         if not limits.exact and not wait_executed(
             replica.session, gtids, patience=limits.catch_up, statement=limits.statement
         ):
             return None
         began = self._clock()
-        same = self._ask(replica.session, question) == there
+        same = self._query_one(replica.session, query) == primary_row
         replica.seconds = self._clock() - began
         return same
 
-    # --- where a replica differs -------------------------------------------------------------------------------------
-    def _narrow(self, replica: Compared, range_: Range) -> None:
-        """Cut a range into small ones, and list the rows of those that differ."""
+    # --- narrowing down a mismatch -----------------------------------------------------------------------------------
+    def _narrow(self, replica: ReplicaProgress, range_: Range) -> None:
+        """Split a chunk into small chunks, and list the rows of those that differ."""
         after = range_.after
-        while not self._enough(replica):
+        while not self._is_finished(replica):
             if self._limits.rechecking.exact:
                 self._before_range()
             boundary = self._boundary(Range(after, range_.upto), SMALL)
-            self._small(replica, Range(after, boundary or range_.upto))
+            self._compare_small_chunk(replica, Range(after, boundary or range_.upto))
             if boundary is None:
                 return
             after = boundary
 
-    def _small(self, replica: Compared, range_: Range) -> None:
-        question = self._table.aggregate(range_)
-        there = self._ask(self._primary, question)
+    def _compare_small_chunk(self, replica: ReplicaProgress, range_: Range) -> None:
+        query = self._table.aggregate(range_)
+        primary_row = self._query_one(self._primary, query)
         gtids = self._executed()
-        same = self._same(replica, gtids, question, there)
+        same = self._checksum_matches(replica, gtids, query, primary_row)
         if same:
             return
         if same is None:
-            raise Lagging("it did not catch up")
-        # Listed as they are now: whatever is in flight meanwhile is sorted out row by row.
-        theirs, ours = self._list(self._primary, range_), self._list(replica.session, range_)
-        replica.recheck.add([key for key in {**theirs, **ours} if theirs.get(key) != ours.get(key)])
-        if max(len(theirs), len(ours)) > self._listed:
-            replica.recheck.restless += 1  # rows came in faster than they could be listed, and not all were looked at
+            raise Lagging("the replica did not catch up")
+        # List the current rows without a barrier; the recheck filters out in-flight changes.
+        primary_rows, replica_rows = self._list_rows(self._primary, range_), self._list_rows(replica.session, range_)
+        replica.recheck.add(
+            [key for key in {**primary_rows, **replica_rows} if primary_rows.get(key) != replica_rows.get(key)]
+        )
+        if max(len(primary_rows), len(replica_rows)) > self._listed:
+            replica.recheck.restless += 1  # rows were inserted faster than they could be listed; some were not checked
 
     @property
     def _listed(self) -> int:
-        """Rows of a small range that are listed at most."""
+        """Return the maximum number of rows listed for a small chunk."""
         return self._limits.differences + SMALL
 
-    def _list(self, session: Session, range_: Range) -> Rows:
+    def _list_rows(self, session: Session, range_: Range) -> Rows:
         sql, values = self._table.rows_of(range_, self._listed)
         return self._table.read(session.query(sql, values, within=self._statement))
 
-    # --- asking and telling ------------------------------------------------------------------------------------------
+    # --- queries and results -----------------------------------------------------------------------------------------
     @property
     def _statement(self) -> float:
         return self._limits.rechecking.statement
 
     def _executed(self) -> str:
-        """What the replicas have to have executed before they are read."""
+        """Return the GTID set that the replicas must apply before they are read."""
         return "" if self._limits.rechecking.exact else executed(self._primary, within=self._statement)
 
-    def _ask(self, session: Session, question: Statement) -> Row:
-        return session.one(*question, within=self._statement)
+    def _query_one(self, session: Session, query: Statement) -> Row:
+        return session.one(*query, within=self._statement)
 
-    def _guarded(self, replica: Compared, work: Callable[[], None]) -> None:
-        """What goes wrong with one replica stops nothing but its own comparison."""
+    def _guarded(self, replica: ReplicaProgress, work: Callable[[], None]) -> None:
+        """Run ``work`` so that a replica's failure ends only that replica's comparison."""
         try:
             work()
         except Lagging:
@@ -292,59 +304,63 @@ class WholeTable:
         except Unfit as error:
             replica.problem = self._failed(replica.session.name, error)
 
-    def _everybody_fails(self, error: Exception) -> None:
+    def _fail_all(self, error: Exception) -> None:
         for name, replica in self._replicas.items():
             if not replica.done:
                 replica.problem = self._failed(name, error)
 
     def _failed(self, name: str, error: Exception) -> TableResult:
-        return self._said(name, *said_of(error, exact=self._limits.rechecking.exact))
+        return self._make_result(name, *verdict_for_error(error, exact=self._limits.rechecking.exact))
 
-    def _said(self, name: str, verdict: str, code: str = "", why: str = "", next_step: str = "") -> TableResult:
+    def _make_result(self, name: str, verdict: str, code: str = "", why: str = "", next_step: str = "") -> TableResult:
         named = self._table.named
         return TableResult(named.schema, named.table, name, self.mode, verdict, code, why, next_step)
 
-    def _result(self, name: str, replica: Compared, stopped: str, seconds: float) -> TableResult:
-        again = replica.recheck
-        self.keys[name] = list(again.keys)
-        if again.difference_count:
-            said = self._said(
+    def _result(self, name: str, replica: ReplicaProgress, stopped: str, seconds: float) -> TableResult:
+        rechecked_rows = replica.recheck
+        self.keys[name] = list(rechecked_rows.keys)
+        if rechecked_rows.difference_count:
+            result = self._make_result(
                 name,
                 findings.DIFFERENT,
                 "rows_differ",
-                f"{again.difference_count} rows differ" + (f"; {stopped}" if stopped else ""),
-                "See the differences and the repair plan; clone the replica when in doubt.",
+                f"{rechecked_rows.difference_count} rows differ" + (f"; {stopped}" if stopped else ""),
+                "Review the differences and the repair plan. If in doubt,"
+                " rebuild the replica (playbook replace_server).",
             )
         elif replica.problem is not None:
-            said = replica.problem
-        elif again.ahead:
-            said = self._said(name, *AHEAD)
-        elif again.restless:
-            said = self._said(
+            result = replica.problem
+        elif rechecked_rows.ahead:
+            result = self._make_result(name, *AHEAD)
+        elif rechecked_rows.restless:
+            result = self._make_result(
                 name,
                 findings.UNSTABLE,
                 "rows_restless",
-                f"{again.restless} rows kept changing faster than they could be compared",
-                "Run again when they are written less often, or allow a longer lock.",
+                f"{rechecked_rows.restless} rows kept changing faster than they could be compared",
+                "Run the check again under a lower write load,"
+                " or raise lock_timeout (in a playbook: mysql_ha_consistency_limits).",
             )
         elif replica.lagging:
-            said = self._said(
+            result = self._make_result(
                 name,
                 findings.LAGGING,
                 "replica_late",
-                f"it did not catch up within {self._limits.rechecking.catch_up:g} s, {replica.lagging} times",
-                "See why its applier is late; then run again.",
+                f"the replica did not catch up within {self._limits.rechecking.catch_up:g} s, {replica.lagging} times",
+                "Check replication lag with SHOW REPLICA STATUS, then run the check again.",
             )
         elif stopped:
-            said = self._said(name, findings.SKIPPED, "not_finished", stopped, "Run again: it goes on from there.")
+            result = self._make_result(
+                name, findings.SKIPPED, "not_finished", stopped, "Run the check again to resume."
+            )
         else:
-            said = self._said(name, findings.PASS)
+            result = self._make_result(name, findings.PASS)
         return dataclasses.replace(
-            said,
+            result,
             rows=self._rows,
-            rechecked=again.rows,
-            difference_count=again.difference_count,
-            differences=tuple(again.differences),
+            rechecked=rechecked_rows.rows,
+            difference_count=rechecked_rows.difference_count,
+            differences=tuple(rechecked_rows.differences),
             covered=round(self._covered, 4),
             seconds=seconds,
         )

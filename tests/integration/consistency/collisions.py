@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Pairs of rows that a checker may take for the same, and which of them the usual one does.
+"""Pairs of different rows that a checksum might confuse, and which of them a naive checksum does confuse.
 
-``missed``: SHA2(CONCAT_WS('#', ...)) over the columns of SELECT * is the same for both.
+``missed``: SHA2(CONCAT_WS('#', ...)) over the columns of SELECT * is equal for both rows.
 """
 
 from __future__ import annotations
@@ -11,10 +11,11 @@ import dataclasses
 
 @dataclasses.dataclass(frozen=True)
 class Pair:
-    """
-    :param columns: of the table. ``one``, ``other``: the values of the rows, as SQL.
-    :param missed: None: that goes by the release.
-    :param since: the first release that has the type.
+    """Two different rows.
+
+    :param columns: the column definitions. ``one``, ``other``: the row values, as SQL.
+    :param missed: None if it depends on the MySQL version.
+    :param since: the first MySQL version with this type.
     """
 
     name: str
@@ -137,4 +138,4 @@ LAYOUTS = (
     ("may be NULL", "a INT", "a INT NOT NULL"),
     ("columns in another order", "a INT, b INT", "b INT, a INT"),
 )
-"""Tables whose rows may show the same and are not compared, because they are not the same tables."""
+"""Table definitions that differ, so that their rows are not compared even if they look equal."""

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Business assertions on a primary and a replica that are real: the worked examples, and each guard by itself.
+"""Business assertions on a real primary and replica: the documented examples, and each safeguard on its own.
 
-The replica is changed behind replication's back (sql_log_bin=0), by statements of the test's own.
+The tests change the replica directly, bypassing replication (sql_log_bin=0).
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ def statements(text: str) -> list[str]:
 
 
 class Both(Pair):
-    """A primary with the examples' tables, and its replica."""
+    """A primary with the example tables, and its replica."""
 
     def session(self, server: Server, user: str = "lossless_reconcile", password: str = PASSWORD) -> Session:
         login = Login(user, password, ca=str(server.farm.files / "ca.pem"))
@@ -89,10 +89,10 @@ def both(farm: Any) -> Both:
     return made
 
 
-def test_the_examples_hold(both: Both) -> None:
+def test_example_assertions_pass(both: Both) -> None:
     report = both.run(examples())
     assert report.passed, report.as_result()
-    assert len(report.verdicts) == 5 + 3, "each on the replica, and what no rows are expected of on the primary"
+    assert len(report.verdicts) == 5 + 3, "each on the replica, and zero_rows assertions also on the primary"
 
 
 BREAKS = [
@@ -118,8 +118,8 @@ TABLES = "account", "ledger", "orders", "order_line"
 
 
 @pytest.fixture
-def put_back(both: Both) -> Iterator[None]:
-    """What a test changes on the replica is undone, from copies."""
+def restore_replica(both: Both) -> Iterator[None]:
+    """Restore the replica's tables from copies after the test."""
     for table in TABLES:
         both.behind_its_back(f"CREATE TABLE shop.{table}_kept AS SELECT * FROM shop.{table}")
     yield
@@ -131,14 +131,14 @@ def put_back(both: Both) -> Iterator[None]:
         )
 
 
-@pytest.mark.usefixtures("put_back")
+@pytest.mark.usefixtures("restore_replica")
 @pytest.mark.parametrize(("change", "expected"), BREAKS, ids=[change for change, _expected in BREAKS])
-def test_what_is_changed_on_the_replica_is_found(both: Both, change: str, expected: Any) -> None:
+def test_change_on_replica_is_detected(both: Both, change: str, expected: Any) -> None:
     both.behind_its_back(change)
     assert failing(both.run(examples())) == expected
 
 
-def test_a_violation_on_the_primary_is_told_of_both(both: Both) -> None:
+def test_violation_on_primary_is_reported_for_both_servers(both: Both) -> None:
     both.primary.sql("UPDATE shop.account SET balance = -1 WHERE id = 1")
     try:
         assert failing(both.run(examples())) == {
@@ -149,7 +149,7 @@ def test_a_violation_on_the_primary_is_told_of_both(both: Both) -> None:
         both.primary.sql("UPDATE shop.account SET balance = 100 WHERE id = 1")
 
 
-def test_a_replica_that_stands_still_is_lagging(both: Both) -> None:
+def test_stopped_replica_is_lagging(both: Both) -> None:
     both.replica.sql("STOP REPLICA SQL_THREAD")
     try:
         both.primary.sql("UPDATE shop.account SET balance = balance + 1 WHERE id = 3")
@@ -160,7 +160,7 @@ def test_a_replica_that_stands_still_is_lagging(both: Both) -> None:
         both.caught_up()
 
 
-def test_a_busy_primary_makes_no_difference_and_hides_none(both: Both) -> None:
+def test_busy_primary_neither_causes_nor_hides_differences(both: Both) -> None:
     stop = threading.Event()
 
     def write() -> None:
@@ -169,7 +169,7 @@ def test_a_busy_primary_makes_no_difference_and_hides_none(both: Both) -> None:
                 for _number in range(50):
                     cursor.execute("UPDATE shop.account SET balance = balance + 1 WHERE id = 3")
                     time.sleep(0.003)
-                both.caught_up()  # on a slow machine the replica would fall behind for good
+                both.caught_up()  # on a slow machine the replica would otherwise never catch up
 
     busy = of("SELECT id, balance FROM shop.account")
     resting = of("SELECT id, balance FROM shop.account WHERE id < 3")
@@ -188,11 +188,11 @@ def test_a_busy_primary_makes_no_difference_and_hides_none(both: Both) -> None:
         both.caught_up()
 
 
-def test_now_is_one_moment_for_both_sides(both: Both) -> None:
+def test_now_is_pinned_to_one_timestamp_on_both_servers(both: Both) -> None:
     assert both.run(of("SELECT NOW(6) AS n, CURDATE() AS d, UNIX_TIMESTAMP() AS u")).passed
 
 
-def test_settings_of_a_server_do_not_make_a_difference(both: Both) -> None:
+def test_server_settings_do_not_cause_differences(both: Both) -> None:
     asked = of(
         "SELECT FROM_UNIXTIME(0) AS epoch, 1 / 3 AS third, WEEK('2026-01-01') AS week,"
         " MONTHNAME('2026-01-01') AS month, 'a' = 'á' AS same, \"text\" AS text,"
@@ -210,7 +210,7 @@ def test_settings_of_a_server_do_not_make_a_difference(both: Both) -> None:
         both.replica.sql(*(f"SET GLOBAL {name} = DEFAULT" for name in names))
 
 
-def test_the_server_ends_what_takes_too_long(both: Both) -> None:
+def test_server_aborts_statement_at_timeout(both: Both) -> None:
     endless = (
         "SELECT COUNT(*) FROM information_schema.COLUMNS a, information_schema.COLUMNS b, information_schema.COLUMNS c"
     )
@@ -225,19 +225,19 @@ def test_the_server_ends_what_takes_too_long(both: Both) -> None:
     "sql",
     ["DELETE FROM shop.account", "SELECT * FROM shop.account FOR UPDATE", "CREATE TABLE shop.x (a INT)", "SET @a = 1"],
 )
-def test_what_gets_past_the_check_meets_the_account(both: Both, sql: str) -> None:
-    """A statement that the check never saw. SET harms nobody, and has no rows."""
+def test_account_privileges_block_statements_that_bypass_validation(both: Both, sql: str) -> None:
+    """Run a statement that was not validated. SET is harmless and returns no rows."""
     past = Assertion("past", sql, sql, "zero_rows")
     before = both.primary.sql("CHECKSUM TABLE shop.account")
     verdicts = {each.side: each.verdict for each in both.run((past,)).verdicts}
-    # Where the primary could not be read, nothing is known of its replicas.
+    # If the primary could not be read, the result on its replicas is unknown.
     refused = {"primary": "error", "replica": "skipped"}
     assert verdicts == ({"primary": "pass", "replica": "pass"} if sql.startswith("SET") else refused)
     assert both.primary.sql("CHECKSUM TABLE shop.account") == before
     assert both.primary.sql("SHOW TABLES IN shop LIKE 'x'") == []
 
 
-def test_without_the_account_the_transaction_refuses(both: Both) -> None:
+def test_read_only_transaction_blocks_writes_of_a_privileged_account(both: Both) -> None:
     primary, replica = (both.session(server, "root", "") for server in (both.primary, both.replica))
     sql = "DELETE FROM shop.account"
     try:
@@ -251,14 +251,14 @@ def test_without_the_account_the_transaction_refuses(both: Both) -> None:
     assert (report.verdicts[0].verdict, report.verdicts[0].errno) == ("error", 1792)
 
 
-def test_errors_keep_their_number_and_lose_their_values(both: Both) -> None:
+def test_errors_keep_errno_and_redact_values(both: Both) -> None:
     report = both.run((*of("SELECT a FROM shop.nowhere"), *of("SELECT JSON_EXTRACT('secret-42', '$') AS a")))
     missing, _skipped, broken, _skipped_too = report.verdicts
     assert (missing.verdict, missing.errno) == ("error", 1146) and "shop.nowhere" in missing.reason
     assert (broken.verdict, broken.errno) == ("error", 3141) and "secret" not in broken.reason
 
 
-def test_raw_values_are_what_the_server_has(both: Both) -> None:
+def test_query_exact_returns_unconverted_values(both: Both) -> None:
     session = both.session(both.primary)
     try:
         found = session.query_exact(
@@ -268,7 +268,7 @@ def test_raw_values_are_what_the_server_has(both: Both) -> None:
             most=10,
         )
         many = session.query_exact("SELECT id FROM shop.ledger ORDER BY id", within=5, most=2)
-        assert session.one("SELECT 1 AS one", within=5) == {"one": 1}, "what was not wanted is out of the way"
+        assert session.one("SELECT 1 AS one", within=5) == {"one": 1}, "unread rows were discarded"
     finally:
         session.close()
     assert found.columns == ("a", "a", "b", "c", "d", "e", "f", "g", "h", "i")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What a server computes as a row's digest tells rows apart that a checker may take for the same."""
+"""The server-side row digest distinguishes rows that a naive checksum may confuse."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ def server(farm: scratch.Farm) -> scratch.Server:
 
 @pytest.fixture(scope="module")
 def session(server: scratch.Server) -> Iterator[Session]:
-    """It reads as a comparison does, and also writes zero dates and what no member of an ENUM is."""
+    """Open a session with the comparison settings that can also write zero dates and invalid ENUM values."""
     with opened(server, "s") as made:
         made.execute(f"USE {SCHEMA}", within=WITHIN)
         with reading(made, statement=WITHIN):
@@ -66,7 +66,7 @@ def make(session: Session, name: str, columns: str, *rows: str) -> None:
 
 
 def names(columns: str) -> str:
-    """The columns' names, for an INSERT that names invisible ones too."""
+    """Return the column names, for an INSERT that also sets invisible columns."""
     depth, parts, at = 0, [], 0
     for place, letter in enumerate(columns):
         depth += (letter == "(") - (letter == ")")
@@ -94,13 +94,13 @@ def naive(session: Session, name: str) -> str:
     try:
         return str(value(session, f"SHA2(CONCAT_WS('#', {', '.join(shown)}), 256)", name))
     except StatementFailed as error:
-        # It takes no VECTOR, and no letter that another column's character set lacks.
+        # It rejects VECTOR, and characters that another column's character set lacks.
         assert error.errno in (1210, 3854), error
         return f"no answer for {name}"
 
 
 @pytest.mark.parametrize("pair", PAIRS, ids=lambda pair: pair.name)
-def test_a_pair_of_rows_is_told_apart(session: Session, pair: Pair) -> None:
+def test_digest_distinguishes_row_pair(session: Session, pair: Pair) -> None:
     if version_tuple(session.version) < pair.since:
         pytest.skip(f"MySQL {session.version} has no such type")
     make(session, "one", pair.columns, pair.one)
@@ -121,13 +121,13 @@ def test_a_pair_of_rows_is_told_apart(session: Session, pair: Pair) -> None:
 
 
 @pytest.mark.parametrize(("name", "one", "other"), LAYOUTS, ids=[name for name, _one, _other in LAYOUTS])
-def test_tables_that_are_not_the_same_are_told_apart(session: Session, name: str, one: str, other: str) -> None:
+def test_different_table_definitions_are_detected(session: Session, name: str, one: str, other: str) -> None:
     make(session, "one", one)
     make(session, "other", other)
     assert layout_difference(layout(session, "one"), layout(session, "other"))[0] == "columns"
 
 
-def test_rows_that_are_there_twice_do_not_cancel_each_other(session: Session) -> None:
+def test_duplicate_rows_do_not_cancel_out(session: Session) -> None:
     make(session, "one", "a INT NOT NULL", "1", "1", "3")
     make(session, "other", "a INT NOT NULL", "2", "2", "3")
     compared = canonical.compared(layout(session, "one"))
@@ -136,11 +136,11 @@ def test_rows_that_are_there_twice_do_not_cancel_each_other(session: Session) ->
          for name in ("one", "other")]
         for multiset in (False, True)
     )  # fmt: skip
-    assert plain[0] == plain[1], "the exclusive or alone does not see it"
+    assert plain[0] == plain[1], "BIT_XOR alone does not detect it"
     assert whole[0] != whole[1]
 
 
-def test_a_timestamp_is_the_same_in_every_time_zone(server: scratch.Server, session: Session) -> None:
+def test_timestamp_digest_is_independent_of_time_zone(server: scratch.Server, session: Session) -> None:
     make(session, "one", "a TIMESTAMP NOT NULL", "'2026-06-01 12:00:00'")
     digest = canonical.digest(canonical.compared(layout(session, "one")))
     with opened(server, "far") as far:
@@ -151,7 +151,7 @@ def test_a_timestamp_is_the_same_in_every_time_zone(server: scratch.Server, sess
             assert value(far, digest, "one") == value(session, digest, "one")
 
 
-def test_a_session_that_shows_some_rows_only_shows_all(server: scratch.Server, session: Session) -> None:
+def test_sql_select_limit_is_overridden(server: scratch.Server, session: Session) -> None:
     make(session, "one", "a INT PRIMARY KEY", *map(str, range(9)))
     table = Table(Named(SCHEMA, "one"), layout(session, "one"))
     question = table.rows_at([(number,) for number in range(9)])
@@ -162,8 +162,8 @@ def test_a_session_that_shows_some_rows_only_shows_all(server: scratch.Server, s
             assert len(few.query(*question, within=WITHIN)) == 9
 
 
-def test_what_is_larger_than_a_server_may_build_is_an_error(server: scratch.Server, session: Session) -> None:
-    """NULL would be left out of a range's digest; a JSON text that is too large comes back empty."""
+def test_value_above_max_allowed_packet_is_an_error(server: scratch.Server, session: Session) -> None:
+    """A NULL digest would be omitted from the chunk checksum, and oversized JSON is returned empty."""
     make(session, "one", "a JSON NOT NULL, b MEDIUMTEXT NOT NULL")
     limit = int(value(session, "@@max_allowed_packet", "DUAL"))
     asked = canonical.aggregate(canonical.compared(layout(session, "one")))
@@ -177,8 +177,8 @@ def test_what_is_larger_than_a_server_may_build_is_an_error(server: scratch.Serv
     assert value(session, large, "DUAL") is None
 
 
-def test_a_bound_that_is_no_text_is_an_error(session: Session) -> None:
-    """Converted it would be NULL, and NULL finds nothing on either server."""
+def test_invalid_string_as_range_bound_is_an_error(session: Session) -> None:
+    """A conversion would turn it into NULL, which matches nothing on either server."""
     make(session, "one", "a VARCHAR(9) CHARACTER SET utf8mb4 PRIMARY KEY", "'a'")
     table = Table(Named(SCHEMA, "one"), layout(session, "one"))
     assert len(session.query(*table.rows_at([(b"a",)]), within=WITHIN)) == 1
@@ -187,8 +187,8 @@ def test_a_bound_that_is_no_text_is_an_error(session: Session) -> None:
     assert caught.value.errno == 1300
 
 
-def test_what_a_server_does_not_show_of_json_is_known(session: Session) -> None:
-    """A limit: of JSON only its text can be asked for, and a date in it shows as a text does."""
+def test_json_date_and_json_string_have_the_same_digest(session: Session) -> None:
+    """A known limit: JSON is only available as text, in which a date looks like a string."""
     make(session, "one", "a JSON NOT NULL", "CAST(CAST('2026-01-01' AS DATE) AS JSON)")
     make(session, "other", "a JSON NOT NULL", "JSON_QUOTE('2026-01-01')")
     digest = canonical.digest(canonical.compared(layout(session, "one")))
@@ -196,19 +196,19 @@ def test_what_a_server_does_not_show_of_json_is_known(session: Session) -> None:
     assert value(session, digest, "one") == value(session, digest, "other")
 
 
-def literal(said: Optional[bytes], what: str) -> str:
-    if said is None:
+def literal(content: Optional[bytes], what: str) -> str:
+    if content is None:
         return "NULL"
     if what == "real":
-        return f"{struct.unpack('<IBI2d', said)[3]:.17e}"
+        return f"{struct.unpack('<IBI2d', content)[3]:.17e}"
     if what in ("number", "bytes"):
-        return said.decode() if what == "number" else f"x'{said.hex()}'"
-    return f"_{CHARSETS[what]} x'{said.hex()}'"
+        return content.decode() if what == "number" else f"x'{content.hex()}'"
+    return f"_{CHARSETS[what]} x'{content.hex()}'"
 
 
 @pytest.mark.parametrize("with_bytes", [True, False])
-def test_a_server_builds_the_text_as_the_model_does(session: Session, with_bytes: bool) -> None:
-    """So the proof that it can be taken apart again (tests/unit/rows/test_canonical.py) holds for servers."""
+def test_server_builds_the_same_digest_input_as_the_model(session: Session, with_bytes: bool) -> None:
+    """This extends the parsing proof in tests/unit/rows/test_canonical.py to real servers."""
     kinds = [
         ("VARBINARY(40)", "bytes"),
         ("BIGINT", "number"),
@@ -236,7 +236,7 @@ def test_a_server_builds_the_text_as_the_model_does(session: Session, with_bytes
                 row.append(bytes(dice.choice(b"#0a\xff") for _place in range(dice.randrange(6))))
             else:
                 row.append("".join(dice.choice("#0aé ") for _place in range(dice.randrange(6))).encode(what))
-        shown = [literal(said, what) for said, (_name, _kind, what, _null) in zip(row, columns, strict=True)]
+        shown = [literal(content, what) for content, (_name, _kind, what, _null) in zip(row, columns, strict=True)]
         make(session, "one", table, ", ".join(shown))
         facts = canonical.compared(layout(session, "one"))
         built = bytes.fromhex(value(session, f"HEX({canonical.text(facts)})", "one"))
@@ -244,7 +244,7 @@ def test_a_server_builds_the_text_as_the_model_does(session: Session, with_bytes
         assert parse(facts, built) == row
 
 
-def test_a_range_of_a_composite_key_reads_no_other_rows(session: Session) -> None:
+def test_composite_key_range_reads_no_other_rows(session: Session) -> None:
     make(session, "one", "a INT NOT NULL, b VARCHAR(9) NOT NULL, c INT NOT NULL, PRIMARY KEY (a, b, c)")
     rows = ", ".join(f"(1, 'b{number % 2}', {number})" for number in range(2000))
     session.execute(f"INSERT INTO one VALUES {rows}", within=WITHIN)

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Rows that foreign keys changed and the binary log does not have, on real servers: a primary that wrote its log
-with the storage engine's own foreign keys, as all did before 9.6, and was started without them since: an upgrade.
+"""Foreign key cascades that are missing from the binlog, on real servers.
+
+This simulates an upgrade: the primary wrote its binlog with InnoDB's native foreign keys, as all versions before 9.6
+do, and was then restarted without them.
 """
 
 from __future__ import annotations
@@ -47,11 +49,11 @@ CHANGES = (
     "DELETE FROM fk.staff WHERE id = 1",
 )
 UNDONE = ("DELETE FROM fk.parent WHERE id = 20", "DELETE FROM fk.child WHERE id = 21", *ROWS)
-"""The primary as it was before, which stands for a server that never had these changes."""
+"""The primary's earlier state, which represents a server that never had these changes."""
 
 
 class Family(Pair):
-    """``changed``: the transactions of ``CHANGES``, in the log of ``s1``, copied to ``logs``."""
+    """A server pair. ``changed``: the GTIDs of ``CHANGES`` in the binlog of ``s1``, which is copied to ``logs``."""
 
     changed: GtidSet
     logs: Path
@@ -77,7 +79,7 @@ def family(farm: Any, tmp_path_factory: pytest.TempPathFactory) -> Family:
     settings.write_text(settings.read_text().replace(ENGINE, ""))
     made.primary.kill()
     made.primary.start()
-    # Before 9.6 there is no other way, and no variable.
+    # Before 9.6 this is the only behaviour, and the variable does not exist.
     engine = made.primary.sql("SHOW GLOBAL VARIABLES LIKE 'innodb_native_foreign_keys'")
     assert all(row["Value"] == "OFF" for row in engine)
     made.primary.sql("SET GLOBAL super_read_only = OFF", "SET GLOBAL read_only = OFF")
@@ -88,7 +90,7 @@ def family(farm: Any, tmp_path_factory: pytest.TempPathFactory) -> Family:
 
 
 def recent(family: Family, index: str) -> dict[str, set[str]]:
-    """Tables by their verdict."""
+    """Run mode recent_binlog and return the tables by verdict."""
     given = {
         "cluster": "scratch",
         "members": [family.primary.as_member(), family.replica.as_member()],
@@ -107,7 +109,7 @@ def recent(family: Family, index: str) -> dict[str, set[str]]:
     return found
 
 
-def test_a_recent_run_looks_at_the_children(family: Family) -> None:
+def test_recent_binlog_checks_child_tables(family: Family) -> None:
     index = str(family.logs / "binlog.index")
     assert set(recent(family, index)) == {"pass"}
     family.behind_its_back("DELETE FROM fk_apart.grandchild WHERE id = 111")
@@ -117,7 +119,7 @@ def test_a_recent_run_looks_at_the_children(family: Family) -> None:
 
 @pytest.fixture(scope="module")
 def undone(family: Family, tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Family, str]]:
-    """An archive of the changes, and two servers that are as if these had never been."""
+    """Provide a rejoin archive of the changes, and two servers in the state before them."""
     wanted = Request(family.changed, str(family.logs / "binlog.index"), str(tmp_path_factory.mktemp("archives")))
     made = archive(wanted, apply=True, now=0.0, host="test")
     family.primary.sql(*UNDONE)
@@ -151,7 +153,7 @@ def compared(family: Family, path: str) -> Comparison:
     ],
     ids=["child", "grandchild of another schema", "its own table, three levels", "by another column"],
 )
-def test_what_a_rewind_did_not_bring_back_is_found(
+def test_rows_not_restored_by_rewind_are_detected(
     undone: tuple[Family, str], lost: str, found: str, table: str
 ) -> None:
     family, path = undone
@@ -162,14 +164,14 @@ def test_what_a_rewind_did_not_bring_back_is_found(
     family.behind_its_back(found)
 
 
-def test_a_replace_that_a_replica_carries_on(undone: tuple[Family, str], tmp_path: Path) -> None:
-    """On the primary the children stay, and its log says that it has all that foreign keys did."""
+def test_replace_that_cascades_only_on_the_replica(undone: tuple[Family, str], tmp_path: Path) -> None:
+    """The child rows remain on the primary, although its binlog claims to include all cascades."""
     family, _path = undone
     family.primary.sql("FLUSH BINARY LOGS", "REPLACE INTO fk.parent VALUES (3, 'c', 1)")
     family.caught_up()
     left = [each.value("(SELECT COUNT(*) FROM fk.child WHERE id = 31)") for each in (family.primary, family.replica)]
     if family.primary.value("@@GLOBAL.version").startswith("8."):
-        assert left == [0, 0], "the primary keeps children that it did not keep"
+        assert left == [0, 0], "the primary now keeps child rows that it used to delete"
         return
-    assert left == [1, 0], "the servers do it alike: nothing to look for any more"
+    assert left == [1, 0], "both servers now behave alike: this case no longer exists"
     assert "child" in recent(family, family.copy_logs(family.primary, tmp_path / "s1"))["different"]

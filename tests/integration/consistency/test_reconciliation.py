@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""``mysql_consistency`` as Ansible runs it, on a primary and a replica that are real: all modes together, what a person
-gets wrong, and a replica that was changed behind replication's back.
+"""``mysql_consistency`` run through Ansible on a real primary and replica: all modes, invalid input, and drift.
 
-Each run is checked for passwords in what is printed (``playing``). What is planted is planted by the test's own
-statements (sql_log_bin=0), and put back by the plan that the module proposes where it proposes one.
+The output of each run is checked for passwords. The tests inject differences on the replica with sql_log_bin=0, and
+repair them with the module's repair plan where it proposes one.
 """
 
 from __future__ import annotations
@@ -52,8 +51,8 @@ TABLES = (
 )
 
 
-class Reconciled(Pair):
-    """A pair that the module is asked about."""
+class CheckedPair(Pair):
+    """A primary and replica to run the module against."""
 
     def given(self, **more: Any) -> dict[str, Any]:
         return {
@@ -70,7 +69,7 @@ class Reconciled(Pair):
         }
 
     def request(self, **more: Any) -> run.Request:
-        """As ``given``, in this process."""
+        """Build the equivalent of ``given`` for a run in this process."""
         ca = str(self.primary.farm.files / "ca.pem")
         return run.Request(
             "scratch",
@@ -84,7 +83,7 @@ class Reconciled(Pair):
         )
 
     def compare(self, *, check: bool = False, **more: Any) -> dict[str, Any]:
-        """What the module returns, whatever it found."""
+        """Run the module and return its result, whatever the verdict."""
         (result,) = playing.run(Call(MODULE, self.given(fail_on_difference=False, **more), check))
         assert not result["failed"], result
         return result
@@ -104,13 +103,13 @@ PASSED = dict.fromkeys(("account", "journal", "types"), ("pass", ""))
 
 
 @pytest.fixture(scope="module")
-def pair(farm: Any) -> Reconciled:
-    made = Reconciled(farm.fresh(2))
+def pair(farm: Any) -> CheckedPair:
+    made = CheckedPair(farm.fresh(2))
     made.make(*TABLES)
     return made
 
 
-def test_all_modes_together_pass_and_change_nothing(pair: Reconciled) -> None:
+def test_all_modes_together_pass_and_change_nothing(pair: CheckedPair) -> None:
     before = scratch.everything([pair.primary, pair.replica])
     asked = {"modes": ["whole", "snapshot", "business"], "assertions": ASSERTIONS, "admin_user": scratch.ADMIN,
              "admin_password": scratch.ADMIN_PASSWORD}  # fmt: skip
@@ -128,10 +127,10 @@ def test_all_modes_together_pass_and_change_nothing(pair: Reconciled) -> None:
     pair.caught_up()
 
 
-# --- planted behind replication's back -------------------------------------------------------------------------------
+# --- differences injected on the replica -----------------------------------------------------------------------------
 @dataclasses.dataclass(frozen=True)
-class Planted:
-    """``sql`` on the replica; what is found: table, kind, key, columns; ``way`` of the plan."""
+class Injected:
+    """``sql`` to run on the replica; the expected table, kind, key and columns; the expected repair ``way``."""
 
     sql: str
     table: str
@@ -142,26 +141,26 @@ class Planted:
 
 
 PLANTED = (
-    Planted("UPDATE run.account SET balance = 0.01 WHERE id = 77", "account", "value", {"id": "77"}, ("balance",)),
-    Planted("DELETE FROM run.account WHERE id = 900", "account", "missing", {"id": "900"}),
-    Planted("INSERT INTO run.account VALUES (-5, 1)", "account", "extra", {"id": "-5"}),
-    Planted("INSERT INTO run.account VALUES (2000000000, 1)", "account", "extra", {"id": "2000000000"}),
-    Planted("UPDATE run.types SET t = '' WHERE id = 2", "types", "value", {"id": "2"}, ("t",)),
-    Planted("UPDATE run.types SET t = 'X' WHERE id = 1", "types", "value", {"id": "1"}, ("t",)),
-    Planted("UPDATE run.types SET b = x'00ff28', n = 1.4999999999, day = NULL, e = 'a', y = 2023 WHERE id = 1",
+    Injected("UPDATE run.account SET balance = 0.01 WHERE id = 77", "account", "value", {"id": "77"}, ("balance",)),
+    Injected("DELETE FROM run.account WHERE id = 900", "account", "missing", {"id": "900"}),
+    Injected("INSERT INTO run.account VALUES (-5, 1)", "account", "extra", {"id": "-5"}),
+    Injected("INSERT INTO run.account VALUES (2000000000, 1)", "account", "extra", {"id": "2000000000"}),
+    Injected("UPDATE run.types SET t = '' WHERE id = 2", "types", "value", {"id": "2"}, ("t",)),
+    Injected("UPDATE run.types SET t = 'X' WHERE id = 1", "types", "value", {"id": "1"}, ("t",)),
+    Injected("UPDATE run.types SET b = x'00ff28', n = 1.4999999999, day = NULL, e = 'a', y = 2023 WHERE id = 1",
             "types", "value", {"id": "1"}, ("b", "n", "day", "e", "y")),
-    Planted("UPDATE run.types SET at = at + INTERVAL 1 MICROSECOND WHERE id = 1", "types", "value", {"id": "1"},
+    Injected("UPDATE run.types SET at = at + INTERVAL 1 MICROSECOND WHERE id = 1", "types", "value", {"id": "1"},
             ("at",)),
-    Planted("UPDATE run.types SET f = 0.10000001 WHERE id = 1", "types", "value", {"id": "1"}, ("f",), "clone"),
-    Planted("UPDATE run.types SET bits = b'100' WHERE id = 1", "types", "value", {"id": "1"}, ("bits",), "clone"),
-    Planted("UPDATE run.types SET place = ST_SRID(place, 4326) WHERE id = 1", "types", "value", {"id": "1"},
+    Injected("UPDATE run.types SET f = 0.10000001 WHERE id = 1", "types", "value", {"id": "1"}, ("f",), "clone"),
+    Injected("UPDATE run.types SET bits = b'100' WHERE id = 1", "types", "value", {"id": "1"}, ("bits",), "clone"),
+    Injected("UPDATE run.types SET place = ST_SRID(place, 4326) WHERE id = 1", "types", "value", {"id": "1"},
             ("place",), "clone"),
-    Planted("UPDATE run.types SET j = '{\"a\": 2}' WHERE id = 1", "types", "value", {"id": "1"}, ("j",), "clone"),
+    Injected("UPDATE run.types SET j = '{\"a\": 2}' WHERE id = 1", "types", "value", {"id": "1"}, ("j",), "clone"),
 )  # fmt: skip
 
 
 @pytest.fixture
-def put_back(pair: Reconciled) -> Iterator[None]:
+def restore_replica(pair: CheckedPair) -> Iterator[None]:
     tables = ("account", "types", "journal")
     pair.behind_its_back("CREATE DATABASE kept", *(f"CREATE TABLE kept.{t} AS SELECT * FROM run.{t}" for t in tables))
     yield
@@ -171,31 +170,31 @@ def put_back(pair: Reconciled) -> Iterator[None]:
 
 
 def first_of(every: Sequence[Any], few: int) -> list[Any]:
-    """The first of them in each run of the tests, the others in the long one."""
+    """Run the first few cases by default, and mark the others as long."""
     return [each if place < few else pytest.param(each, marks=pytest.mark.long) for place, each in enumerate(every)]
 
 
-@pytest.mark.usefixtures("put_back")
-@pytest.mark.parametrize("planted", first_of(PLANTED, 3), ids=lambda planted: planted.sql)
-def test_what_is_planted_is_found_and_the_plan_puts_it_back(pair: Reconciled, planted: Planted) -> None:
-    pair.behind_its_back(planted.sql)
+@pytest.mark.usefixtures("restore_replica")
+@pytest.mark.parametrize("injected", first_of(PLANTED, 3), ids=lambda injected: injected.sql)
+def test_injected_difference_is_detected_and_repair_plan_fixes_it(pair: CheckedPair, injected: Injected) -> None:
+    pair.behind_its_back(injected.sql)
     result = pair.compare(reveal=True)
     assert result["verdict"] == "different"
     assert {name: said for name, said in verdicts(result).items() if said[0] != "pass"} == {
-        planted.table: ("different", "rows_differ")
+        injected.table: ("different", "rows_differ")
     }
-    (table,) = [each for each in result["tables"] if each["table"] == planted.table]
+    (table,) = [each for each in result["tables"] if each["table"] == injected.table]
     (found,) = table["differences"]
-    assert (found["kind"], found["key"], tuple(found["columns"])) == (planted.kind, planted.key, planted.columns)
+    assert (found["kind"], found["key"], tuple(found["columns"])) == (injected.kind, injected.key, injected.columns)
     (plan,) = result["repair"]
-    assert plan["way"] == planted.way
-    if planted.way == "rows":
+    assert plan["way"] == injected.way
+    if injected.way == "rows":
         pair.replica.sql(*plan["sql"])
         assert pair.compare()["verdict"] == "pass"
 
 
-@pytest.mark.usefixtures("put_back")
-def test_a_row_of_a_table_without_a_key_is_counted(pair: Reconciled) -> None:
+@pytest.mark.usefixtures("restore_replica")
+def test_row_of_keyless_table_is_counted(pair: CheckedPair) -> None:
     pair.behind_its_back("DELETE FROM run.journal WHERE what = 'a' LIMIT 1")
     result = pair.compare()
     assert verdicts(result) == {**PASSED, "journal": ("different", "rows_differ")}
@@ -203,9 +202,9 @@ def test_a_row_of_a_table_without_a_key_is_counted(pair: Reconciled) -> None:
     assert plan["way"] == "clone"
 
 
-@pytest.mark.usefixtures("put_back")
-def test_many_rows_of_a_table_without_a_key_are_counted_and_shown(pair: Reconciled) -> None:
-    """All of them in one question, by many beginnings of digests and then by many digests."""
+@pytest.mark.usefixtures("restore_replica")
+def test_many_rows_of_keyless_table_are_counted_and_shown(pair: CheckedPair) -> None:
+    """One query covers them all, first by many digest prefixes and then by many digests."""
     pair.behind_its_back(
         "INSERT INTO run.journal WITH RECURSIVE s (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM s WHERE n < 300)"
         " SELECT '2024-01-02', CONCAT('row ', n) FROM s",
@@ -221,8 +220,8 @@ def test_many_rows_of_a_table_without_a_key_are_counted_and_shown(pair: Reconcil
     assert len({each["replica"]["what"] for each in table["differences"]}) == len(table["differences"]) > 50
 
 
-@pytest.mark.usefixtures("put_back")
-def test_values_are_shown_only_when_they_may_be(pair: Reconciled) -> None:
+@pytest.mark.usefixtures("restore_replica")
+def test_values_are_shown_only_with_reveal(pair: CheckedPair) -> None:
     pair.behind_its_back("UPDATE run.types SET t = 'value-canary' WHERE id = 1")
     hidden, printed = run_module(MODULE, pair.given(), fails=True)
     assert hidden["code"] == "not_the_same"
@@ -231,8 +230,8 @@ def test_values_are_shown_only_when_they_may_be(pair: Reconciled) -> None:
     assert "value-canary" in json.dumps(pair.compare(reveal=True))
 
 
-@pytest.mark.usefixtures("put_back")
-def test_a_text_of_every_kind_is_put_back(pair: Reconciled) -> None:
+@pytest.mark.usefixtures("restore_replica")
+def test_repair_plan_restores_any_string(pair: CheckedPair) -> None:
     quoted = pymysql.converters.escape_string(ODD + "\n")
     pair.primary.sql(f"UPDATE run.types SET t = '{quoted}' WHERE id = 1")
     pair.caught_up()
@@ -252,30 +251,32 @@ REFUSED: tuple[tuple[str, dict[str, Any], str, str], ...] = (
     ("the primary alone", {"replicas": ["s1"]}, "nothing_to_compare", "s1"),
     ("no members", {"members": []}, "no_members", "empty"),
     ("a misspelt pattern", {"include": ["run", "rum"]}, "nothing_to_compare", "rum"),
-    ("all left out", {"exclude": ["run"]}, "nothing_to_compare", "no table fits"),
+    ("all left out", {"exclude": ["run"]}, "nothing_to_compare", "no table matches"),
     ("no assertions", {"modes": ["business"]}, "assertions_empty", "assertion"),
     ("an assertion that writes", {"modes": ["business"], "assertions": [
         {"name": "x", "sql": "DELETE FROM run.account", "expect": "zero_rows"}]}, "assertion_not_a_read", "x"),
     ("a snapshot without an admin", {"modes": ["snapshot"]}, "admin_login_needed", "snapshot"),
-    ("a primary that is not there", {"primary": "", "members": [{"name": "s1", "host": "127.0.0.1", "port": 1}]},
+    ("an unreachable primary", {"primary": "", "members": [{"name": "s1", "host": "127.0.0.1", "port": 1}]},
      "primary_unknown", "s1"),
 )  # fmt: skip
 
 
-@pytest.mark.parametrize(("more", "code", "says"), [each[1:] for each in REFUSED], ids=[each[0] for each in REFUSED])
-def test_what_can_not_be_begun(pair: Reconciled, more: dict[str, Any], code: str, says: str) -> None:
+@pytest.mark.parametrize(
+    ("more", "code", "expected_text"), [each[1:] for each in REFUSED], ids=[each[0] for each in REFUSED]
+)
+def test_invalid_request_is_refused(pair: CheckedPair, more: dict[str, Any], code: str, expected_text: str) -> None:
     result = pair.refused(**more)
     assert result["code"] == code, result
-    assert says in result["msg"]
+    assert expected_text in result["msg"]
     assert result["next_step"]
 
 
-def test_a_mode_that_there_is_not(pair: Reconciled) -> None:
+def test_unknown_mode_is_rejected(pair: CheckedPair) -> None:
     assert "value of modes must be one" in pair.refused(modes=["wholly"])["msg"]
 
 
-def test_an_admin_that_may_not(pair: Reconciled) -> None:
-    """The account that compares instead of one that may stop an applier: an error of the snapshot, and no change."""
+def test_snapshot_with_unprivileged_admin_is_an_error(pair: CheckedPair) -> None:
+    """With the read-only account as admin, the snapshot fails and nothing is changed."""
     result = pair.compare(modes=["snapshot"], admin_user="lossless_reconcile", admin_password=PASSWORD)
     assert result["verdict"] == "error"
     assert {each["code"] for each in result["servers"]} == {"sql_error"}
@@ -301,22 +302,22 @@ SPOILT: tuple[tuple[str, str, str, dict[str, tuple[str, str]]], ...] = (
 )  # fmt: skip
 
 
-@pytest.mark.parametrize("spoilt", first_of(SPOILT, 2), ids=lambda spoilt: spoilt[0])
-def test_a_schema_that_differs(pair: Reconciled, spoilt: tuple[Any, ...]) -> None:
-    _name, spoil, mend, wrong = spoilt
-    pair.behind_its_back(*spoil.split("; "))
+@pytest.mark.parametrize("case", first_of(SPOILT, 2), ids=lambda case: case[0])
+def test_schema_difference_is_detected(pair: CheckedPair, case: tuple[Any, ...]) -> None:
+    _name, break_sql, fix, wrong = case
+    pair.behind_its_back(*break_sql.split("; "))
     try:
         result = pair.compare()
         failed = pair.refused()
     finally:
-        pair.behind_its_back(*mend.split("; "))
+        pair.behind_its_back(*fix.split("; "))
     assert result["verdict"] == "schema_differs"
     assert verdicts(result) == {**PASSED, **wrong}
     assert failed["code"] == "not_compared"
     assert pair.compare()["verdict"] == "pass"
 
 
-def test_a_table_without_a_key_beyond_the_limit(pair: Reconciled) -> None:
+def test_keyless_table_above_limit_is_skipped(pair: CheckedPair) -> None:
     result = pair.compare(max_rows_without_key=1)
     assert verdicts(result) == {**PASSED, "journal": ("skipped", "no_key")}
     assert result["verdict"] == "skipped"
@@ -324,7 +325,7 @@ def test_a_table_without_a_key_beyond_the_limit(pair: Reconciled) -> None:
 
 
 @pytest.mark.parametrize(
-    ("spoil", "mend", "verdict", "code"),
+    ("break_sql", "fix", "verdict", "code"),
     [
         ("STOP REPLICA SQL_THREAD", "START REPLICA SQL_THREAD", "lagging", "replica_stands_still"),
         ("STOP REPLICA IO_THREAD", "START REPLICA IO_THREAD", "lagging", "replica_stands_still"),
@@ -336,21 +337,21 @@ def test_a_table_without_a_key_beyond_the_limit(pair: Reconciled) -> None:
             "replication_filters",
         ),
     ],
-    ids=["the applier stands still", "the receiver stands still", "filters"],
+    ids=["applier stopped", "receiver stopped", "filters"],
 )
-def test_a_replica_that_does_not_replicate(pair: Reconciled, spoil: str, mend: str, verdict: str, code: str) -> None:
-    pair.replica.sql(*(part.strip() for part in spoil.split(";")))
+def test_broken_replication_is_reported(pair: CheckedPair, break_sql: str, fix: str, verdict: str, code: str) -> None:
+    pair.replica.sql(*(part.strip() for part in break_sql.split(";")))
     try:
         pair.primary.sql("UPDATE run.account SET balance = balance + 1 WHERE id = 3")
         result = pair.compare()
     finally:
-        pair.replica.sql(*(part.strip() for part in mend.split(";")))
+        pair.replica.sql(*(part.strip() for part in fix.split(";")))
     pair.caught_up()
     assert (result["verdict"], [each["code"] for each in result["servers"]]) == (verdict, [code])
     assert pair.compare()["verdict"] == "pass"
 
 
-def test_a_replica_that_is_late_for_longer_than_a_statement_may_run_is_waited_for(pair: Reconciled) -> None:
+def test_catch_up_wait_may_exceed_statement_timeout(pair: CheckedPair) -> None:
     delay = "STOP REPLICA SQL_THREAD; CHANGE REPLICATION SOURCE TO SOURCE_DELAY = {}; START REPLICA SQL_THREAD"
     pair.replica.sql(*(part.strip() for part in delay.format(5).split(";")))
     try:
@@ -362,8 +363,8 @@ def test_a_replica_that_is_late_for_longer_than_a_statement_may_run_is_waited_fo
     assert verdicts(report) == PASSED
 
 
-# --- runs that are cut off, and writers ------------------------------------------------------------------------------
-def test_a_run_that_is_out_of_time_goes_on(pair: Reconciled, tmp_path: Path) -> None:
+# --- interrupted runs and concurrent writes --------------------------------------------------------------------------
+def test_run_resumes_after_time_limit(pair: CheckedPair, tmp_path: Path) -> None:
     kept = str(tmp_path / "state")
     first = pair.compare(within=0.001, state_directory=kept)
     assert (first["verdict"], first["finished"]) == ("skipped", False)
@@ -378,8 +379,8 @@ def test_a_run_that_is_out_of_time_goes_on(pair: Reconciled, tmp_path: Path) -> 
 
 
 @pytest.fixture
-def writing(pair: Reconciled) -> Iterator[Callable[[], int]]:
-    """Somebody writes on the primary all the time; how often so far."""
+def writing(pair: CheckedPair) -> Iterator[Callable[[], int]]:
+    """Write to the primary continuously; yield a function that returns the number of writes so far."""
     over = threading.Event()
     written = [0]
 
@@ -400,7 +401,7 @@ def writing(pair: Reconciled) -> Iterator[Callable[[], int]]:
         pair.caught_up()
 
 
-def test_nothing_in_flight_is_a_difference(pair: Reconciled, writing: Callable[[], int]) -> None:
+def test_in_flight_transactions_are_not_differences(pair: CheckedPair, writing: Callable[[], int]) -> None:
     before = writing()
     asked = {"modes": ["whole", "snapshot"], "admin_user": scratch.ADMIN, "admin_password": scratch.ADMIN_PASSWORD}
     result = pair.compare(**asked)
@@ -409,18 +410,18 @@ def test_nothing_in_flight_is_a_difference(pair: Reconciled, writing: Callable[[
     assert writing() > before + 10
 
 
-def test_a_snapshot_keeps_nobody_from_altering_a_table(pair: Reconciled) -> None:
-    """Neither the application nor the applier, when the table was read already; and of one that was not it says so."""
+def test_snapshot_does_not_block_ddl(pair: CheckedPair) -> None:
+    """DDL on a table already read blocks neither application nor applier. DDL on an unread table is reported."""
     altered: list[str] = []
 
-    def say(line: str) -> None:
+    def log(line: str) -> None:
         if line.endswith("run.types") and not altered:
             for table in ("account", "types"):
                 altered.append(table)
                 pair.primary.sql("SET SESSION lock_wait_timeout = 2", f"ALTER TABLE run.{table} ADD COLUMN more INT")
             pair.caught_up()
 
-    report = run.run(pair.request(modes=("snapshot",)), say=say)
+    report = run.run(pair.request(modes=("snapshot",)), say=log)
     assert altered == ["account", "types"]
     assert verdicts(report) == {**PASSED, "types": ("unstable", "definition_changed")}
     pair.primary.sql(*(f"ALTER TABLE run.{table} DROP COLUMN more" for table in altered))
@@ -428,8 +429,8 @@ def test_a_snapshot_keeps_nobody_from_altering_a_table(pair: Reconciled) -> None
     assert verdicts(run.run(pair.request(modes=("snapshot",)))) == PASSED
 
 
-def test_tables_that_become_others_during_a_snapshot_have_no_verdict_of_their_rows(pair: Reconciled) -> None:
-    """To a snapshot they are the others at once, and no statement fails."""
+def test_tables_replaced_during_snapshot_get_no_row_verdict(pair: CheckedPair) -> None:
+    """The snapshot sees the replacement tables immediately, and no statement fails."""
     made = (
         "CREATE TABLE run.exchanged (id INT PRIMARY KEY)",
         "INSERT INTO run.exchanged VALUES (1)",
@@ -442,7 +443,7 @@ def test_tables_that_become_others_during_a_snapshot_have_no_verdict_of_their_ro
     pair.caught_up()
     done: list[str] = []
 
-    def say(line: str) -> None:
+    def log(line: str) -> None:
         if line.endswith("run.account") and not done:
             done.append(line)
             pair.primary.sql(
@@ -451,7 +452,7 @@ def test_tables_that_become_others_during_a_snapshot_have_no_verdict_of_their_ro
             )
             pair.caught_up()
 
-    report = run.run(pair.request(modes=("snapshot",)), say=say)
+    report = run.run(pair.request(modes=("snapshot",)), say=log)
     found = verdicts(report)
     changed = ("unstable", "definition_changed")
     assert (
@@ -462,7 +463,7 @@ def test_tables_that_become_others_during_a_snapshot_have_no_verdict_of_their_ro
     pair.caught_up()
 
 
-def test_where_a_statement_runs_for_long_no_lock_is_asked_for_and_everybody_writes(pair: Reconciled) -> None:
+def test_long_statement_prevents_lock_request_so_writes_continue(pair: CheckedPair) -> None:
     begun = threading.Event()
     ended: list[str] = []
 
@@ -496,9 +497,9 @@ def test_where_a_statement_runs_for_long_no_lock_is_asked_for_and_everybody_writ
     assert pair.replica.replica()["Replica_SQL_Running"] == "Yes"
 
 
-# --- what only real servers can show ---------------------------------------------------------------------------------
-def test_a_commit_that_waits_for_acknowledgements_is_no_difference_of_the_replica(pair: Reconciled) -> None:
-    """With AFTER_SYNC a replica shows a row before the primary does, for as long as acknowledgements are missing."""
+# --- cases that need real servers ------------------------------------------------------------------------------------
+def test_commit_waiting_for_semi_sync_ack_is_not_a_difference(pair: CheckedPair) -> None:
+    """With AFTER_SYNC, a row is visible on a replica but not on the primary while acknowledgements are missing."""
     primary, replica = pair.primary, pair.replica
     replica.sql("SET GLOBAL rpl_semi_sync_replica_enabled = ON", "STOP REPLICA IO_THREAD", "START REPLICA IO_THREAD")
     primary.sql(
@@ -528,7 +529,7 @@ def test_a_commit_that_waits_for_acknowledgements_is_no_difference_of_the_replic
     pair.caught_up()
 
 
-def test_keys_that_the_server_made_and_hides_are_compared(pair: Reconciled) -> None:
+def test_generated_invisible_primary_keys_are_compared(pair: CheckedPair) -> None:
     hides = "SET GLOBAL show_gipk_in_create_table_and_information_schema = %s"
     pair.primary.sql(
         "SET SESSION sql_generate_invisible_primary_key = ON", "CREATE TABLE run.hidden (c INT)",
@@ -553,9 +554,9 @@ def test_keys_that_the_server_made_and_hides_are_compared(pair: Reconciled) -> N
         pair.caught_up()
 
 
-def test_an_account_that_sees_a_part_is_no_pass(pair: Reconciled) -> None:
+def test_account_with_partial_privileges_does_not_pass(pair: CheckedPair) -> None:
     who = "`lossless_reconcile`@`%`"
-    # What it needs to look at the servers themselves, and SHOW VIEW and the others, stay.
+    # The privileges for reading server state, SHOW VIEW and the others are kept.
     parts = ("run", "lossless_ha", "performance_schema")
     pair.primary.sql(f"REVOKE SELECT ON *.* FROM {who}", *(f"GRANT SELECT ON {part}.* TO {who}" for part in parts))
     pair.caught_up()
@@ -582,7 +583,7 @@ def test_an_account_that_sees_a_part_is_no_pass(pair: Reconciled) -> None:
             server.sql("SET GLOBAL partial_revokes = OFF")
 
 
-def test_a_primary_that_logs_statements_makes_no_proof(pair: Reconciled) -> None:
+def test_statement_binlog_format_does_not_pass(pair: CheckedPair) -> None:
     pair.primary.sql("SET GLOBAL binlog_format = MIXED")
     try:
         result = pair.compare()
@@ -592,8 +593,8 @@ def test_a_primary_that_logs_statements_makes_no_proof(pair: Reconciled) -> None
     assert pair.compare()["verdict"] == "pass"
 
 
-# At the end, for what the replica has of its own does not go away.
-def test_transactions_of_its_own(pair: Reconciled) -> None:
+# Keep this test last: errant transactions cannot be removed from the replica.
+def test_errant_transactions_are_reported(pair: CheckedPair) -> None:
     pair.replica.sql("CREATE DATABASE its_own")
     result = pair.compare()
     assert (result["verdict"], [each["code"] for each in result["servers"]]) == ("different", ["errant_transactions"])

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Reports as run.run gives them, whole and realistic; tests (and the page's screenshots) change one thing in them."""
+"""Complete, realistic reports in the format of run.run. Tests and screenshots of the page vary them."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ DIFFERENCES = (
 
 
 def counted(report: dict[str, Any]) -> dict[str, Any]:
-    """The counts and the verdict that belong to what a report lists."""
+    """Recompute a report's counts and verdict from its entries."""
     verdicts = [entry["verdict"] for key in ("servers", "tables", "assertions") for entry in report[key]]
     report["counts"] = {
         "tables": len({(entry["schema"], entry["table"]) for entry in report["tables"]}),
@@ -67,7 +67,7 @@ def counted(report: dict[str, Any]) -> dict[str, Any]:
 
 
 def passing(**changes: Any) -> dict[str, Any]:
-    """Two replicas that are the same."""
+    """Build a report in which two replicas are consistent."""
     report: dict[str, Any] = {
         "cluster": "ledger",
         "primary": "db1",
@@ -85,14 +85,14 @@ def passing(**changes: Any) -> dict[str, Any]:
 
 
 def assertion(name: str, replica: str = "db2", verdict: str = findings.PASS, **more: Any) -> dict[str, Any]:
-    """As run.run tells it: it takes no time, and has further fields."""
+    """Build an assertion entry as run.run does: without a duration, and with additional fields."""
     base = {"severity": "critical", "code": "", "why": "", "rows_primary": 0, "rows_replica": 0, "differences": []}
     base |= {"expect": "zero_rows", "side": "replica", "rounds": 1, "errno": 0, "difference_count": 0}
     return {"name": name, "replica": replica, "verdict": verdict, **base, **more}
 
 
 def rich() -> dict[str, Any]:
-    """One of everything."""
+    """Build a report with every kind of finding."""
     report = passing(modes=[findings.RECENT_TIME, findings.WHOLE, findings.BUSINESS])
     report["tables"] += [
         table(
@@ -101,7 +101,7 @@ def rich() -> dict[str, Any]:
             findings.DIFFERENT,
             code="rows_differ",
             why="140 rows differ",
-            next_step="See the differences and the repair plan; clone the replica when in doubt.",
+            next_step="Review the differences and the repair plan. If in doubt, rebuild the replica.",
             rows=10_400_000,
             rechecked=1_312,
             difference_count=140,
@@ -126,7 +126,7 @@ def rich() -> dict[str, Any]:
             "db3",
             findings.DIFFERENT,
             code="rows_differ",
-            why="1 row without a key is there another number of times",
+            why="1 distinct row has a different count",
             difference_count=1,
             differences=(Difference({}, findings.COUNT, (), {"rows": "2"}, {"rows": "3"}),),
         ),
@@ -154,14 +154,14 @@ def rich() -> dict[str, Any]:
             findings.UNSTABLE,
             code="rows_restless",
             why="3 rows kept changing faster than they could be compared",
-            next_step="Run again when they are written less often, or allow a longer lock.",
+            next_step="Run the check again under a lower write load, or raise lock_timeout.",
         ),
         table(
             "shop.event",
             "db3",
             findings.LAGGING,
             code="replica_late",
-            why="it did not catch up within 60 s, 4 times",
+            why="the replica did not catch up within 60 s, 4 times",
             covered=0.41,
         ),
         table(
@@ -179,7 +179,7 @@ def rich() -> dict[str, Any]:
             "db2",
             findings.SKIPPED,
             code="not_finished",
-            why="the time for this run is over",
+            why="the time limit of the run was reached",
             covered=0.9996,
         ),
     ]
@@ -195,7 +195,7 @@ def rich() -> dict[str, Any]:
             "replica": "db4",
             "verdict": findings.LAGGING,
             "code": "applier_off",
-            "why": "the applier of db4 stands still",
+            "why": "the applier of db4 is not running",
             "next_step": "Start it: mysql-ha member start ledger db4.",
         },
     ]
@@ -206,7 +206,7 @@ def rich() -> dict[str, Any]:
             "db2",
             findings.DIFFERENT,
             code="assertion_broken",
-            why="1 row where there should be none",
+            why="1 row returned, none expected",
             rows_primary=0,
             rows_replica=1,
             differences=[{"kind": "violation", "columns": ["id", "total"], "replica": {"id": "41", "total": "30.31"}}],
@@ -216,11 +216,11 @@ def rich() -> dict[str, Any]:
             "db3",
             findings.UNSTABLE,
             severity="warning",
-            why="the primary's own result kept changing",
+            why="the result on the primary kept changing",
         ),
     ]
     report["repair"] = [
-        {"table": "", "replica": "db3", "way": "clone", "rows": 0, "sql": [], "why": "It has transactions of its own."},
+        {"table": "", "replica": "db3", "way": "clone", "rows": 0, "sql": [], "why": "It has errant transactions."},
         {
             "table": "bank.ledger",
             "replica": "db2",
@@ -240,18 +240,18 @@ def rich() -> dict[str, Any]:
 
 
 def hostile() -> dict[str, Any]:
-    """Every text of a rich report is what somebody wrote who means no good."""
-    return dict(_spoilt(copy.deepcopy(rich()), ""))
+    """Build a rich report in which every string is malicious input."""
+    return dict(_poisoned(copy.deepcopy(rich()), ""))
 
 
-def _spoilt(value: Any, key: str) -> Any:
+def _poisoned(value: Any, key: str) -> Any:
     if isinstance(value, dict):
         keep = key in ("", "tables", "assertions", "servers", "repair", "counts", "by_verdict", "differences")
-        return {(name if keep else f"{name}{HOSTILE}"): _spoilt(each, name) for name, each in value.items()}
+        return {(name if keep else f"{name}{HOSTILE}"): _poisoned(each, name) for name, each in value.items()}
     if isinstance(value, list):
-        return [_spoilt(each, key) for each in value]
+        return [_poisoned(each, key) for each in value]
     if isinstance(value, tuple):
-        return tuple(_spoilt(each, key) for each in value)
+        return tuple(_poisoned(each, key) for each in value)
     if isinstance(value, str) and key not in ("verdict", "mode", "kind", "modes"):
         return f"{value}{HOSTILE}"
     return value

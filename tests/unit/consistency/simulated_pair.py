@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A primary and its replicas in memory: rows, a log with GTIDs, lag, locks, writers, and errors where they are wanted.
+"""An in-memory primary and replicas, with rows, a GTID log, replication lag, locks, writers and injected errors.
 
-Time is a number: each statement takes some, and waiting lets it pass. The questions are not SQL but what they ask.
+Time is simulated: statements and sleeps advance it. Queries are symbolic instead of SQL.
 """
 
 from __future__ import annotations
@@ -23,19 +23,19 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session i
 from ansible_collections.lossless.mysql_ha.tests.unit.rows.columns import column
 
 STATEMENT = 0.02
-"""Seconds that a statement takes."""
+"""Duration of a statement in seconds."""
 NUMBERED = Layout((column("id", "bigint"), column("c", "varchar", octets=40)), (("id",),))
 PAIRED = Layout((column("a", "int"), column("b", "int"), column("c", "varchar", octets=40)), (("a", "b"),))
 UUID, HANGS = "00000001-0000-0000-0000-000000000000", "00000001-0000-0000-0000-000000000000:hangs:1"
 TICK = 0.01
 POLL = 0.1
-"""How often a replica looks whether it has executed what somebody waits for."""
+"""Interval at which a replica polls for the GTIDs that a client waits for."""
 
 Contents = dict[Key, str]
 
 
-class Asked(Table):
-    """A table whose questions are what they ask: a word and its arguments."""
+class SymbolicTable(Table):
+    """A table whose queries are symbolic: a name and arguments."""
 
     def aggregate(self, range_: Range) -> Statement:
         return "aggregate", (range_,)
@@ -62,12 +62,15 @@ class Commit:
     at: float
     changes: Mapping[Key, Optional[str]]
     before: frozenset[Key]
-    """Which of these rows were there before."""
+    """The rows that existed before the commit."""
 
 
 class World:
-    """:param writer: called before every statement: may ``commit``.
-    :param unseen: seconds for which a commit is visible before its GTID is in gtid_executed."""
+    """The simulated cluster.
+
+    :param writer: called before every statement; may ``commit``.
+    :param unseen: seconds for which a commit is visible before its GTID is in gtid_executed.
+    """
 
     def __init__(self, rows: Contents, *, writer: Callable[[World], None] = lambda world: None, unseen: float = 0.0):
         self.now = 0.0
@@ -80,7 +83,7 @@ class World:
         self.writer = writer
         self.waiting: list[Mapping[Key, Optional[str]]] = []
         self.hanging: Mapping[Key, Optional[str]] = {}
-        """A transaction that replicas have already (``Replica.ahead``); the primary shows it at ``hangs_until``."""
+        """A transaction already on the replicas (``Replica.ahead``), visible on the primary at ``hangs_until``."""
         self.hangs_until = float("inf")
         self.longest_answer = 0
         self.primary = Server(self, "p")
@@ -90,14 +93,14 @@ class World:
         return self.now
 
     def sleep(self, seconds: float) -> None:
-        """Writers go on meanwhile."""
+        """Advance the time while the writers keep running."""
         ends = self.now + seconds
         while self.now < ends:
             self.now = min(ends, self.now + TICK)
             self.writer(self)
 
     def commit(self, changes: Mapping[Key, Optional[str]]) -> None:
-        """On the primary; waits while one of the rows is locked. Changes that change nothing are none."""
+        """Commit on the primary, waiting for row locks. Changes without effect are dropped."""
         if self.locked & set(changes):
             self.waiting.append(changes)
             return
@@ -118,7 +121,7 @@ class World:
             self.commit(changes)
 
     def acknowledge(self) -> None:
-        """The transaction that hangs commits, when it is time."""
+        """Commit the waiting transaction once its time has come."""
         if self.hanging and self.now >= self.hangs_until:
             apply(self.rows, self.hanging)
             self.hanging = {}
@@ -129,7 +132,7 @@ class World:
 
 
 def gtids(number: int, *, hung: bool) -> str:
-    """So many commits, and the one that hangs."""
+    """Return the GTID set of that many commits, optionally with the waiting one."""
     return ",".join([*([f"{UUID}:1-{number}"] if number else []), *([HANGS] if hung else [])])
 
 
@@ -187,7 +190,7 @@ class Server:
         return answer
 
     def close(self) -> None:
-        """The server rolls back what a connection leaves behind."""
+        """Roll back the open transaction, as the server does on disconnect."""
         self.usable = False
         self.world.release()
 
@@ -241,8 +244,11 @@ class Server:
 
 
 class Replica(Server):
-    """:param lag: seconds, or a function of the time.
-    :param planted: what was changed there behind replication's back."""
+    """A session on a replica.
+
+    :param lag: seconds, or a function of the time.
+    :param planted: local changes that bypassed replication.
+    """
 
     def __init__(
         self,
@@ -260,7 +266,7 @@ class Replica(Server):
         self.done = 0
         self.stands_still = False
         self.overwrites = True
-        """Or what it executes changes nothing."""
+        """If false, applied transactions have no effect."""
         self.ahead = False
         world.replicas[name] = self
 
@@ -282,7 +288,7 @@ class Replica(Server):
             if commit.at + self.lag > self.world.now:
                 return
             if any((key in commit.before) != (key in self._rows) for key in commit.changes):
-                self.stands_still = True  # no such row (1032), or one that is there already (1062)
+                self.stands_still = True  # row not found (1032), or duplicate key (1062)
                 return
             if self.overwrites:
                 apply(self._rows, commit.changes)
@@ -298,7 +304,7 @@ def _holds(range_: Range, key: Key) -> bool:
 
 
 def serially(work: Mapping[str, Callable[[], Any]], *, within: float) -> dict[str, Any]:
-    """As ``in_parallel``, in an order that is always the same."""
+    """Replace ``in_parallel`` with a deterministic order."""
     found: dict[str, Any] = {}
     for name, function in work.items():
         try:
@@ -309,13 +315,13 @@ def serially(work: Mapping[str, Callable[[], Any]], *, within: float) -> dict[st
 
 
 def compare(world: World, layout: Layout = NUMBERED, **limits: Any) -> dict[str, TableResult]:
-    """A run of the whole-table mode."""
+    """Run mode whole."""
     patience = limits.pop("catch_up", 60.0)
     lock, listed = limits.pop("lock", 2.0), limits.pop("listed", 100)
     given = whole.Limits(recheck.Limits(catch_up=patience, lock=lock, listed=listed), **limits)
     with mock.patch.object(whole, "in_parallel", serially):
         return whole.WholeTable(
-            Asked(Named("s", "t"), layout),
+            SymbolicTable(Named("s", "t"), layout),
             world.primary,  # type: ignore[arg-type]
             world.replicas,  # type: ignore[arg-type]
             given,
@@ -327,7 +333,7 @@ def compare(world: World, layout: Layout = NUMBERED, **limits: Any) -> dict[str,
 
 def rechecking(world: World, replica: Replica, layout: Layout = NUMBERED, **limits: Any) -> Recheck:
     return Recheck(
-        Asked(Named("s", "t"), layout),
+        SymbolicTable(Named("s", "t"), layout),
         world.primary,  # type: ignore[arg-type]
         replica,  # type: ignore[arg-type]
         recheck.Limits(**limits),

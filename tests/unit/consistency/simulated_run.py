@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A cluster in memory for whole runs: a primary, replicas that apply, sessions that break, a run that is killed.
+"""An in-memory cluster for complete runs: a primary, applying replicas, failing sessions, and killed runs.
 
-What is asked of a table's rows is not SQL but what it asks (``Asked``); everything else is the SQL that is sent.
+Row queries are symbolic (``SymbolicTable``); all other statements are the real SQL.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology import 
 from ansible_collections.lossless.mysql_ha.tests.unit.consistency.simulated_pair import serially
 
 STATEMENT = 0.01
-"""Seconds that a statement takes."""
+"""Duration of a statement in seconds."""
 LOGIN = Login("reader", "pass-reader-canary")
 ADMIN = Login("admin", "pass-admin-canary")
 COLUMNS = (
@@ -53,11 +53,11 @@ Rows = dict[int, str]
 
 
 class Killed(BaseException):
-    """The run's process is no more."""
+    """The process of the run was killed."""
 
 
-class Asked(Table):
-    """A table whose questions are what they ask: a word, the table, and arguments."""
+class SymbolicTable(Table):
+    """A table whose queries are symbolic: a name, the table, and arguments."""
 
     def _ask(self, word: str, *arguments: Any) -> Statement:
         return word, (self.named, *arguments)
@@ -89,13 +89,13 @@ class Asked(Table):
     def digests(self, prefixes: Sequence[str], most: int) -> Statement:
         return self._ask("digests", tuple(prefixes), most)
 
-    def shown_with(self, identities: Sequence[str], most: int) -> Statement:
+    def values_of_digests(self, identities: Sequence[str], most: int) -> Statement:
         return self._ask("shown_with", tuple(identities), most)
 
 
 @dataclasses.dataclass
 class Held:
-    """A table on one server. Without a key its ``rows`` are numbered, and the numbers are no column's values."""
+    """A table on one server. Without a key, ``rows`` are indexed by numbers that are not column values."""
 
     rows: Rows
     keyed: bool = True
@@ -120,7 +120,7 @@ def digest(values: Any) -> str:
 
 
 class Node:
-    """A server. :param errant: GTIDs of its own."""
+    """A server. ``errant``: its errant GTIDs."""
 
     def __init__(self, world: World, name: str, number: int) -> None:
         self.world = world
@@ -131,9 +131,9 @@ class Node:
         self.applier = ON
         self.until: Optional[int] = None
         self.stops_after = 0
-        """Looks at its threads until STOP has stopped the applier."""
+        """Number of status reads until STOP has stopped the applier."""
         self.breaks = ""
-        """What the applier says, which stops at once whenever it is started; empty: it goes on."""
+        """An error with which the applier stops whenever it is started; empty if it runs normally."""
         self.errant = ""
         self.started = 0.0
         self.grants = ["GRANT SELECT, PROCESS ON *.* TO `reader`@`%`"]
@@ -141,14 +141,14 @@ class Node:
         self.down = False
         self.packet = 64 << 20
         self.lock_refused = 0
-        """So often the lock for all tables is not to be had."""
+        """Number of times that the global read lock times out."""
         self.locked_by: Optional[Sim] = None
         self.changed: set[Named] = set()
-        """Tables whose definitions were changed since snapshots were opened."""
+        """Tables altered since the snapshots were opened."""
         self.exchanged: set[str] = set()
-        """Tables, as InnoDB names them, that are others now."""
+        """InnoDB names of the tables that have been replaced."""
         self.long_statements = 0
-        """So often a statement runs for long when it is asked for."""
+        """Number of times that the process list shows a long-running statement."""
         self.log: list[str] = []
         self.before: Callable[[str], None] = lambda sql: None
 
@@ -210,10 +210,10 @@ class Sim:
         self.user = user
         self.snapshot: Optional[dict[Named, Held]] = None
         self.holds: set[Named] = set()
-        """Tables whose definitions nobody can change, for this transaction has read them."""
+        """Tables on which this transaction holds metadata locks."""
 
     def close(self) -> None:
-        """The server lets go of what the connection held."""
+        """Release the connection's locks, as the server does on disconnect."""
         self.usable = False
         self.snapshot = None
         self.holds.clear()
@@ -323,7 +323,7 @@ class Sim:
         elif sql.startswith("FLUSH"):
             node.locked_by = self
             if node.lock_refused:
-                # What it has got of it, it keeps.
+                # It keeps the component locks that it has acquired.
                 node.lock_refused -= 1
                 raise StatementFailed("sql_error", "lock wait", errno=1205, evidence={"member": self.name})
             node.locked_by = self
@@ -414,9 +414,9 @@ def _row(key: int, value: str) -> dict[str, Any]:
 
 
 class World:
-    """A primary ``p`` and replicas ``r1``, ``r2``, which hold the same.
+    """A primary ``p`` and replicas ``r1``, ``r2`` with identical data.
 
-    :param faults: by the number of a statement: ``error``, ``lost``, ``dies`` (the server), ``killed`` (the run).
+    :param faults: by statement number: ``error``, ``lost``, ``dies`` (the server), ``killed`` (the run).
     """
 
     def __init__(self, tables: Mapping[str, Held], replicas: int = 2) -> None:
@@ -450,7 +450,7 @@ class World:
         self.now += seconds
 
     def commit(self, named: Named, key: int, value: Optional[str]) -> None:
-        """On the primary; waits while the lock for all tables is held."""
+        """Commit on the primary, waiting while the global read lock is held."""
         change = (named, key, value)
         if self.primary.locked_by is not None:
             self._waiting.append(change)
@@ -467,7 +467,7 @@ class World:
     def held(self, node: str, table: str) -> Held:
         return self.nodes[node].tables[Named("s", table)]
 
-    # What stands in for the pool's ways
+    # Replacements for the connection pool's functions
     def connect(self, name: str, host: str, port: int, login: Login, **_more: Any) -> Sim:
         if self.killed:
             raise Killed
@@ -486,27 +486,27 @@ class World:
         return run.Request("simulated", members, LOGIN, **given)
 
     @contextmanager
-    def standing_in(self) -> Iterator[None]:
+    def patched(self) -> Iterator[None]:
         with (
             mock.patch.object(observe.Session, "connect", self.connect),
             mock.patch.object(observe, "read_state", self.read_state),
             mock.patch.object(observe, "in_parallel", serially),
             mock.patch.object(pools, "in_parallel", serially),
             mock.patch.object(whole, "in_parallel", serially),
-            mock.patch.object(one_table, "Table", Asked),
-            # Ranges of one row, and each is written down.
+            mock.patch.object(one_table, "Table", SymbolicTable),
+            # Single-row chunks, with a checkpoint after each.
             mock.patch.object(chunks, "_GROWTH", 1.0),
             mock.patch.object(one_table, "_SAVE_EVERY", 0.0),
-            # That files survive a power failure is tested elsewhere.
+            # Durability of files is tested elsewhere.
             mock.patch.object(durable_file.os, "fsync", lambda handle: None),
             mock.patch.object(durable_file.os, "fdatasync", lambda handle: None),
         ):
             yield
 
     def run(self, **asked: Any) -> dict[str, Any]:
-        """One run of a process of its own."""
+        """Run one check, as a separate process would."""
         self.killed = False
-        with self.standing_in():
+        with self.patched():
             try:
                 return run.run(self.request(**asked), clock=self.clock, sleep=self.sleep)
             finally:
@@ -515,7 +515,7 @@ class World:
 
 
 def keyed(*numbers: int) -> Held:
-    """Rows so far apart that each is a range of its own."""
+    """Build a table whose keys are so far apart that each row is its own chunk."""
     return Held({number * 10_000: f"v{number}" for number in numbers})
 
 
@@ -524,14 +524,14 @@ def silent(name: str) -> NoAnswer:
 
 
 def verdicts(report: Mapping[str, Any]) -> dict[tuple[str, str], tuple[str, str]]:
-    """By table and replica, verdict and code."""
+    """Return verdict and code by table and replica."""
     found = {(each["table"], each["replica"]): (each["verdict"], each["code"]) for each in report["tables"]}
-    assert len(found) == len(report["tables"]), "a table is there twice"
+    assert len(found) == len(report["tables"]), "a table is listed twice"
     return found
 
 
 def lasting(report: Mapping[str, Any]) -> dict[str, Any]:
-    """A report without what differs from one run to the next."""
+    """Return a report without the fields that vary between runs."""
     found = {name: value for name, value in report.items() if name not in ("seconds", "resumed", "started_at")}
     found["tables"] = [{name: value for name, value in each.items() if name != "seconds"} for each in report["tables"]]
     return found

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What a primary is at, from what it answers."""
+"""Reading the primary's running statements and open transactions."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def trx(session: int, *, written: int = 1, reader: int = 0, number: int = 1500, 
 
 
 class Server:
-    """Answers; ``stale``: how often INNODB_TRX comes from before our transaction."""
+    """A fake server. ``stale``: how often INNODB_TRX returns data cached before the check's own transaction."""
 
     name = "db1"
     usable = True
@@ -52,25 +52,26 @@ def seen(server: Server) -> Any:
     return activity(server, within=1.0, sleep=lambda _seconds: server.log.append("slept"))  # type: ignore[arg-type]
 
 
-def test_nothing_is_open() -> None:
+def test_idle_primary_has_no_activity() -> None:
     server = Server([], [])
     found = seen(server)
     assert (found.now, found.statement, found.transactions) == (1_000_000_123, None, ())
-    # The clock first: what begins after it has a later date. The transactions last: statements may become some.
+    # The clock is read first, so later statements have later timestamps. Transactions are read last, because running
+    # statements may become transactions.
     assert server.log == ["now", "statements", "set", "start", "transactions", "rollback"]
 
 
-def test_writers_count_and_readers_do_not() -> None:
+def test_writers_are_tracked_and_readers_ignored() -> None:
     rows = [trx(1), trx(2, written=0), trx(3, written=0, reader=1), trx(0, number=99)]
     found = seen(Server([(2, 500), (3, 10), (4, 700)], rows))
-    assert found.statement == 500_000_000, "the dump of session 3 keeps nothing open"
+    assert found.statement == 500_000_000, "the dump in session 3 does not keep the window open"
     assert found.transactions == (
         Transaction("3e11fa47:1@2026-11-28 02:03:25", 100_000_000, False),
         Transaction("3e11fa47:x99", 100_000_000, True),
     )
 
 
-def test_a_cached_answer_is_not_believed() -> None:
+def test_cached_innodb_trx_result_is_not_trusted() -> None:
     server = Server([], [trx(1)], stale=3)
     assert len(seen(server).transactions) == 1 and server.log.count("slept") == 3
     with pytest.raises(HaError, match="cache") as caught:
@@ -78,7 +79,7 @@ def test_a_cached_answer_is_not_believed() -> None:
     assert caught.value.code == "activity_unknown"
 
 
-def test_a_server_that_hides_its_statements_is_not_believed() -> None:
+def test_server_without_statement_list_is_an_error() -> None:
     server = Server([], [])
     server.statements = []
     with pytest.raises(HaError) as caught:

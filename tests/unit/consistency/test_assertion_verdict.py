@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What two results come to: tables of pairs that look alike, hypothesis for what must hold always, and mutants."""
+"""Comparing assertion results: similar value pairs, property tests, and mutants."""
 
 from __future__ import annotations
 
@@ -16,15 +16,15 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.busi
     Tolerance,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.business.verdict import (
+    AssertionRounds,
     Comparison,
-    Repeated,
     Result,
-    Settling,
+    ZeroRowsState,
     compare,
+    describe_verdict,
     digest,
-    said,
+    format_difference,
     same,
-    shown,
     violations,
     within,
 )
@@ -93,7 +93,7 @@ ALIKE: list[tuple[Any, Any]] = [
 
 
 @pytest.mark.parametrize(("ours", "theirs"), UNLIKE)
-def test_values_that_are_not_the_same(ours: Any, theirs: Any) -> None:
+def test_unequal_values_differ(ours: Any, theirs: Any) -> None:
     for a, b in ((ours, theirs), (theirs, ours)):
         found = compare(EQUAL, result((a,)), result((b,)))
         assert found.count == 1 or (
@@ -103,12 +103,12 @@ def test_values_that_are_not_the_same(ours: Any, theirs: Any) -> None:
 
 
 @pytest.mark.parametrize(("ours", "theirs"), ALIKE)
-def test_values_that_are_the_same(ours: Any, theirs: Any) -> None:
+def test_equal_values_match(ours: Any, theirs: Any) -> None:
     assert compare(EQUAL, result((ours,)), result((theirs,))) == Comparison(0)
     assert compare(EQUAL, result((theirs,)), result((ours,))) == Comparison(0)
 
 
-def test_columns_are_not_run_together() -> None:
+def test_columns_are_not_concatenated() -> None:
     assert compare(EQUAL, result(("a#b", "c")), result(("a", "b#c"))).count
     assert digest(("a#b", "c"), b"") != digest(("a", "b#c"), b"")
     assert digest(("a", ""), b"") != digest(("", "a"), b"")
@@ -145,21 +145,21 @@ def test_rows_are_a_multiset(ours: list[Any], theirs: list[Any], expected: list[
     assert (kinds(found), found.count) == (expected, len(expected))
 
 
-def test_the_columns_that_differ_are_named() -> None:
+def test_differing_columns_are_named() -> None:
     columns = ("day", "debit", "credit")
     found = compare(EQUAL, result(("mon", 1, 2), columns=columns), result(("mon", 1, 3), columns=columns))
     assert found.differences[0].columns == ("credit",)
 
 
 @pytest.mark.parametrize("theirs", [("a",), ("a", "c"), ("b", "a"), ("a", "b", "c"), ("a", "B")])
-def test_other_columns_are_a_difference_even_without_rows(theirs: tuple[str, ...]) -> None:
+def test_different_columns_are_a_difference_even_without_rows(theirs: tuple[str, ...]) -> None:
     for assertion in (EQUAL, near(5)):
         found = compare(assertion, Result(("a", "b"), ()), Result(theirs, ()))
         assert kinds(found) == ["columns"]
-        assert "columns" in said(assertion, "different", found)
+        assert "columns" in describe_verdict(assertion, "different", found)
 
 
-def test_what_was_not_read_to_its_end_is_not_compared() -> None:
+def test_truncated_result_is_not_compared() -> None:
     for ours, theirs in ((True, False), (False, True), (True, True)):
         for assertion in (EQUAL, near(5)):
             found = compare(assertion, result((1,), more=ours), result((1,), more=theirs))
@@ -167,9 +167,9 @@ def test_what_was_not_read_to_its_end_is_not_compared() -> None:
     assert not same(result((1,), more=True), result((1,), more=True))
 
 
-def test_only_so_many_are_listed_and_all_are_counted() -> None:
+def test_listing_is_limited_but_all_differences_are_counted() -> None:
     found = compare(EQUAL, result(*((number,) for number in range(100))), Result(("c0",), ()))
-    assert (found.count, len(found.differences)) == (100, judge.MOST_LISTED)
+    assert (found.count, len(found.differences)) == (100, judge.MAX_LISTED)
 
 
 # --- tolerance -------------------------------------------------------------------------------------------------------
@@ -188,7 +188,7 @@ def test_only_so_many_are_listed_and_all_are_counted() -> None:
         (-200, -202, near(percent=1), True),
         (-200, 200, near(percent=1), False),
         (0, 0, near(percent=50), True),
-        (0, 1, near(percent=50), False),  # a percentage of nothing
+        (0, 1, near(percent=50), False),  # a percentage of zero
         (1, 0, near(percent=50), False),
         (None, None, near(5), True),
         (None, 0, near(5), False),
@@ -214,11 +214,11 @@ def test_tolerance(ours: Any, theirs: Any, assertion: Assertion, ok: bool) -> No
         ([("a", None)], [("a", None)], []),
     ],
 )
-def test_with_tolerance_rows_are_paired_by_what_is_no_number(ours: Any, theirs: Any, expected: list[str]) -> None:
+def test_tolerance_pairs_rows_by_non_numeric_columns(ours: Any, theirs: Any, expected: list[str]) -> None:
     assert kinds(compare(near(5), result(*ours), result(*theirs))) == expected
 
 
-def test_rows_that_can_not_be_paired_are_an_error_and_no_pass() -> None:
+def test_unpairable_rows_are_an_error() -> None:
     for ours, theirs in (([(1, 5), (2, 6)], [(1, 5), (2, 6)]), ([("a", 1), ("a", 2)], [("a", 1)])):
         found = compare(near(5), result(*ours), result(*theirs))
         assert (found.verdict, found.count) == ("error", 0) and "CAST(id AS CHAR)" in found.incomparable
@@ -231,7 +231,7 @@ def test_a_number_is_within_any_tolerance_of_itself(number: Decimal) -> None:
     assert not within(number, number + Decimal("0.0002"), Tolerance(absolute=Decimal("0.0001")))
 
 
-# --- always ----------------------------------------------------------------------------------------------------------
+# --- properties ------------------------------------------------------------------------------------------------------
 VALUES = st.one_of(
     st.none(),
     st.integers(-3, 3),
@@ -248,8 +248,8 @@ def test_order_never_matters(rows: list[Any], chance: random.Random) -> None:
 
 
 @given(ROWS, ROWS)
-def test_equal_is_what_a_count_of_rows_says_and_is_symmetric(ours: list[Any], theirs: list[Any]) -> None:
-    """Values that are the same have the same digest here: no two floats lie near each other."""
+def test_equality_matches_row_counts_and_is_symmetric(ours: list[Any], theirs: list[Any]) -> None:
+    """Equal values have equal digests here, because no two floats are close to each other."""
     left, right = Result(("a", "b"), tuple(ours)), Result(("a", "b"), tuple(theirs))
     expected = sorted(digest(row, b"") for row in ours) == sorted(digest(row, b"") for row in theirs)
     assert (not compare(EQUAL, left, right).count) is expected
@@ -258,7 +258,7 @@ def test_equal_is_what_a_count_of_rows_says_and_is_symmetric(ours: list[Any], th
 
 
 @given(ROWS, VALUES, VALUES)
-def test_a_row_too_many_is_always_found(rows: list[Any], first: Any, second: Any) -> None:
+def test_extra_row_is_always_detected(rows: list[Any], first: Any, second: Any) -> None:
     more = (*rows, (first, second))
     for assertion in (EQUAL, near(10**6)):
         found = compare(assertion, Result(("a", "b"), tuple(rows)), Result(("a", "b"), more))
@@ -268,26 +268,26 @@ def test_a_row_too_many_is_always_found(rows: list[Any], first: Any, second: Any
 @given(ROWS, ROWS, st.sampled_from([EQUAL, near(2), near(percent=10)]))
 def test_evidence_is_bounded_json_without_values(ours: list[Any], theirs: list[Any], assertion: Assertion) -> None:
     found = compare(assertion, Result(("a", "b"), tuple(ours)), Result(("a", "b"), tuple(theirs)))
-    assert len(found.differences) <= judge.MOST_LISTED
+    assert len(found.differences) <= judge.MAX_LISTED
     for each in found.differences:
-        hidden = shown(each, reveal=False, salt=b"salt")
+        hidden = format_difference(each, reveal=False, salt=b"salt")
         assert all(len(hidden[side]) == 32 for side in ("primary", "replica") if side in hidden)
-        json.dumps(shown(each, reveal=True, salt=b"salt"))
+        json.dumps(format_difference(each, reveal=True, salt=b"salt"))
 
 
 # --- evidence --------------------------------------------------------------------------------------------------------
-def test_values_are_shown_only_when_asked_for() -> None:
+def test_values_are_shown_only_with_reveal() -> None:
     secret = "4111-1111"
     (each,) = compare(
         EQUAL, result((secret, 1), columns=("a", "b")), result((secret, 2), columns=("a", "b"))
     ).differences
-    hidden, open_ = (shown(each, reveal=reveal, salt=b"salt") for reveal in (False, True))
+    hidden, open_ = (format_difference(each, reveal=reveal, salt=b"salt") for reveal in (False, True))
     assert secret not in json.dumps(hidden) and hidden["columns"] == ["b"]
     assert open_["primary"] == [{"column": "a", "value": secret}, {"column": "b", "value": "1"}]
     assert open_["replica"][1]["value"] == "2"
 
 
-def test_nobody_finds_a_value_by_trying_all() -> None:
+def test_digest_is_keyed_against_brute_force() -> None:
     assert digest((100,), b"one run") != digest((100,), b"another run")
 
 
@@ -301,9 +301,9 @@ def test_nobody_finds_a_value_by_trying_all() -> None:
         (datetime.date(2026, 1, 2), "2026-01-02"),
     ],
 )
-def test_how_a_value_is_shown(value: Any, text: Any) -> None:
+def test_value_formatting(value: Any, text: Any) -> None:
     (each,) = violations(result((value,)), on_primary=True).differences
-    assert shown(each, reveal=True, salt=b"")["primary"] == [{"column": "c0", "value": text}]
+    assert format_difference(each, reveal=True, salt=b"")["primary"] == [{"column": "c0", "value": text}]
 
 
 # --- rounds ----------------------------------------------------------------------------------------------------------
@@ -311,9 +311,9 @@ A, B, C = result(("x", 1)), result(("x", 2)), result(("x", 3))
 
 
 def settle(*rounds: tuple[Result, Result, Result]) -> tuple[str, int]:
-    settling = Settling(EQUAL)
+    settling = AssertionRounds(EQUAL)
     for before, replica, after in rounds:
-        if settling.look(before, replica) or settling.confirm(before, replica, after):
+        if settling.observe(before, replica) or settling.confirm(before, replica, after):
             break
     return settling.verdict, settling.rounds
 
@@ -323,19 +323,19 @@ def settle(*rounds: tuple[Result, Result, Result]) -> tuple[str, int]:
     [
         ([(A, A, A)], "pass", 1),
         ([(A, A, B)], "pass", 1),
-        ([(A, B, B)], "pass", 1),  # the replica had what came since
+        ([(A, B, B)], "pass", 1),  # the replica had applied newer transactions
         ([(A, B, A)], "", 1),
         ([(A, B, A), (A, B, A)], "different", 2),
         ([(A, B, A), (A, A, A)], "pass", 2),
         ([(A, B, A), (B, B, B)], "pass", 2),
-        ([(A, B, C), (C, B, A)], "", 2),  # the primary moves: nothing counts
-        ([(A, B, A), (C, B, C)], "", 2),  # it rested in each, and not in between
+        ([(A, B, C), (C, B, A)], "", 2),  # the primary keeps changing: nothing is confirmed
+        ([(A, B, A), (C, B, C)], "", 2),  # stable within each round, but not between them
         ([(A, B, A), (C, B, C), (C, B, C)], "different", 3),
-        ([(A, B, A), (A, B, C), (A, B, A)], "", 3),  # not in a row
+        ([(A, B, A), (A, B, C), (A, B, A)], "", 3),  # not consecutive
         ([(A, B, A), (A, C, A)], "different", 2),
     ],
 )
-def test_a_difference_counts_after_two_rounds_at_rest(rounds: Any, verdict: str, took: int) -> None:
+def test_difference_is_confirmed_after_two_stable_rounds(rounds: Any, verdict: str, took: int) -> None:
     assert settle(*rounds) == (verdict, took)
 
 
@@ -347,18 +347,18 @@ def test_an_incomparable_result_is_settled_at_once() -> None:
     ("looks", "verdict"),
     [([0], "pass"), ([1], ""), ([1, 1], "different"), ([2, 5], "different"), ([1, 0], "unstable")],
 )
-def test_rows_that_should_not_be_there_count_when_they_stay(looks: list[int], verdict: str) -> None:
-    repeated = Repeated(NONE)
+def test_zero_rows_violation_counts_when_it_persists(looks: list[int], verdict: str) -> None:
+    repeated = ZeroRowsState(NONE)
     for count in looks:
-        repeated.look(Result(("a",), tuple((number,) for number in range(count))))
+        repeated.observe(Result(("a",), tuple((number,) for number in range(count))))
     assert repeated.verdict == verdict
 
 
-def test_every_verdict_but_pass_has_a_sentence() -> None:
+def test_every_verdict_except_pass_has_a_reason() -> None:
     for assertion in (EQUAL, NONE, near(1)):
         for verdict in ("different", "unstable"):
-            assert said(assertion, verdict, Comparison(2))
-        assert said(assertion, "pass", Comparison(0)) == ""
+            assert describe_verdict(assertion, verdict, Comparison(2))
+        assert describe_verdict(assertion, "pass", Comparison(0)) == ""
 
 
 # --- mutants ---------------------------------------------------------------------------------------------------------

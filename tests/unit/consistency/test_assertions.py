@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What people write wrong is told at once, with the assertion's name; what they write right is read exactly."""
+"""Parsing assertions: all errors are reported at once with the assertion's name, and valid input is read exactly."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def test_defaults() -> None:
     )
 
 
-def test_everything_given() -> None:
+def test_all_keys_are_parsed() -> None:
     entry = one(
         sql=..., sql_primary="SELECT 1", sql_replica="SELECT 2", severity="info", timeout=2, max_rows=7,
         expect="tolerance", tolerance="0.5%",
@@ -56,7 +56,7 @@ def test_everything_given() -> None:
     ("given", "tolerance"),
     [
         (5, Tolerance(absolute=Decimal(5))),
-        (0.01, Tolerance(absolute=Decimal("0.01"))),  # and not the binary fraction next to it
+        (0.01, Tolerance(absolute=Decimal("0.01"))),  # not the nearest binary fraction
         (1e-7, Tolerance(absolute=Decimal("0.0000001"))),
         ("0.01", Tolerance(absolute=Decimal("0.01"))),
         (" 12 % ", Tolerance(percent=Decimal(12))),
@@ -70,7 +70,7 @@ def test_tolerances(given: Any, tolerance: Tolerance) -> None:
 
 BAD: list[tuple[dict[str, Any], str, str]] = [
     (one(name=...), "number 1: name", "missing"),
-    (one(name=5), "number 1: name", "text"),
+    (one(name=5), "number 1: name", "a string"),
     (one(name=" "), "number 1: name", "empty"),
     (one(name="a\nb"), "name", "printed"),
     (one(name="x" * 101), "name", "longer"),
@@ -79,9 +79,9 @@ BAD: list[tuple[dict[str, Any], str, str]] = [
     (one(sql=""), "sql", "empty"),
     (one(sql=" \n"), "sql", "empty"),
     (one(sql="-- x"), "sql", "no statement"),
-    (one(sql=5), "sql", "text"),
-    (one(sql=None), "sql", "text"),
-    (one(sql=["SELECT 1"]), "sql", "text"),
+    (one(sql=5), "sql", "a string"),
+    (one(sql=None), "sql", "a string"),
+    (one(sql=["SELECT 1"]), "sql", "a string"),
     (one(sql="DELETE FROM t"), "sql", "does not begin"),
     (one(sql_primary="SELECT 1"), "sql", "either sql"),
     (one(sql=..., sql_primary="SELECT 1"), "sql", "either sql"),
@@ -100,12 +100,12 @@ BAD: list[tuple[dict[str, Any], str, str]] = [
     (one(timeout=True), "timeout", "number"),
     (one(timeout="30"), "timeout", "number"),
     (one(timeout=float("nan")), "timeout", "number"),
-    (one(max_rows=0), "max_rows", "whole number"),
-    (one(max_rows=1.5), "max_rows", "whole number"),
-    (one(max_rows=True), "max_rows", "whole number"),
+    (one(max_rows=0), "max_rows", "an integer"),
+    (one(max_rows=1.5), "max_rows", "an integer"),
+    (one(max_rows=True), "max_rows", "an integer"),
     (one(max_rows=100_001), "max_rows", "100000"),
     (one(expect="tolerance"), "tolerance", "missing"),
-    (one(tolerance=5), "tolerance", "belongs to"),
+    (one(tolerance=5), "tolerance", "only valid with"),
     (near(0), "tolerance", "above 0"),
     (near(-1), "tolerance", "above 0"),
     (near("0%"), "tolerance", "above 0"),
@@ -121,7 +121,7 @@ BAD: list[tuple[dict[str, Any], str, str]] = [
 
 
 @pytest.mark.parametrize(("entry", "where", "why"), BAD, ids=[f"{number}" for number, _entry in enumerate(BAD)])
-def test_what_is_wrong_is_told_with_its_name(entry: dict[str, Any], where: str, why: str) -> None:
+def test_error_names_the_assertion_and_key(entry: dict[str, Any], where: str, why: str) -> None:
     error = refused([entry])
     assert error.code == ("assertion_not_a_read" if why in ("does not begin", "no statement", "LIMIT") else error.code)
     assert f"{where}: " in error.message and why in error.message
@@ -132,12 +132,12 @@ def test_what_is_wrong_is_told_with_its_name(entry: dict[str, Any], where: str, 
 
 
 @pytest.mark.parametrize(("listed", "why"), [([], "empty"), (None, "not a list"), ({}, "not a list"), ("x", "a list")])
-def test_nothing_is_no_pass(listed: Any, why: str) -> None:
+def test_empty_assertion_list_is_refused(listed: Any, why: str) -> None:
     error = refused(listed)
     assert error.code == "assertions_empty" and why in error.message
 
 
-def test_all_problems_at_once() -> None:
+def test_all_problems_are_reported_at_once() -> None:
     listed = [one(name="a", expect="x"), "b", one(name="c", sql="DROP TABLE t", timeout=0), one(name="d")]
     error = refused(listed)
     told = [(reason["evidence"]["assertion"], reason["evidence"]["key"]) for reason in error.evidence["reasons"]]
@@ -149,28 +149,28 @@ def test_all_problems_at_once() -> None:
     ]
 
 
-def test_a_name_that_is_there_twice() -> None:
+def test_duplicate_name_is_refused() -> None:
     error = refused([one(), one(name="other"), one(name=" orders ")])
     assert "assertion 'orders': name: assertion number 1 has the same name" in error.message
     assert len(error.evidence["reasons"]) == 1
 
 
-def test_too_many() -> None:
+def test_too_many_assertions_are_refused() -> None:
     assert "more than 1000" in refused([one(name=f"n{number}") for number in range(1001)]).message
 
 
-def test_a_limit_is_right_where_no_rows_are_expected() -> None:
+def test_limit_without_order_by_is_allowed_for_zero_rows() -> None:
     assert parse([one(sql="SELECT a FROM t WHERE a < 0 LIMIT 1", expect="zero_rows")])
 
 
 # --- the worked examples ---------------------------------------------------------------------------------------------
-def test_the_examples_are_sound() -> None:
+def test_example_assertions_are_valid() -> None:
     found = parse(yaml.safe_load(EXAMPLES.read_text(encoding="utf-8")))
     assert {each.expect for each in found} == {"equal", "zero_rows", "tolerance"}
     assert len(found) >= 3
 
 
-def test_the_page_shows_assertions_that_are_sound() -> None:
+def test_documented_assertions_are_valid() -> None:
     page = (ROOT / "docs/consistency-assertions.md").read_text(encoding="utf-8")
     blocks = [part.split("```")[0] for part in page.split("```yaml\n")[1:]]
     assert blocks

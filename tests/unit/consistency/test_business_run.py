@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Running assertions on servers that are dictionaries: what is read, in which order, and what becomes of each failure.
+"""Running assertions on fake servers: what is read, in which order, and how each failure is reported.
 
-The stand-ins refuse what a server would let pass silently: a read outside of a READ ONLY snapshot, a replica that is
-read before its barrier. The SQL is tried on real servers in tests/integration/consistency.
+The fakes reject what a real server would silently allow: a read outside a READ ONLY snapshot, or a replica read before
+its barrier. The SQL is tested on real servers in tests/integration/consistency.
 """
 
 from __future__ import annotations
@@ -55,7 +55,7 @@ def failure(errno: int, message: str, code: str = "sql_error") -> StatementFaile
 
 
 class Fake:
-    """One server: what each statement answers. ``versions``: one answer for each read, the last one for ever."""
+    """A fake server with scripted results. ``versions``: one result per read; the last one repeats."""
 
     def __init__(self, name: str, clock: Clock) -> None:
         self.name = name
@@ -73,8 +73,8 @@ class Fake:
         self.takes = 0.0
         self.on_read: Callable[[], None] = lambda: None
 
-    def says(self, sql: str, *versions: Any) -> None:
-        """Each version: the rows, or an error."""
+    def script(self, sql: str, *versions: Any) -> None:
+        """Script the results of a statement. Each version is a list of rows or an error."""
         self.answers[sql] = list(versions)
 
     def _begin(self, sql: str, within: float) -> None:
@@ -92,7 +92,7 @@ class Fake:
     def one(self, sql: str, values: Any = (), *, within: float) -> dict[str, Any]:
         self._begin(sql, within)
         if "@@GLOBAL.gtid_executed" in sql:
-            assert not self.inside, "what came since the snapshot would not be in it"
+            assert not self.inside, "it would lack the commits made since the snapshot"
             return {"value": f"uuid:1-{self.executed}"}
         if "UNIX_TIMESTAMP" in sql:
             return {"value": "1764291689.123456"}
@@ -121,7 +121,7 @@ class Fake:
     def query_exact(self, sql: str, *, within: float, most: int) -> Exact:
         self._begin(sql, within)
         assert self.inside, "an assertion was read outside of a READ ONLY snapshot"
-        assert not self.needs_barrier, "the replica was read before it had what the primary had"
+        assert not self.needs_barrier, "the replica was read before it had caught up with the primary"
         self.read_under.append(dict(self.settings))
         self.clock.now += self.takes
         self.on_read()
@@ -154,9 +154,9 @@ class Cluster:
     def servers(self) -> list[Fake]:
         return [self.primary, *self.replicas.values()]
 
-    def says(self, sql: str, *versions: Any) -> None:
+    def script(self, sql: str, *versions: Any) -> None:
         for server in self.servers:
-            server.says(sql, *versions)
+            server.script(sql, *versions)
 
     def _barrier(self, name: str, gtids: str, within: float) -> bool:
         assert gtids == f"uuid:1-{self.primary.executed}"
@@ -179,11 +179,11 @@ def verdicts(report: Report) -> dict[tuple[str, str], str]:
     return {(each.assertion, each.member): each.verdict for each in report.verdicts}
 
 
-# --- what comes out --------------------------------------------------------------------------------------------------
-def test_all_is_well() -> None:
+# --- verdicts --------------------------------------------------------------------------------------------------------
+def test_equal_results_pass() -> None:
     both = Cluster(2)
-    both.says(COUNT.sql_primary, [5])
-    both.says(NONE.sql_primary, [])
+    both.script(COUNT.sql_primary, [5])
+    both.script(NONE.sql_primary, [])
     report = both.run(COUNT, NONE, NEAR)
     assert verdicts(report) == {
         ("count", "r1"): "pass", ("count", "r2"): "pass",
@@ -195,10 +195,10 @@ def test_all_is_well() -> None:
     json.dumps(report.as_result())
 
 
-def test_a_replica_that_differs() -> None:
+def test_differing_replica_is_reported() -> None:
     both = Cluster(2)
-    both.says(COUNT.sql_primary, [5])
-    both.replicas["r2"].says(COUNT.sql_primary, [4])
+    both.script(COUNT.sql_primary, [5])
+    both.replicas["r2"].script(COUNT.sql_primary, [4])
     report = both.run(COUNT)
     assert verdicts(report) == {("count", "r1"): "pass", ("count", "r2"): "different"}
     assert not report.passed
@@ -209,34 +209,34 @@ def test_a_replica_that_differs() -> None:
     assert len([sql for sql in both.replicas["r1"].log if sql == SNAPSHOT]) == 1, "what passed is not read again"
 
 
-def test_tolerance_is_used_and_has_its_end() -> None:
+def test_tolerance_is_applied_up_to_its_limit() -> None:
     for theirs, verdict in (([91], "pass"), ([89], "different")):
         both = Cluster()
-        both.says(NEAR.sql_primary, [100])
-        both.replicas["r1"].says(NEAR.sql_primary, theirs)
+        both.script(NEAR.sql_primary, [100])
+        both.replicas["r1"].script(NEAR.sql_primary, theirs)
         assert verdicts(both.run(NEAR)) == {("near", "r1"): verdict}
 
 
 def test_each_side_has_its_own_statement() -> None:
     both = Cluster()
     apart = dataclasses.replace(COUNT, sql_primary="SELECT 1", sql_replica="SELECT 2")
-    both.primary.says("SELECT 1", [5])
-    both.replicas["r1"].says("SELECT 2", [5])
+    both.primary.script("SELECT 1", [5])
+    both.replicas["r1"].script("SELECT 2", [5])
     assert both.run(apart).passed
 
 
-def test_a_commit_in_flight_is_no_difference() -> None:
+def test_in_flight_commit_is_not_a_difference() -> None:
     both = Cluster()
-    both.primary.says(COUNT.sql_primary, [5])
-    both.replicas["r1"].says(COUNT.sql_primary, [4], [5])
+    both.primary.script(COUNT.sql_primary, [5])
+    both.replicas["r1"].script(COUNT.sql_primary, [4], [5])
     report = both.run(COUNT)
     assert report.passed and report.verdicts[0].rounds == 2
 
 
-def test_a_primary_that_never_rests_is_unstable() -> None:
+def test_constantly_changing_primary_is_unstable() -> None:
     both = Cluster()
-    both.primary.says(COUNT.sql_primary, *([number] for number in range(100)))
-    both.replicas["r1"].says(COUNT.sql_primary, [-1])
+    both.primary.script(COUNT.sql_primary, *([number] for number in range(100)))
+    both.replicas["r1"].script(COUNT.sql_primary, [-1])
     report = both.run(COUNT)
     assert verdicts(report) == {("count", "r1"): "unstable"}
     assert report.verdicts[0].rounds == len(room.PAUSES) and report.verdicts[0].count == 1
@@ -245,40 +245,40 @@ def test_a_primary_that_never_rests_is_unstable() -> None:
 
 def test_a_replica_that_is_ahead_passes() -> None:
     both = Cluster()
-    both.primary.says(COUNT.sql_primary, [5], [6])
-    both.replicas["r1"].says(COUNT.sql_primary, [6])
+    both.primary.script(COUNT.sql_primary, [5], [6])
+    both.replicas["r1"].script(COUNT.sql_primary, [6])
     assert both.run(COUNT).passed
 
 
-def test_a_violation_on_the_primary_is_told_of_the_primary() -> None:
+def test_violation_on_primary_is_reported_for_primary() -> None:
     both = Cluster()
-    both.says(NONE.sql_primary, [1, 2])
+    both.script(NONE.sql_primary, [1, 2])
     report = both.run(NONE)
     assert verdicts(report) == {("none", "p"): "different", ("none", "r1"): "different"}
     there, here = report.verdicts
     assert (there.side, there.count, there.rounds, here.side, here.rounds) == ("primary", 2, 1, "replica", 2)
-    assert "2 rows where there should be none" in there.reason and there.severity == "warning"
+    assert "2 rows returned, none expected" in there.reason and there.severity == "warning"
     assert "primary" in there.evidence[0] and "replica" in here.evidence[0]
 
 
-def test_a_violation_on_the_replica_alone() -> None:
+def test_violation_only_on_replica_is_reported() -> None:
     both = Cluster()
-    both.primary.says(NONE.sql_primary, [])
-    both.replicas["r1"].says(NONE.sql_primary, [1])
+    both.primary.script(NONE.sql_primary, [])
+    both.replicas["r1"].script(NONE.sql_primary, [1])
     assert verdicts(both.run(NONE)) == {("none", "p"): "pass", ("none", "r1"): "different"}
 
 
-def test_a_violation_that_is_gone_again_is_unstable() -> None:
+def test_transient_violation_is_unstable() -> None:
     both = Cluster()
-    both.primary.says(NONE.sql_primary, [])
-    both.replicas["r1"].says(NONE.sql_primary, [1], [])
+    both.primary.script(NONE.sql_primary, [])
+    both.replicas["r1"].script(NONE.sql_primary, [1], [])
     assert verdicts(both.run(NONE)) == {("none", "p"): "pass", ("none", "r1"): "unstable"}
 
 
-def test_more_rows_than_are_compared() -> None:
+def test_result_above_max_rows() -> None:
     both = Cluster()
-    both.says(COUNT.sql_primary, list(range(9)))
-    both.says(NONE.sql_primary, list(range(9)))
+    both.script(COUNT.sql_primary, list(range(9)))
+    both.script(NONE.sql_primary, list(range(9)))
     few = [dataclasses.replace(each, max_rows=5) for each in (COUNT, NONE)]
     report = both.run(*few)
     assert verdicts(report) == {("count", "r1"): "skipped", ("none", "p"): "different", ("none", "r1"): "different"}
@@ -287,9 +287,9 @@ def test_more_rows_than_are_compared() -> None:
 
 
 # --- lagging, and errors ---------------------------------------------------------------------------------------------
-def test_a_replica_that_lags_is_not_read() -> None:
+def test_lagging_replica_is_not_read() -> None:
     both = Cluster(2)
-    both.says(COUNT.sql_primary, [5])
+    both.script(COUNT.sql_primary, [5])
     both.late = {"r1"}
     report = both.run(COUNT, limits=Limits(catch_up=3))
     assert verdicts(report) == {("count", "r1"): "lagging", ("count", "r2"): "pass"}
@@ -297,10 +297,10 @@ def test_a_replica_that_lags_is_not_read() -> None:
     assert both.barriers[0] == ("r1", "uuid:1-7", 3) and not report.passed
 
 
-def test_a_replica_that_begins_to_lag_between_the_rounds() -> None:
+def test_replica_starts_lagging_between_rounds() -> None:
     both = Cluster()
-    both.primary.says(COUNT.sql_primary, [5])
-    both.replicas["r1"].says(COUNT.sql_primary, [4])
+    both.primary.script(COUNT.sql_primary, [5])
+    both.replicas["r1"].script(COUNT.sql_primary, [4])
     both.at_barrier = lambda: both.late.update({"r1"} if len(both.barriers) == 2 else ())
     report = both.run(COUNT)
     assert verdicts(report) == {("count", "r1"): "lagging"} and report.verdicts[0].rounds == 1
@@ -308,10 +308,10 @@ def test_a_replica_that_begins_to_lag_between_the_rounds() -> None:
 
 def test_an_error_stops_neither_the_other_replica_nor_the_other_assertions() -> None:
     both = Cluster(2)
-    both.says(COUNT.sql_primary, [5])
-    both.says(NEAR.sql_primary, [5])
-    both.says("SELECT broken", [5])
-    both.replicas["r1"].says("SELECT broken", failure(1146, "r1: Table 'shop.x' doesn't exist (1146)"))
+    both.script(COUNT.sql_primary, [5])
+    both.script(NEAR.sql_primary, [5])
+    both.script("SELECT broken", [5])
+    both.replicas["r1"].script("SELECT broken", failure(1146, "r1: Table 'shop.x' doesn't exist (1146)"))
     broken = dataclasses.replace(COUNT, name="broken", sql_primary="SELECT broken", sql_replica="SELECT broken")
     report = both.run(broken, COUNT)
     assert verdicts(report) == {
@@ -323,8 +323,8 @@ def test_an_error_stops_neither_the_other_replica_nor_the_other_assertions() -> 
 
 def test_an_error_on_the_primary() -> None:
     both = Cluster()
-    both.primary.says(COUNT.sql_primary, failure(3024, "p: Query execution was interrupted (3024)"))
-    both.says(NONE.sql_primary, [])
+    both.primary.script(COUNT.sql_primary, failure(3024, "p: Query execution was interrupted (3024)"))
+    both.script(NONE.sql_primary, [])
     report = both.run(COUNT, NONE)
     assert verdicts(report) == {
         ("count", "p"): "error", ("count", "r1"): "skipped", ("none", "p"): "pass", ("none", "r1"): "pass",
@@ -334,15 +334,15 @@ def test_an_error_on_the_primary() -> None:
 
 def test_an_error_when_the_primary_is_read_again() -> None:
     both = Cluster()
-    both.primary.says(COUNT.sql_primary, [5], failure(1317, "p: interrupted (1317)"))
-    both.replicas["r1"].says(COUNT.sql_primary, [4])
+    both.primary.script(COUNT.sql_primary, [5], failure(1317, "p: interrupted (1317)"))
+    both.replicas["r1"].script(COUNT.sql_primary, [4])
     report = both.run(COUNT)
     assert verdicts(report) == {("count", "p"): "error", ("count", "r1"): "unstable"}
     assert "1317" in report.verdicts[1].reason and report.verdicts[1].count == 1
 
 
 @pytest.mark.parametrize(
-    ("number", "message", "told"),
+    ("number", "message", "expected"),
     [
         (
             1292,
@@ -357,17 +357,17 @@ def test_an_error_when_the_primary_is_read_again() -> None:
         ),
     ],
 )
-def test_messages_have_no_values(number: int, message: str, told: str) -> None:
+def test_error_messages_are_redacted(number: int, message: str, expected: str) -> None:
     both = Cluster()
-    both.primary.says(COUNT.sql_primary, [5])
-    both.replicas["r1"].says(COUNT.sql_primary, failure(number, message))
-    assert both.run(COUNT).verdicts[0].reason == told
+    both.primary.script(COUNT.sql_primary, [5])
+    both.replicas["r1"].script(COUNT.sql_primary, failure(number, message))
+    assert both.run(COUNT).verdicts[0].reason == expected
     assert both.run(COUNT, reveal=True).verdicts[0].reason == message
 
 
-def test_a_barrier_that_fails_is_an_error_of_its_replica() -> None:
+def test_barrier_failure_is_an_error_of_that_replica() -> None:
     both = Cluster(2)
-    both.says(COUNT.sql_primary, [5])
+    both.script(COUNT.sql_primary, [5])
     both.barrier_fails = {"r1": failure(0, "r1: the connection broke", "connection_lost")}
     assert verdicts(both.run(COUNT)) == {("count", "r1"): "error", ("count", "r2"): "pass"}
 
@@ -375,18 +375,18 @@ def test_a_barrier_that_fails_is_an_error_of_its_replica() -> None:
 @pytest.mark.parametrize(
     "statement", ["@@SESSION", "SET SESSION time_zone", SNAPSHOT, "SET SESSION max_execution_time = %s"]
 )
-def test_a_session_that_can_not_be_prepared_is_never_read(statement: str) -> None:
+def test_unprepared_session_is_never_read(statement: str) -> None:
     both = Cluster(2)
-    both.says(COUNT.sql_primary, [5])
+    both.script(COUNT.sql_primary, [5])
     both.replicas["r1"].fails = {statement: failure(1227, "r1: Access denied (1227)")}
     assert verdicts(both.run(COUNT)) == {("count", "r1"): "error", ("count", "r2"): "pass"}
     assert COUNT.sql_primary not in both.replicas["r1"].log
 
 
-def test_a_lost_primary_leaves_no_pass() -> None:
+def test_lost_primary_leaves_no_pass() -> None:
     both = Cluster()
-    both.says(COUNT.sql_primary, [5])
-    both.says(NONE.sql_primary, [])
+    both.script(COUNT.sql_primary, [5])
+    both.script(NONE.sql_primary, [])
     both.primary.fails = {COUNT.sql_primary: failure(0, "p: the connection broke", "connection_lost")}
     report = both.run(COUNT, NONE)
     assert verdicts(report) == {
@@ -394,32 +394,32 @@ def test_a_lost_primary_leaves_no_pass() -> None:
     }  # fmt: skip
 
 
-def test_without_the_right_to_hold_the_clock_it_goes_on() -> None:
+def test_run_continues_without_privilege_to_pin_now() -> None:
     both = Cluster()
-    both.says(COUNT.sql_primary, [5])
+    both.script(COUNT.sql_primary, [5])
     for server in both.servers:
         server.fails = {"SET SESSION timestamp = %s": failure(1227, "Access denied (1227)")}
     assert both.run(COUNT).passed
 
 
-# --- nothing to compare, and no time ---------------------------------------------------------------------------------
+# --- nothing to compare, and the time limit --------------------------------------------------------------------------
 def test_without_a_replica_nothing_is_compared_and_nothing_passes() -> None:
     alone = Cluster(0)
-    alone.says(COUNT.sql_primary, [5])
-    alone.says(NONE.sql_primary, [])
+    alone.script(COUNT.sql_primary, [5])
+    alone.script(NONE.sql_primary, [])
     report = alone.run(COUNT, NONE)
     assert verdicts(report) == {("count", "p"): "skipped", ("none", "p"): "pass"} and not report.passed
 
 
-def test_no_assertion_is_no_pass() -> None:
+def test_no_assertions_is_not_a_pass() -> None:
     assert not Cluster().run().passed
 
 
 @pytest.mark.parametrize("replicas", [0, 1])
-def test_what_was_not_begun_in_time_is_skipped(replicas: int) -> None:
+def test_assertions_not_started_in_time_are_skipped(replicas: int) -> None:
     both = Cluster(replicas)
-    both.says(COUNT.sql_primary, [5])
-    both.says(NONE.sql_primary, [])
+    both.script(COUNT.sql_primary, [5])
+    both.script(NONE.sql_primary, [])
     both.primary.takes = 11
     first = dataclasses.replace(NONE, name="first")
     report = both.run(first, COUNT, NONE, limits=Limits(within=10))
@@ -430,39 +430,39 @@ def test_what_was_not_begun_in_time_is_skipped(replicas: int) -> None:
     assert all("10 s" in each.reason for each in report.verdicts[1:])
 
 
-def test_what_differed_when_the_time_was_over_is_not_called_skipped() -> None:
+def test_mismatch_at_time_limit_is_unstable_not_skipped() -> None:
     both = Cluster()
-    both.primary.says(COUNT.sql_primary, [5])
-    both.replicas["r1"].says(COUNT.sql_primary, [4])
+    both.primary.script(COUNT.sql_primary, [5])
+    both.replicas["r1"].script(COUNT.sql_primary, [4])
     both.primary.takes = 4.95
     report = both.run(COUNT, limits=Limits(within=10))
-    assert verdicts(report) == {("count", "r1"): "unstable"} and "not done within 10 s" in report.verdicts[0].reason
+    assert verdicts(report) == {("count", "r1"): "unstable"} and "not finished within 10 s" in report.verdicts[0].reason
 
 
-def test_every_statement_has_its_limits() -> None:
+def test_every_statement_has_a_timeout() -> None:
     both = Cluster()
-    both.says(COUNT.sql_primary, [5])
+    both.script(COUNT.sql_primary, [5])
     both.run(dataclasses.replace(COUNT, timeout=2.5), limits=Limits(grace=3))
     for server in both.servers:
         (within,) = [seconds for sql, seconds in server.within if sql == COUNT.sql_primary]
-        assert within == 5.5, "the server ends it first"
+        assert within == 5.5, "the server aborts it first"
         (under,) = server.read_under
         assert (under["max_execution_time"], under["lock_wait_timeout"]) == (2500, 3)
         assert all(seconds <= 5.5 for _sql, seconds in server.within)
 
 
-def test_a_statement_gets_no_more_than_the_time_that_is_left() -> None:
+def test_statement_timeout_is_capped_by_remaining_time() -> None:
     both = Cluster()
-    both.says(COUNT.sql_primary, [5])
+    both.script(COUNT.sql_primary, [5])
     both.primary.takes = 8
     both.run(COUNT, limits=Limits(within=10))
     assert both.replicas["r1"].read_under[0]["max_execution_time"] == 2000
 
 
 # --- the sessions ----------------------------------------------------------------------------------------------------
-def test_both_sides_read_under_the_same_settings_and_get_their_own_back() -> None:
+def test_session_settings_are_equal_on_both_servers_and_restored() -> None:
     both = Cluster(2)
-    both.says(COUNT.sql_primary, [5])
+    both.script(COUNT.sql_primary, [5])
     both.run(COUNT)
     under = [server.read_under[0] for server in both.servers]
     assert under[0] == under[1] == under[2]
@@ -472,43 +472,43 @@ def test_both_sides_read_under_the_same_settings_and_get_their_own_back() -> Non
         assert server.settings == {**OWN, "timestamp": "DEFAULT"} and server.usable and not server.inside
 
 
-def test_settings_are_put_back_after_errors_too() -> None:
+def test_session_settings_are_restored_after_errors() -> None:
     both = Cluster()
-    both.says(COUNT.sql_primary, failure(1146, "no such table (1146)"))
+    both.script(COUNT.sql_primary, failure(1146, "no such table (1146)"))
     both.run(COUNT)
     assert all(server.settings == {**OWN, "timestamp": "DEFAULT"} for server in both.servers)
 
 
-def test_a_session_whose_settings_can_not_be_put_back_is_closed() -> None:
+def test_session_is_closed_if_settings_cannot_be_restored() -> None:
     both = Cluster()
-    both.says(COUNT.sql_primary, [5])
+    both.script(COUNT.sql_primary, [5])
     both.replicas["r1"].fails = {"SET SESSION timestamp = DEFAULT": failure(1231, "no (1231)")}
     both.run(COUNT)
     assert not both.replicas["r1"].usable and both.primary.usable
 
 
-def test_a_barrier_on_the_same_session_is_not_ended_by_an_assertions_time_out() -> None:
+def test_assertion_timeout_does_not_abort_barrier_wait() -> None:
     both = Cluster()
-    both.says(COUNT.sql_primary, [5])
+    both.script(COUNT.sql_primary, [5])
     seen: list[Any] = []
     both.at_barrier = lambda: seen.append(both.replicas["r1"].settings["max_execution_time"])
     both.run(COUNT, dataclasses.replace(COUNT, name="again"))
     assert seen[1] == "0"
 
 
-def test_values_are_in_no_result_unless_revealed() -> None:
+def test_values_are_hidden_without_reveal() -> None:
     both = Cluster()
-    both.primary.says(COUNT.sql_primary, ["CZ6508000000192000145399"])
-    both.replicas["r1"].says(COUNT.sql_primary, ["CZ6907101781240000004159"])
+    both.primary.script(COUNT.sql_primary, ["CZ6508000000192000145399"])
+    both.replicas["r1"].script(COUNT.sql_primary, ["CZ6907101781240000004159"])
     hidden, shown = (json.dumps(both.run(COUNT, reveal=reveal).as_result()) for reveal in (False, True))
     assert "CZ6" not in hidden
     assert "CZ6508000000192000145399" in shown and "CZ6907101781240000004159" in shown
 
 
-def test_digests_have_a_key_of_their_run() -> None:
+def test_digests_are_keyed_per_run() -> None:
     both = Cluster()
-    both.primary.says(COUNT.sql_primary, [5])
-    both.replicas["r1"].says(COUNT.sql_primary, [4])
+    both.primary.script(COUNT.sql_primary, [5])
+    both.replicas["r1"].script(COUNT.sql_primary, [4])
     seen = set()
     for _number in range(2):
         report = room.run(
@@ -518,35 +518,35 @@ def test_digests_have_a_key_of_their_run() -> None:
     assert len(seen) == 2
 
 
-# --- mutants: what would be wrong without a part ---------------------------------------------------------------------
+# --- mutants: each part is needed ------------------------------------------------------------------------------------
 def test_without_the_second_round_a_commit_in_flight_would_be_a_difference(monkeypatch: pytest.MonkeyPatch) -> None:
     both = Cluster()
-    both.primary.says(COUNT.sql_primary, [5])
-    both.replicas["r1"].says(COUNT.sql_primary, [4], [5])
+    both.primary.script(COUNT.sql_primary, [5])
+    both.replicas["r1"].script(COUNT.sql_primary, [4], [5])
     monkeypatch.setattr(judge, "CONFIRMED_BY", 1)
     assert verdicts(both.run(COUNT)) == {("count", "r1"): "different"}
 
 
 def test_with_a_single_round_nothing_could_be_confirmed(monkeypatch: pytest.MonkeyPatch) -> None:
     both = Cluster()
-    both.primary.says(COUNT.sql_primary, [5])
-    both.replicas["r1"].says(COUNT.sql_primary, [4])
+    both.primary.script(COUNT.sql_primary, [5])
+    both.replicas["r1"].script(COUNT.sql_primary, [4])
     monkeypatch.setattr(room, "PAUSES", (0.0,))
     assert verdicts(both.run(COUNT)) == {("count", "r1"): "unstable"}
 
 
 def test_without_the_tolerance_a_percent_would_be_a_difference(monkeypatch: pytest.MonkeyPatch) -> None:
     both = Cluster()
-    both.primary.says(NEAR.sql_primary, [100])
-    both.replicas["r1"].says(NEAR.sql_primary, [99])
+    both.primary.script(NEAR.sql_primary, [100])
+    both.replicas["r1"].script(NEAR.sql_primary, [99])
     monkeypatch.setattr(judge, "within", lambda ours, theirs, _tolerance: ours == theirs)
     assert verdicts(both.run(NEAR)) == {("near", "r1"): "different"}
 
 
 def test_without_reading_the_replica_a_difference_would_pass(monkeypatch: pytest.MonkeyPatch) -> None:
     both = Cluster()
-    both.primary.says(COUNT.sql_primary, [5])
-    both.replicas["r1"].says(COUNT.sql_primary, [4])
+    both.primary.script(COUNT.sql_primary, [5])
+    both.replicas["r1"].script(COUNT.sql_primary, [4])
     monkeypatch.setattr(
         room._Run,
         "_replica",
@@ -555,27 +555,27 @@ def test_without_reading_the_replica_a_difference_would_pass(monkeypatch: pytest
     assert both.run(COUNT).passed
 
 
-def test_without_the_barrier_the_stand_in_says_so(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_fake_server_detects_missing_barrier(monkeypatch: pytest.MonkeyPatch) -> None:
     both = Cluster()
-    both.says(COUNT.sql_primary, [5])
+    both.script(COUNT.sql_primary, [5])
     monkeypatch.setattr(both, "_barrier", lambda *_asked: True)
     with pytest.raises(AssertionError, match="before it had"):
         both.run(COUNT)
 
 
-def test_without_the_snapshot_the_stand_in_says_so(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_fake_server_detects_missing_snapshot(monkeypatch: pytest.MonkeyPatch) -> None:
     both = Cluster()
-    both.says(COUNT.sql_primary, [5])
+    both.script(COUNT.sql_primary, [5])
     monkeypatch.setattr(both.primary, "execute", lambda *_arguments, **_named: None)
     with pytest.raises(AssertionError, match="READ ONLY snapshot"):
         both.run(COUNT)
 
 
 # --- a replica that is ahead -----------------------------------------------------------------------------------------
-def test_a_replica_with_transactions_that_the_primary_has_not_is_not_called_different() -> None:
+def test_replica_ahead_of_primary_is_not_reported_as_different() -> None:
     both = Cluster(2)
-    both.says(COUNT.sql_primary, [5])
-    both.replicas["r2"].says(COUNT.sql_primary, [6])
+    both.script(COUNT.sql_primary, [5])
+    both.replicas["r2"].script(COUNT.sql_primary, [6])
     asked: list[tuple[str, float]] = []
 
     def ahead(name: str, patience: float) -> bool:
@@ -585,14 +585,14 @@ def test_a_replica_with_transactions_that_the_primary_has_not_is_not_called_diff
     report = both.run(COUNT, ahead=ahead)
     assert verdicts(report) == {("count", "r1"): "pass", ("count", "r2"): "unstable"}
     assert "transactions that the primary has not" in report.verdicts[1].reason
-    assert asked == [("r2", Limits().catch_up)], "who agrees is not asked"
+    assert asked == [("r2", Limits().catch_up)], "a matching replica is not queried"
     assert verdicts(both.run(COUNT, ahead=lambda name, patience: False))["count", "r2"] == "different"
 
 
-def test_the_primary_is_read_again_only_when_it_has_what_the_replica_had() -> None:
+def test_primary_is_reread_only_after_executing_replica_gtids() -> None:
     both = Cluster()
-    both.says(COUNT.sql_primary, [5], [6])
-    both.replicas["r1"].says(COUNT.sql_primary, [6])
+    both.script(COUNT.sql_primary, [5], [6])
+    both.replicas["r1"].script(COUNT.sql_primary, [6])
     log: list[int] = []
 
     def ahead(name: str, patience: float) -> bool:
@@ -603,10 +603,10 @@ def test_the_primary_is_read_again_only_when_it_has_what_the_replica_had() -> No
     assert log[0] == 1
 
 
-def test_a_server_that_does_not_say_what_it_has_is_an_error() -> None:
+def test_failure_to_read_gtids_is_an_error() -> None:
     both = Cluster()
-    both.says(COUNT.sql_primary, [5])
-    both.replicas["r1"].says(COUNT.sql_primary, [6])
+    both.script(COUNT.sql_primary, [5])
+    both.replicas["r1"].script(COUNT.sql_primary, [6])
 
     def ahead(name: str, patience: float) -> bool:
         raise failure(1290, "no")

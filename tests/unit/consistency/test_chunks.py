@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Ranges: together they are everything, none twice; few when there is little to read, none too large."""
+"""Chunks cover the whole table without overlap, are few for small tables, and are never too large."""
 
 from __future__ import annotations
 
@@ -29,9 +29,9 @@ SIGNED, UNSIGNED = (-(1 << 63), (1 << 63) - 1), (0, (1 << 64) - 1)
 def cut(
     keys: list[int], wanted: int, *, after: Optional[int] = None, known: Optional[int] = None
 ) -> list[tuple[Optional[int], Optional[int], int]]:
-    """The ranges of a sorted list of keys, as the whole-table mode cuts it, and how many rows each has.
+    """Split sorted keys as mode whole does; return the chunks and their row counts.
 
-    :param known: so many of the keys were there when the smallest and the greatest were asked for.
+    :param known: how many of the keys existed when the minimum and maximum were read.
     """
     counter = Counter(keys[0], keys[:known][-1])
     start: Bound = None if after is None else (after,)
@@ -57,7 +57,7 @@ def cut(
 
 @st.composite
 def keys(draw: st.DrawFn) -> list[int]:
-    """Clusters with gaps between them, anywhere between the smallest and the greatest number of BIGINT."""
+    """Generate clusters of keys with gaps, anywhere in the BIGINT range."""
     least, most = draw(st.sampled_from([SIGNED, UNSIGNED, (-50, 50)]))
     found: set[int] = set()
     for _cluster in range(draw(st.integers(1, 5))):
@@ -70,7 +70,7 @@ def keys(draw: st.DrawFn) -> list[int]:
 
 
 @given(keys(), st.integers(1, 50))
-def test_ranges_follow_each_other_cover_everything_and_are_of_the_size_wanted(keys: list[int], wanted: int) -> None:
+def test_chunks_are_contiguous_complete_and_of_target_size(keys: list[int], wanted: int) -> None:
     ranges = cut(keys, wanted)
     assert ranges[0][0] is None and ranges[-1][1] is None
     for (_start, upto, _rows), (start, _upto, _more) in itertools.pairwise(ranges):
@@ -79,29 +79,27 @@ def test_ranges_follow_each_other_cover_everything_and_are_of_the_size_wanted(ke
     assert bounds == sorted(set(bounds)) and all(UNSIGNED[1] >= bound >= SIGNED[0] for bound in bounds if bound)
     assert sum(rows for _start, _upto, rows in ranges) == len(keys)
     assert max(rows for _start, _upto, rows in ranges) <= max(wanted * SPARSE, 1)
-    # A counted range that is nearly empty is followed by one that was asked for, and that is full.
+    # A nearly empty computed chunk is followed by a full one whose boundary was queried.
     assert len(ranges) <= 2 * (len(keys) // wanted) * SPARSE + 2 * SPARSE + 4
 
 
 @given(keys(), st.integers(1, 50), st.data())
-def test_rows_that_came_in_behind_the_greatest_value_are_in_a_range_too(
-    keys: list[int], wanted: int, data: st.DataObject
-) -> None:
+def test_rows_inserted_above_maximum_are_in_a_chunk(keys: list[int], wanted: int, data: st.DataObject) -> None:
     ranges = cut(keys, wanted, known=data.draw(st.integers(1, len(keys))))
     assert ranges[0][0] is None and ranges[-1][1] is None
     assert all(upto == start for (_start, upto, _rows), (start, *_more) in itertools.pairwise(ranges))
     assert sum(rows for *_bounds, rows in ranges) == len(keys)
-    # The row that was asked for is one more than those that were counted.
+    # The boundary row is one more than the estimated rows.
     assert max(rows for *_bounds, rows in ranges) <= wanted * SPARSE + 1
 
 
-def test_of_a_dense_key_only_what_is_behind_the_greatest_value_is_asked_for() -> None:
-    """A server reads all rows between the key that it is asked from and the one that it answers."""
+def test_dense_key_boundary_is_queried_only_above_maximum() -> None:
+    """The server scans all rows between the start key and the boundary that it returns."""
     counter = Counter(1, 10_000)
     counter.start((9_000,))
     assert counter.beyond((9_000,), 4_000) == ((10_000,), 3_000)
     assert counter.beyond((9_000,), 500) == ((10_000,), 1)
-    counter.found(100)  # of 9,000 numbers: they say little
+    counter.found(100)  # in 9,000 key values: too sparse to estimate
     assert counter.beyond((9_000,), 4_000) == ((9_000,), 4_000)
     counter.start((10_000,))
     counter.found(1_000)
@@ -109,13 +107,13 @@ def test_of_a_dense_key_only_what_is_behind_the_greatest_value_is_asked_for() ->
 
 
 @pytest.mark.parametrize("sentinel", [-(1 << 63), -1, (1 << 63) - 1])
-def test_a_number_far_away_does_not_make_one_range_of_the_table(sentinel: int) -> None:
-    """Counting alone doubles its steps in the gap, and then takes all that lies behind it."""
+def test_outlier_key_does_not_put_whole_table_in_one_chunk(sentinel: int) -> None:
+    """Computed boundaries alone would double their steps in the gap, then take everything after it."""
     ranges = cut(sorted({sentinel, *range(10_000)}), 100)
     assert max(rows for _start, _upto, rows in ranges) <= 100 * SPARSE and len(ranges) < 120
 
 
-def test_dense_numbers_are_not_asked_for() -> None:
+def test_dense_key_boundaries_are_not_queried() -> None:
     counter = Counter(1, 10_000)
     ends = []
     while (upto := counter.next(1000)) is not None:
@@ -124,28 +122,28 @@ def test_dense_numbers_are_not_asked_for() -> None:
     assert ends == list(range(1000, 10_000, 1000)) and counter.covered() == 0.9
 
 
-def test_a_run_goes_on_from_where_it_got_to() -> None:
+def test_chunking_resumes_from_checkpoint() -> None:
     ranges = cut(list(range(1000)), 100, after=499)
     assert ranges[0][:2] == (499, 599) and sum(rows for _start, _upto, rows in ranges) == 500
     assert [rows for *_bounds, rows in cut([1, 2, 3], 100, after=50)] == [0]
 
 
 @given(st.lists(st.tuples(st.integers(0, 200_000), st.floats(0, 100)), max_size=30), st.sampled_from([1, 500, MOST]))
-def test_a_size_stays_within_its_limits(ranges: list[tuple[int, float]], most: int) -> None:
+def test_chunk_size_stays_within_limits(ranges: list[tuple[int, float]], most: int) -> None:
     size = Size(0.4, most)
     for rows, seconds in ranges:
         size.took(rows, seconds)
         assert min(LEAST, most) <= size.rows <= most
 
 
-def test_a_size_follows_the_speed() -> None:
+def test_chunk_size_adapts_to_speed() -> None:
     size = Size(0.4)
     for _range in range(20):
-        size.took(size.rows, size.rows / 50_000)  # rows a second
+        size.took(size.rows, size.rows / 50_000)  # rows per second
     assert 19_000 <= size.rows <= 21_000
-    size.took(size.rows // 10, 0.01)  # a small one says little
+    size.took(size.rows // 10, 0.01)  # a small, fast chunk is ignored
     assert 19_000 <= size.rows <= 21_000
-    size.took(size.rows // 10, 4.0)  # one that is small and slow does not
+    size.took(size.rows // 10, 4.0)  # a small, slow chunk is not
     assert size.rows == LEAST
 
 
@@ -162,6 +160,6 @@ def test_a_size_follows_the_speed() -> None:
         ([], False, False),
     ],
 )
-def test_which_keys_are_counted(columns: list, is_counted: bool, is_ordered: bool) -> None:
+def test_which_keys_have_computed_boundaries(columns: list, is_counted: bool, is_ordered: bool) -> None:
     layout = Layout((*columns, column("c")), (tuple(one.name for one in columns),) if columns else ())
     assert (counted(layout), ordered(layout)) == (is_counted, is_ordered)

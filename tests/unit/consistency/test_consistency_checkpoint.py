@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What is kept of a run comes back as it was, or not at all."""
+"""A checkpoint is restored exactly or not at all."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.chec
     FORMAT,
     OLDEST,
     Checkpoint,
-    Place,
     State,
+    TablePosition,
+    drop_restarted,
     name_of,
-    of_these_servers,
     question,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.findings import (
-    GRAVITY,
+    BY_SEVERITY,
     Difference,
     TableResult,
     result_from,
@@ -34,12 +34,12 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 STATE = State(
-    "asked", 900.0, {"a": {"verdict": "pass"}}, Place("t", "l", ["r1"], [5, {"hex": "00ff"}], 7), [{"way": "x"}],
+    "asked", 900.0, {"a": {"verdict": "pass"}}, TablePosition("t", "l", ["r1"], [5, {"hex": "00ff"}], 7), [{"way": "x"}],
     saved_at=1000.0,
 )  # fmt: skip
 
 
-def test_it_comes_back_as_it_was(tmp_path: Path) -> None:
+def test_checkpoint_round_trip(tmp_path: Path) -> None:
     kept = Checkpoint(str(tmp_path / "new" / "directory"), "ledger")
     kept.save(STATE)
     assert kept.load("asked", 1001.0) == STATE
@@ -52,40 +52,41 @@ def test_it_comes_back_as_it_was(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize(
     ("asked", "now"), [("other", 1001.0), ("asked", 999.0), ("asked", 1000.0 + OLDEST + 1)],
-    ids=["another question", "from the future", "too old"],
+    ids=["different request", "from the future", "too old"],
 )  # fmt: skip
-def test_what_does_not_count_is_begun_anew(asked: str, now: float, tmp_path: Path) -> None:
+def test_inapplicable_checkpoint_is_ignored(asked: str, now: float, tmp_path: Path) -> None:
     kept = Checkpoint(str(tmp_path), "ledger")
     kept.save(STATE)
     assert kept.load(asked, now) is None
 
 
-def spoilt(**changes: Any) -> str:
+def corrupted(**changes: Any) -> str:
     good = {"format": FORMAT, "question": "asked", "started_at": 900.0, "saved_at": 1000.0, "done": {}, "place": None}
     return json.dumps({**good, **changes})
 
 
 FILES = {
-    "empty": "", "half": spoilt()[:-9], "a list": "[5]", "a text": '"abc"', "a number": "5", "nothing": "null",
+    "empty": "", "half": corrupted()[:-9], "a list": "[5]", "a text": '"abc"', "a number": "5", "nothing": "null",
     "no fields": "{}",
-    "another format": spoilt(format=FORMAT - 1), "no format": spoilt(format=None), "a field more": spoilt(more=1),
-    "a place that is none": spoilt(place={"table": "t"}), "a place of text": spoilt(place="t"),
-    "a time that is none": spoilt(started_at="yesterday"), "no text": "\udcff",
+    "another format": corrupted(format=FORMAT - 1), "no format": corrupted(format=None),
+    "an extra field": corrupted(more=1),
+    "a place that is none": corrupted(place={"table": "t"}), "a place of text": corrupted(place="t"),
+    "a time that is none": corrupted(started_at="yesterday"), "no text": "\udcff",
 }  # fmt: skip
 
 
 @pytest.mark.parametrize("text", FILES.values(), ids=FILES)
-def test_a_file_that_is_none_of_ours_is_begun_anew(text: str, tmp_path: Path) -> None:
+def test_invalid_checkpoint_file_is_ignored(text: str, tmp_path: Path) -> None:
     (tmp_path / "ledger.run.json").write_bytes(text.encode("utf-8", "surrogateescape"))
     assert Checkpoint(str(tmp_path), "ledger").load("asked", 1001.0) is None
 
 
-def test_and_a_good_one_is_not(tmp_path: Path) -> None:
-    (tmp_path / "ledger.run.json").write_text(spoilt())
+def test_valid_checkpoint_file_is_loaded(tmp_path: Path) -> None:
+    (tmp_path / "ledger.run.json").write_text(corrupted())
     assert Checkpoint(str(tmp_path), "ledger").load("asked", 1001.0) == State("asked", 900.0, saved_at=1000.0)
 
 
-def test_without_a_directory_nothing_is_kept(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_nothing_is_stored_without_a_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     kept = Checkpoint("", "ledger")
     kept.save(STATE)
@@ -94,7 +95,7 @@ def test_without_a_directory_nothing_is_kept(tmp_path: Path, monkeypatch: pytest
     assert not list(tmp_path.iterdir())
 
 
-def test_what_can_not_be_written_is_said(tmp_path: Path) -> None:
+def test_unwritable_checkpoint_is_an_error(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("")
     with pytest.raises(HaError) as raised:
         Checkpoint(str(tmp_path / "file"), "ledger").save(STATE)
@@ -102,54 +103,56 @@ def test_what_can_not_be_written_is_said(tmp_path: Path) -> None:
     assert str(tmp_path / "file") in raised.value.message
 
 
-def test_a_second_run_does_not_write_where_another_one_is_at_work(tmp_path: Path) -> None:
+def test_state_directory_lock_excludes_a_second_run(tmp_path: Path) -> None:
     directory = str(tmp_path / "made")
-    with state_file.alone(directory, "ledger"):
-        with pytest.raises(HaError) as raised, state_file.alone(directory, "ledger"):
+    with state_file.lock_directory(directory, "ledger"):
+        with pytest.raises(HaError) as raised, state_file.lock_directory(directory, "ledger"):
             raise AssertionError("two at once")
         assert raised.value.code == "already_running" and directory in raised.value.message
-        with state_file.alone(directory, "shop"), state_file.alone("", "ledger"):
-            """Another cluster's files, and none at all."""
-    with pytest.raises(ZeroDivisionError), state_file.alone(directory, "ledger"):
+        with state_file.lock_directory(directory, "shop"), state_file.lock_directory("", "ledger"):
+            """Another cluster, or no directory, is not blocked."""
+    with pytest.raises(ZeroDivisionError), state_file.lock_directory(directory, "ledger"):
         raise ZeroDivisionError
-    with state_file.alone(directory, "ledger"):
-        """However it ended, it has ended."""
+    with state_file.lock_directory(directory, "ledger"):
+        """The lock is released however the run ended."""
 
 
-def test_a_run_of_the_same_directory_is_refused_before_it_asks_anybody(tmp_path: Path) -> None:
+def test_concurrent_run_is_refused_before_any_query(tmp_path: Path) -> None:
     request = run.Request("ledger", (), Login("nobody"), state_directory=str(tmp_path))
-    with state_file.alone(str(tmp_path), "ledger"), pytest.raises(HaError) as raised:
+    with state_file.lock_directory(str(tmp_path), "ledger"), pytest.raises(HaError) as raised:
         run.run(request)
     assert raised.value.code == "already_running"
 
 
-def test_where_nobody_may_write_that_is_said(tmp_path: Path) -> None:
+def test_unwritable_state_directory_is_an_error(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("")
-    with pytest.raises(HaError) as raised, state_file.alone(str(tmp_path / "file"), "ledger"):
+    with pytest.raises(HaError) as raised, state_file.lock_directory(str(tmp_path / "file"), "ledger"):
         raise AssertionError("nothing is there")
     assert raised.value.code == "state_unwritable"
 
 
-def test_a_run_that_goes_on_night_after_night_is_never_too_old() -> None:
+def test_regularly_resumed_run_never_expires() -> None:
     old = State("asked", 0.0, saved_at=10 * OLDEST)
-    assert Checkpoint("", "ledger", old.as_kept()).load("asked", 99 * OLDEST) == old, "handed over from part to part"
+    assert Checkpoint("", "ledger", old.as_json()).load("asked", 99 * OLDEST) == old, "passed between invocations"
 
 
-def test_of_a_replica_that_was_started_since_nothing_counts() -> None:
+def test_results_of_restarted_replica_are_dropped() -> None:
     done = {name_of("whole", "s", "t", name): {} for name in ("r1", "r2")}
     plans = [{"replica": "r1"}, {"replica": "r2"}]
-    state = State("asked", 0.0, done, Place("t", "l", ["r1", "r2"], [5], 7), plans, started={"p": 1.0, "r1": 2.0})
-    assert of_these_servers(state, {"p": 1.9, "r1": 1.1}, "p") == dataclasses.replace(
+    state = State(
+        "asked", 0.0, done, TablePosition("t", "l", ["r1", "r2"], [5], 7), plans, started={"p": 1.0, "r1": 2.0}
+    )
+    assert drop_restarted(state, {"p": 1.9, "r1": 1.1}, "p") == dataclasses.replace(
         state, started={"p": 1.9, "r1": 1.1}
     )
-    left = of_these_servers(state, {"p": 1.0, "r1": 900.0, "r2": 3.0}, "p")
+    left = drop_restarted(state, {"p": 1.0, "r1": 900.0, "r2": 3.0}, "p")
     assert left is not None and left.place is None
     assert list(left.done) == [name_of("whole", "s", "t", "r2")] and left.repair == [{"replica": "r2"}]
     assert left.started == {"p": 1.0, "r1": 900.0, "r2": 3.0}
-    assert of_these_servers(state, {"p": 900.0}, "p") is None
+    assert drop_restarted(state, {"p": 900.0}, "p") is None
 
 
-def test_a_question_is_all_of_it() -> None:
+def test_fingerprint_covers_all_parameters() -> None:
     asked = {"primary": "u", "modes": ["whole"], "include": ["a"], "limits": {"lock": 2.0}}
     first = question(**asked)
     assert first == question(**dict(reversed(asked.items())))
@@ -158,7 +161,7 @@ def test_a_question_is_all_of_it() -> None:
 
 
 @given(st.lists(st.lists(st.text(max_size=5), min_size=4, max_size=4).map(tuple), unique=True, max_size=5))
-def test_names_are_not_shared(parts: list[tuple[str, ...]]) -> None:
+def test_joined_names_are_unique(parts: list[tuple[str, ...]]) -> None:
     assert len({name_of(*each) for each in parts}) == len(parts)
 
 
@@ -176,7 +179,7 @@ differences = st.builds(
 results = st.builds(
     TableResult,
     *[st.text(max_size=5)] * 4,
-    st.sampled_from(GRAVITY),
+    st.sampled_from(BY_SEVERITY),
     *[st.text(max_size=9)] * 3,
     *[st.integers(0, 1 << 60)] * 3,
     st.lists(differences, max_size=3).map(tuple),
@@ -186,16 +189,16 @@ results = st.builds(
 
 
 @given(results)
-def test_a_result_comes_back_as_it_was(result: TableResult) -> None:
+def test_table_result_round_trip(result: TableResult) -> None:
     assert result_from(json.loads(json.dumps(result.as_result()))) == result
 
 
-@given(st.lists(st.sampled_from(GRAVITY)))
-def test_only_pass_is_pass(verdicts: list[str]) -> None:
+@given(st.lists(st.sampled_from(BY_SEVERITY)))
+def test_worst_is_pass_only_if_all_pass(verdicts: list[str]) -> None:
     assert (worst(verdicts) == "pass") == (bool(verdicts) and set(verdicts) == {"pass"})
     if "different" in verdicts:
         assert worst(verdicts) == "different"
 
 
-def test_mutant_the_best_of_all(monkeypatch: pytest.MonkeyPatch) -> None:
-    assert min(["pass", "error"], key=GRAVITY.index) == "pass" != worst(["pass", "error"])
+def test_mutant_best_verdict_instead_of_worst(monkeypatch: pytest.MonkeyPatch) -> None:
+    assert min(["pass", "error"], key=BY_SEVERITY.index) == "pass" != worst(["pass", "error"])

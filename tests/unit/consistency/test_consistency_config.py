@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The configuration of a run: what is wrong is said with its line, and never with a value."""
+"""Configuration errors give the line number and never a value."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def parse(**changes: Any) -> config.Config:
     return config.parse(json.dumps(settings(**changes), indent=1), "/etc/x.json")
 
 
-def test_what_is_not_given_has_its_default() -> None:
+def test_defaults() -> None:
     found = parse()
     assert (found.cluster, found.place.run, found.modes, found.replicas) == ("ledger", "whole", ("whole",), ())
     assert [member.name for member in found.members] == ["db1", "db2", "db3"]
@@ -46,7 +46,7 @@ def test_what_is_not_given_has_its_default() -> None:
     assert SECRET not in repr(found)
 
 
-def test_everything_can_be_given() -> None:
+def test_all_keys_are_parsed() -> None:
     assertion = {"name": "x", "sql": "SELECT id FROM bank.account WHERE balance < 0", "expect": "zero_rows"}
     found = parse(
         modes=[*findings.MODES],
@@ -80,24 +80,24 @@ def member(**changes: Any) -> Callable[[], list[dict[str, Any]]]:
 @pytest.mark.parametrize(
     ("changes", "line_of", "why"),
     [
-        ({"run": "Whole"}, "run", "small letters"),
-        ({"run": "a-b"}, "run", "small letters"),
+        ({"run": "Whole"}, "run", "lowercase letters"),
+        ({"run": "a-b"}, "run", "lowercase letters"),
         ({"cluster": ""}, "cluster", "empty"),
         ({"members": []}, "members", "fewer than two"),
         ({"members": settings()["members"][:1]}, "members", "fewer than two"),
         ({"members": member(name="db1")()}, "", "same name"),
-        ({"members": member(host="10.0.0.11")()}, "", "one address"),
+        ({"members": member(host="10.0.0.11")()}, "", "same host and port"),
         ({"members": member(port=0)()}, "", "between 1 and 65535"),
         ({"members": member(port=True)()}, "", "whole number"),
         ({"members": member(password=SECRET)()}, "", "unknown key"),
         ({"modes": []}, "modes", "nothing would be compared"),
         ({"modes": [SECRET]}, "", "unknown mode"),
         ({"modes": ["whole", "whole"]}, "", "twice"),
-        ({"modes": ["business"]}, "modes", "belong together"),
-        ({"assertions": [{"name": SECRET}]}, "assertions", "belong together"),
+        ({"modes": ["business"]}, "modes", "must be set together"),
+        ({"assertions": [{"name": SECRET}]}, "assertions", "must be set together"),
         ({"assertions": [SECRET], "modes": ["business"]}, "", "object"),
-        ({"primary": SECRET}, "primary", "none of the members"),
-        ({"replicas": [SECRET]}, "", "none of the members"),
+        ({"primary": SECRET}, "primary", "not listed in members"),
+        ({"replicas": [SECRET]}, "", "not listed in members"),
         ({"replicas": ["db2", "db2"]}, "", "twice"),
         ({"replicas": ["db1"], "primary": "db1"}, "", "with itself"),
         ({"include": [""]}, "", "schema.table"),
@@ -119,9 +119,7 @@ def member(**changes: Any) -> Callable[[], list[dict[str, Any]]]:
         ({"user": None}, "", "missing"),
     ],
 )
-def test_what_is_wrong_is_said_with_its_line_and_without_a_value(
-    changes: dict[str, Any], line_of: str, why: str
-) -> None:
+def test_error_gives_line_number_and_no_value(changes: dict[str, Any], line_of: str, why: str) -> None:
     text = json.dumps(settings(**changes), indent=1)
     with pytest.raises(HaError) as caught:
         config.parse(text, "/etc/x.json")
@@ -133,7 +131,7 @@ def test_what_is_wrong_is_said_with_its_line_and_without_a_value(
         assert f"line {line}:" in error.message
 
 
-def test_the_file_and_the_password_in_a_file_of_its_own_are_private(tmp_path: Path) -> None:
+def test_config_and_password_files_must_be_private(tmp_path: Path) -> None:
     secret, path = tmp_path / "secret", tmp_path / "whole.json"
     secret.write_text(f"{SECRET}\n")
     path.write_text(json.dumps(settings(password=None, password_file=str(secret))))
@@ -155,12 +153,12 @@ def test_the_file_and_the_password_in_a_file_of_its_own_are_private(tmp_path: Pa
     assert caught.value.code == "config_unreadable"
 
 
-def test_a_wrong_assertion_is_found_by_the_check_too() -> None:
+def test_invalid_assertion_fails_validation() -> None:
     with pytest.raises(HaError) as caught:
         parse(modes=["business"], assertions=[{"name": "x", "sql": "DELETE FROM a.b", "expect": "equal"}])
     assert caught.value.code.startswith("assertion_")
 
 
-def test_every_limit_of_a_run_can_be_given() -> None:
-    """One that is added to the run is looked at here before it is forgotten."""
+def test_every_run_limit_is_configurable() -> None:
+    """This fails if a limit is added to the run but not to the configuration."""
     assert set(config.LIMITS.values()) == {field.name for field in dataclasses.fields(Limits)}

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The metrics of a comparison, read by a parser that is stricter than node_exporter."""
+"""The metrics of a consistency check, read by a parser that is stricter than node_exporter."""
 
 from __future__ import annotations
 
@@ -21,11 +21,11 @@ Labels = dict[str, str]
 
 
 class Malformed(Exception):
-    """Text that is no exposition of format 0.0.4."""
+    """The text is not valid exposition format 0.0.4."""
 
 
 def parse(text: str) -> dict[str, list[tuple[Labels, float]]]:
-    """The samples by family: HELP, TYPE, then samples of that family, none of them twice."""
+    """Parse samples by family, requiring HELP, TYPE, then that family's samples without duplicates."""
     if not text.endswith("\n"):
         raise Malformed("the last line does not end")
     text.encode("utf-8")
@@ -78,12 +78,12 @@ def render(report: dict[str, Any], last: Optional[float] = None) -> dict[str, li
         "# HELP mysql_ha_consistency_x y\n# TYPE mysql_ha_consistency_x gauge\n",
     ],
 )
-def test_the_parser_can_fail(bad: str) -> None:
+def test_parser_rejects_malformed_text(bad: str) -> None:
     with pytest.raises(Malformed):
         parse(bad)
 
 
-def test_a_pass() -> None:
+def test_metrics_of_a_passing_report() -> None:
     found = render(reports.passing(), reports.NOW)
     base = {"cluster": "ledger", "run": "whole"}
     assert found["passed"] == [(base, 1.0)]
@@ -94,11 +94,11 @@ def test_a_pass() -> None:
     assert "table_verdict" not in found and "replica_verdict" not in found
 
 
-def test_one_of_everything() -> None:
+def test_metrics_of_a_report_with_every_finding() -> None:
     found = render(reports.rich(), 5.0)
     assert found["passed"][0][1] == 0.0 and found["finished"][0][1] == 0.0
     holds = [labels["verdict"] for labels, value in found["verdict"] if value == 1.0]
-    assert holds == [findings.DIFFERENT] and len(found["verdict"]) == len(findings.GRAVITY)
+    assert holds == [findings.DIFFERENT] and len(found["verdict"]) == len(findings.BY_SEVERITY)
     ledger = [(labels, value) for labels, value in found["table_differences"] if labels["table"] == "ledger"]
     assert ledger == [
         (
@@ -121,14 +121,14 @@ def test_one_of_everything() -> None:
     assert found["last_passed_run_timestamp_seconds"][0][1] == 5.0
 
 
-def test_what_never_was_gives_no_sample() -> None:
+def test_unknown_value_has_no_sample() -> None:
     assert "last_passed_run_timestamp_seconds" not in render(reports.passing())
     found = render({"cluster": "ledger"})
     assert found["passed"][0][1] == 0.0
     assert not {"rows", "differences", "last_run_timestamp_seconds", "covered_ratio"} & set(found)
 
 
-def test_hostile_names_are_labels_and_nothing_more() -> None:
+def test_malicious_names_are_escaped_in_labels() -> None:
     report = reports.hostile()
     found = render(report)
     escaped = report["cluster"].encode("utf-8", "backslashreplace").decode()
@@ -143,7 +143,7 @@ def test_without_escaping_the_parser_refuses(monkeypatch: pytest.MonkeyPatch) ->
 
 
 @given(st.text(), st.text())
-def test_any_name_can_be_read_back(cluster: str, name: str) -> None:
+def test_any_name_round_trips(cluster: str, name: str) -> None:
     entry = {**reports.table(), "table": name}
     found = render(reports.passing(cluster=cluster, tables=[entry]))
     labels = found["table_passed"][0][0]
@@ -151,7 +151,7 @@ def test_any_name_can_be_read_back(cluster: str, name: str) -> None:
     assert labels["table"] == name.encode("utf-8", "backslashreplace").decode()
 
 
-def test_the_same_result_twice_is_one_sample_so_that_the_file_is_taken() -> None:
+def test_duplicate_result_yields_one_sample() -> None:
     assert len(render(reports.passing(tables=[reports.table("a.b")] * 2))["table_passed"]) == 1
 
 
@@ -162,24 +162,24 @@ def many(count: int, bad: int) -> dict[str, Any]:
     return reports.counted(reports.passing(tables=[*tables, differs]))
 
 
-def test_up_to_a_number_of_tables_each_has_its_lines() -> None:
+def test_every_table_is_exported_up_to_the_limit() -> None:
     found = render(many(metrics.EVERY - 1, 3))
     assert len(found["table_passed"]) == metrics.EVERY and found["tables_not_listed"][0][1] == 0.0
 
 
-def test_beyond_it_only_what_is_no_pass() -> None:
+def test_only_failed_tables_are_exported_above_the_limit() -> None:
     found = render(many(metrics.EVERY, 3))
     assert [value for _labels, value in found["table_passed"]] == [0.0] * 4
     assert found["tables_not_listed"][0][1] == metrics.EVERY - 3
 
 
-def test_the_number_of_series_is_bounded_and_the_gravest_stay() -> None:
+def test_series_are_bounded_and_most_severe_are_kept() -> None:
     found = render(many(metrics.MOST + 10, metrics.MOST + 10))
     assert len(found["table_passed"]) == metrics.MOST and found["tables_not_listed"][0][1] == 11.0
     assert found["table_verdict"][0][0]["verdict"] == findings.DIFFERENT
 
 
-def test_a_run_that_could_not_run_leaves_no_verdict_standing() -> None:
+def test_failed_run_exports_no_stale_verdict() -> None:
     found = parse(metrics.render_failure("ledger", "whole", "connect_refused", 9.0, 5.0))
     base = {"cluster": "ledger", "run": "whole"}
     assert found == {
@@ -191,7 +191,7 @@ def test_a_run_that_could_not_run_leaves_no_verdict_standing() -> None:
 
 
 def test_families_have_the_same_help_in_every_file() -> None:
-    """The collector merges the files of several runs, and complains about two helps for one name."""
+    """The collector merges the files of several runs and rejects two HELP texts for one name."""
     helps = re.compile(r"^# HELP (\S+) (.*)$", re.MULTILINE)
     once = dict(helps.findall(metrics.render(reports.rich(), "whole", 1.0)))
     for name, about in helps.findall(metrics.render_failure("other", "recent", "x", 1.0, 1.0)):

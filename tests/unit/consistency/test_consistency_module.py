@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The module: what it is given reaches the run, and only a pass does not fail."""
+"""The module passes its options to the run, and fails unless the verdict is pass."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import importlib
 from typing import Any
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import run as room
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import run as check
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.tests.unit.consistency.simulated_run import Held, World, keyed
 
@@ -23,19 +23,19 @@ def given(**more: Any) -> dict[str, Any]:
             "primary": "p", **more}  # fmt: skip
 
 
-class Kept:
+class RecordedRuns:
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        self.request: room.Request | None = None
+        self.request: check.Request | None = None
         monkeypatch.setattr(module, "run", self.run)
 
-    def run(self, request: room.Request) -> dict[str, Any]:
+    def run(self, request: check.Request) -> dict[str, Any]:
         self.request = request
         return {"verdict": "pass", "finished": True, "under_way": None}
 
 
 def test_every_option_reaches_the_run(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Each one changes what is asked for, so none is for nothing."""
-    kept = Kept(monkeypatch)
+    """Each option changes the request, so none is ignored."""
+    kept = RecordedRuns(monkeypatch)
     others: dict[str, Any] = {
         "primary": "r1", "replicas": ["r2"], "modes": ["snapshot"], "include": ["a"], "exclude": ["b"], "reveal": True,
         "assertions": [{"name": "x"}], "state_directory": "/x", "statement_timeout": 1.5, "catch_up_timeout": 2.5,
@@ -47,7 +47,7 @@ def test_every_option_reaches_the_run(monkeypatch: pytest.MonkeyPatch) -> None:
         "pause_after": 12.5, "under_way": {"a": 1},
     }  # fmt: skip
 
-    def asked(**more: Any) -> room.Request:
+    def asked(**more: Any) -> check.Request:
         module.compare(given(**more), False, lambda text: None)
         assert kept.request is not None
         return dataclasses.replace(kept.request, now=0.0)
@@ -55,22 +55,22 @@ def test_every_option_reaches_the_run(monkeypatch: pytest.MonkeyPatch) -> None:
     before = asked()
     for name, value in others.items():
         assert asked(**{name: value}) != before, name
-    # The account itself only counts beside its password.
+    # admin_user has an effect only together with admin_password.
     assert asked(admin_password="x", admin_user="one") != asked(admin_password="x", admin_user="two")
     assert set(OPTIONS) - set(others) == {*("admin_user", "fail_on_difference", "report_directory", "progress_every")}
 
 
-def test_defaults_are_those_of_the_run(monkeypatch: pytest.MonkeyPatch) -> None:
-    kept = Kept(monkeypatch)
+def test_module_defaults_match_run_defaults(monkeypatch: pytest.MonkeyPatch) -> None:
+    kept = RecordedRuns(monkeypatch)
     module.compare(given(), True, lambda text: None)
     assert kept.request is not None
-    assert kept.request.limits == room.Limits()
+    assert kept.request.limits == check.Limits()
     assert kept.request.admin is None
     assert kept.request.modes == ("whole",)
 
 
-def compared(made: World, **more: Any) -> Any:
-    with made.standing_in():
+def compared(cluster: World, **more: Any) -> Any:
+    with cluster.patched():
         return module.compare(given(**more), False, lambda text: None)
 
 
@@ -80,25 +80,25 @@ def test_a_pass_does_not_fail_and_changes_nothing() -> None:
     assert outcome.values["verdict"] == "pass"
 
 
-def test_anything_else_fails_unless_it_is_not_to() -> None:
-    made = World({"t": keyed(1), "bag": Held({1: "x"}, keyed=False)})
-    made.held("r1", "t").rows[10_000] = "other"
+def test_other_verdicts_fail_unless_fail_on_difference_is_off() -> None:
+    cluster = World({"t": keyed(1), "bag": Held({1: "x"}, keyed=False)})
+    cluster.held("r1", "t").rows[10_000] = "other"
     with pytest.raises(HaError) as raised:
-        compared(made)
+        compared(cluster)
     assert raised.value.code == "not_the_same"
     assert raised.value.evidence["report"]["verdict"] == "different"
     assert "canary" not in str(raised.value.as_result())
-    assert compared(made, fail_on_difference=False).values["verdict"] == "different"
+    assert compared(cluster, fail_on_difference=False).values["verdict"] == "different"
     with pytest.raises(HaError) as raised:
-        compared(made, include=["s.bag"], max_rows_without_key=0)
+        compared(cluster, include=["s.bag"], max_rows_without_key=0)
     assert raised.value.code == "not_compared"
 
 
-def test_what_can_not_be_begun_fails_however_it_is_asked() -> None:
+def test_refused_run_always_fails() -> None:
     for more in ({"primary": "p9"}, {"include": ["nothing"]}, {"members": []}):
         with pytest.raises(HaError):
             compared(World({"t": keyed(1)}), fail_on_difference=False, **more)
 
 
-def test_passwords_are_secrets() -> None:
+def test_passwords_are_no_log() -> None:
     assert all(each.get("no_log") for name, each in module.SPEC.items() if name.endswith("password"))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Holding back: for as long as a server is busy, and never for ever."""
+"""Throttling lasts while a server is busy, but never indefinitely."""
 
 from __future__ import annotations
 
@@ -7,29 +7,29 @@ from collections.abc import Callable
 from typing import Any
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.pace import Bounds, Load, Pace, busy
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.pace import Load, Thresholds, Throttle, busy
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import StatementFailed
 from hypothesis import given
 from hypothesis import strategies as st
 
 BUSY = (
-    ([], Bounds(1, 1.0), ""),
-    ([Load("p", 5, 0.1)], Bounds(), ""),
-    ([Load("p", 5, 0.1)], Bounds(threads_running=5), ""),
-    ([Load("p", 6, 0.1)], Bounds(threads_running=5), "p: 6 threads run"),
-    ([Load("p", 1, 0.1), Load("r", 9, 0.1)], Bounds(threads_running=5), "r: 9 threads run"),
-    ([Load("p", 99, 0.2)], Bounds(latency=0.2), ""),
-    ([Load("p", 0, 0.21)], Bounds(latency=0.2), "p: it took 0.210 s to answer"),
+    ([], Thresholds(1, 1.0), ""),
+    ([Load("p", 5, 0.1)], Thresholds(), ""),
+    ([Load("p", 5, 0.1)], Thresholds(threads_running=5), ""),
+    ([Load("p", 6, 0.1)], Thresholds(threads_running=5), "p: 6 threads running"),
+    ([Load("p", 1, 0.1), Load("r", 9, 0.1)], Thresholds(threads_running=5), "r: 9 threads running"),
+    ([Load("p", 99, 0.2)], Thresholds(latency=0.2), ""),
+    ([Load("p", 0, 0.21)], Thresholds(latency=0.2), "p: query latency 0.210 s"),
 )
 
 
-@pytest.mark.parametrize(("loads", "bounds", "said"), BUSY, ids=[str(number) for number in range(len(BUSY))])
-def test_which_server_is_busy(loads: list[Load], bounds: Bounds, said: str) -> None:
-    assert busy(loads, bounds) == said
+@pytest.mark.parametrize(("loads", "bounds", "messages"), BUSY, ids=[str(number) for number in range(len(BUSY))])
+def test_busy_server_is_identified(loads: list[Load], bounds: Thresholds, messages: str) -> None:
+    assert busy(loads, bounds) == messages
 
 
 class Fake:
-    """Servers that say how many threads run, and how long it takes them."""
+    """Fake servers with a scripted Threads_running and latency."""
 
     def __init__(self, running: Callable[[float], int], takes: float = 0.0, fails: str = "") -> None:
         self.now = 0.0
@@ -37,7 +37,7 @@ class Fake:
         self.takes = takes
         self.fails = fails
         self.asked: list[str] = []
-        self.said: list[str] = []
+        self.messages: list[str] = []
         self.name = ""
 
     def session(self, name: str) -> Any:
@@ -55,58 +55,58 @@ class Fake:
         assert seconds > 0
         self.now += seconds
 
-    def pace(self, bounds: Bounds, **how: Any) -> Pace:
-        return Pace(["p", "r"], self.session, bounds, statement=5.0, say=self.said.append,
+    def pace(self, bounds: Thresholds, **how: Any) -> Throttle:
+        return Throttle(["p", "r"], self.session, bounds, statement=5.0, log=self.messages.append,
                     clock=lambda: self.now, sleep=self.sleep, **how)  # fmt: skip
 
 
-def test_without_bounds_nobody_is_asked() -> None:
+def test_no_queries_without_thresholds() -> None:
     fake = Fake(lambda now: 1000)
-    fake.pace(Bounds()).wait()
+    fake.pace(Thresholds()).wait()
     assert fake.asked == []
 
 
-def test_it_goes_on_as_soon_as_nobody_is_busy() -> None:
+def test_wait_ends_when_no_server_is_busy() -> None:
     fake = Fake(lambda now: 0 if now > 3 else 50)
-    pace = fake.pace(Bounds(threads_running=10))
+    pace = fake.pace(Thresholds(threads_running=10))
     pace.wait()
     assert 3 < fake.now < 6
     assert (pace.held, pace.overrun) == (1, 0)
     assert pace.seconds == pytest.approx(fake.now)
-    assert fake.said == ["waiting: p: 50 threads run"]
+    assert fake.messages == ["throttling: p: 50 threads running"]
     pace.wait()
     assert pace.held == 1
 
 
-def test_our_own_thread_is_not_counted() -> None:
+def test_own_thread_is_not_counted() -> None:
     fake = Fake(lambda now: 10)
-    fake.pace(Bounds(threads_running=10)).wait()
+    fake.pace(Thresholds(threads_running=10)).wait()
     assert fake.now == 0
 
 
 @given(st.floats(0.1, 300), st.floats(0, 2), st.floats(0.01, 300))
-def test_it_always_ends(patience: float, takes: float, until: float) -> None:
+def test_wait_always_ends(patience: float, takes: float, until: float) -> None:
     fake = Fake(lambda now: 50, takes)
-    pace = fake.pace(Bounds(10, 0.001, patience), until=until)
+    pace = fake.pace(Thresholds(10, 0.001, patience), until=until)
     pace.wait()
     assert pace.overrun == 1
     assert fake.now <= min(patience, until) + 1.6 + 2 * 2 * takes
 
 
-def test_mutant_a_pace_that_does_not_know_when_the_run_ends() -> None:
+def test_mutant_throttle_ignores_deadline() -> None:
     fake = Fake(lambda now: 50)
-    fake.pace(Bounds(10, patience=60.0)).wait()
+    fake.pace(Thresholds(10, patience=60.0)).wait()
     assert fake.now > 59
 
 
-def test_a_server_that_does_not_say_holds_nobody_back_and_is_told_of_once() -> None:
+def test_unreadable_load_causes_no_wait_and_is_logged_once() -> None:
     fake = Fake(lambda now: 0, fails="r")
-    pace = fake.pace(Bounds(threads_running=10))
+    pace = fake.pace(Thresholds(threads_running=10))
     for _range in range(3):
         pace.wait()
     assert fake.now == 0
-    assert fake.said == ["r does not say how busy it is: r: gone"]
-    # The other one still does.
+    assert fake.messages == ["cannot read the load of r: r: gone"]
+    # The other server still causes a wait.
     fake.running = lambda now: 50 if now < 1 else 0
     pace.wait()
     assert fake.now >= 1

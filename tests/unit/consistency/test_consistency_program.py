@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The program that a timer starts: exit codes, the journal, and what is written when."""
+"""The scheduled program: exit codes, log lines and written files."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ from .test_consistency_config import SECRET, settings
 
 
 class Run:
-    """Runs the program on a configuration of its own; keeps what it said."""
+    """Runs the program with its own configuration and records its log lines."""
 
     def __init__(self, path: Path) -> None:
         (path / "prom").mkdir()
         self.path = path
         self.config = path / "whole.json"
-        self.said: list[tuple[int, str]] = []
+        self.messages: list[tuple[int, str]] = []
         self.write(report_directory=str(path / "reports"), metrics_directory=str(path / "prom"))
 
     def write(self, **changes: Any) -> None:
@@ -36,7 +36,7 @@ class Run:
         self.config.chmod(0o600)
 
     def __call__(self, answer: Mapping[str, Any] | HaError, *arguments: str) -> int:
-        def comparing(_settings: config.Config, now: float, _saying: Callable[[str], None]) -> Mapping[str, Any]:
+        def comparing(_settings: config.Config, now: float, _progress: Callable[[str], None]) -> Mapping[str, Any]:
             assert now == reports.NOW
             if isinstance(answer, HaError):
                 raise answer
@@ -46,7 +46,7 @@ class Run:
             ["--config", str(self.config), *arguments],
             comparing,
             lambda: reports.NOW,
-            lambda priority, text: self.said.append((priority, text)),
+            lambda priority, text: self.messages.append((priority, text)),
         )
 
     @property
@@ -63,17 +63,17 @@ def run(tmp_path: Path) -> Run:
     return Run(tmp_path)
 
 
-def test_the_end_that_systemd_asks_for_lets_go_of_what_is_held(run: Run) -> None:
-    """A snapshot holds a replica's applier: an end that nobody hears would leave it stopped."""
+def test_sigterm_runs_cleanup(run: Run) -> None:
+    """A snapshot stops a replica's applier, and an unhandled signal would leave it stopped."""
     let_go = []
 
-    def comparing(_settings: config.Config, _now: float, _saying: Callable[[str], None]) -> Mapping[str, Any]:
+    def comparing(_settings: config.Config, _now: float, _progress: Callable[[str], None]) -> Mapping[str, Any]:
         try:
             os.kill(os.getpid(), signal.SIGTERM)
             signal.sigtimedwait([], 5.0)
         finally:
             let_go.append(True)
-        raise AssertionError("nobody heard it")
+        raise AssertionError("the signal was not handled")
 
     with pytest.raises(SystemExit) as ended:
         program.main(["--config", str(run.config)], comparing, lambda: reports.NOW, lambda priority, text: None)
@@ -81,10 +81,10 @@ def test_the_end_that_systemd_asks_for_lets_go_of_what_is_held(run: Run) -> None
     assert ended.value.code == 128 + signal.SIGTERM
 
 
-def test_a_pass_is_0_and_one_quiet_line(run: Run) -> None:
+def test_pass_exits_0_and_logs_one_info_line(run: Run) -> None:
     assert run(reports.passing()) == 0
-    assert run.said == [
-        (program.INFO, "ledger: Everything compared is the same on db1, db2 and db3."),
+    assert run.messages == [
+        (program.INFO, "ledger: All compared data is identical on db1, db2 and db3."),
         (program.INFO, f"report: {run.page}"),
     ]
     assert run.page.exists() and "passed{" in run.metrics
@@ -100,24 +100,24 @@ def test_a_pass_is_0_and_one_quiet_line(run: Run) -> None:
         {},
     ],
 )
-def test_everything_else_is_1_and_has_a_report(run: Run, report: dict[str, Any]) -> None:
+def test_other_verdicts_exit_1_and_write_a_report(run: Run, report: dict[str, Any]) -> None:
     assert run(report) == program.NO_PASS
-    assert run.page.exists() and run.said[0][0] < program.INFO
+    assert run.page.exists() and run.messages[0][0] < program.INFO
 
 
-def test_each_finding_is_a_line_of_its_own_weight(run: Run) -> None:
+def test_each_finding_is_logged_with_its_priority(run: Run) -> None:
     run(reports.rich())
-    said = {text.split(" ")[0]: priority for priority, text in run.said}
-    assert said["different:"] == said["schema_differs:"] == program.ERROR
-    assert said["lagging:"] == said["unstable:"] == said["skipped:"] == program.WARNING
-    assert len(run.said) == 15
+    messages = {text.split(" ")[0]: priority for priority, text in run.messages}
+    assert messages["different:"] == messages["schema_differs:"] == program.ERROR
+    assert messages["lagging:"] == messages["unstable:"] == messages["skipped:"] == program.WARNING
+    assert len(run.messages) == 15
 
 
-def test_nothing_can_write_lines_of_its_own_into_the_journal(run: Run) -> None:
+def test_names_cannot_inject_log_lines(run: Run) -> None:
     run(reports.hostile())
-    assert all(len(text.splitlines()) == 1 for _priority, text in run.said)
+    assert all(len(text.splitlines()) == 1 for _priority, text in run.messages)
     run(HaError("connect_refused", "a\n<0>b"))
-    assert run.said[-1][1] == "a\\n<0>b [connect_refused]"
+    assert run.messages[-1][1] == "a\\n<0>b [connect_refused]"
 
 
 @pytest.mark.parametrize(
@@ -131,22 +131,22 @@ def test_nothing_can_write_lines_of_its_own_into_the_journal(run: Run) -> None:
         ("config_invalid", program.WRONG_CONFIG),
     ],
 )
-def test_a_run_that_can_not_run_takes_the_old_verdict_back(run: Run, code: str, ended: int) -> None:
+def test_failed_run_replaces_previous_verdict_in_metrics(run: Run, code: str, ended: int) -> None:
     assert run(reports.passing()) == 0
-    assert run(HaError(code, "it does not work", next_step="Mend it.")) == ended
-    assert run.said[-1] == (program.ERROR, f"it does not work [{code}] Next: Mend it.")
+    assert run(HaError(code, "it does not work", next_step="Fix it.")) == ended
+    assert run.messages[-1] == (program.ERROR, f"it does not work [{code}] Next: Fix it.")
     assert f'code="{code}"' in run.metrics and "table_passed" not in run.metrics
 
 
-def test_a_report_that_can_not_be_written_is_no_0(run: Run) -> None:
+def test_unwritable_report_does_not_exit_0(run: Run) -> None:
     (run.path / "reports").write_text("in the way")
     assert run(reports.passing()) == program.COULD_NOT_RUN
     assert run(reports.rich()) == program.NO_PASS
-    assert "report_unwritable" in run.said[-1][1]
+    assert "report_unwritable" in run.messages[-1][1]
     assert run(HaError("connect_refused", "no")) == program.COULD_NOT_RUN
 
 
-def test_the_metrics_say_what_was_found_though_the_report_can_not_be_written(run: Run) -> None:
+def test_metrics_are_written_even_if_report_is_unwritable(run: Run) -> None:
     assert run(reports.passing()) == 0
     shutil.rmtree(run.path / "reports")
     (run.path / "reports").write_text("in the way")
@@ -157,27 +157,27 @@ def test_the_metrics_say_what_was_found_though_the_report_can_not_be_written(run
         assert run(answer) == ended
         assert 'mysql_ha_consistency_passed{cluster="ledger",run="whole"} 0\n' in run.metrics
         assert found in run.metrics
-        assert run.said[-1][0] == program.ERROR and "report_unwritable" in run.said[-1][1]
+        assert run.messages[-1][0] == program.ERROR and "report_unwritable" in run.messages[-1][1]
 
 
-def test_check_only_looks_at_the_file(run: Run) -> None:
+def test_check_flag_only_validates_the_config(run: Run) -> None:
     assert run(HaError("never", "asked"), "--check") == 0
-    assert not run.page.exists() and run.said == []
+    assert not run.page.exists() and run.messages == []
     run.write(modes=[])
     assert run(reports.passing(), "--check") == program.WRONG_CONFIG == run(reports.passing())
     assert not run.page.exists()
-    assert all("config_invalid" in text and SECRET not in text for _priority, text in run.said)
+    assert all("config_invalid" in text and SECRET not in text for _priority, text in run.messages)
 
 
-def test_a_mistake_in_the_program_is_no_pass_either(run: Run) -> None:
-    def broken(_settings: config.Config, _now: float, _saying: Callable[[str], None]) -> Mapping[str, Any]:
+def test_unexpected_exception_is_not_a_pass(run: Run) -> None:
+    def broken(_settings: config.Config, _now: float, _progress: Callable[[str], None]) -> Mapping[str, Any]:
         raise KeyError("x")
 
     with pytest.raises(KeyError):
         program.main(["--config", str(run.config)], broken, lambda: reports.NOW, lambda _p, _t: None)
 
 
-def test_the_request_is_what_the_file_says(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_request_is_built_from_the_config(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     seen: list[Request] = []
 
     def compared(request: Request, say: Callable[[str], None]) -> dict[str, Any]:
@@ -195,17 +195,19 @@ def test_the_request_is_what_the_file_says(run: Run, monkeypatch: pytest.MonkeyP
     assert (request.replicas, request.exclude, request.limits.within) == (("db3",), ("tmp",), 60)
     assert request.login == loaded.login and request.admin is loaded.admin is not None
     assert request.state_directory.endswith("/state/whole") and request.part == 0.0
-    # Every field that the file has a say in comes from it.
-    said = {field.name for field in dataclasses.fields(Request)} & {field.name for field in dataclasses.fields(loaded)}
-    assert {name for name in said if getattr(request, name) != getattr(loaded, name)} == set()
+    # Every configurable field comes from the file.
+    messages = {field.name for field in dataclasses.fields(Request)} & {
+        field.name for field in dataclasses.fields(loaded)
+    }
+    assert {name for name in messages if getattr(request, name) != getattr(loaded, name)} == set()
 
 
-def test_the_journal_reads_the_weight_of_a_line(capsys: pytest.CaptureFixture[str]) -> None:
-    program.say(program.ERROR, "different: a.b on db2")
+def test_log_line_has_journald_priority_prefix(capsys: pytest.CaptureFixture[str]) -> None:
+    program.log(program.ERROR, "different: a.b on db2")
     assert capsys.readouterr() == ("", "<3>different: a.b on db2\n")
 
 
-def test_progress_is_told_once_in_a_while() -> None:
+def test_progress_is_rate_limited() -> None:
     lines: list[str] = []
     times = iter([0.0, 1.0, 59.0, 61.0, 62.0, 125.0])
     progress = program.Progress(lambda _priority, line: lines.append(line), lambda: next(times))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Repair plans: each statement says exactly one row and exactly its values, and what cannot be said so is not said."""
+"""Repair plans: each statement targets exactly one row with exact values, or no statement is proposed."""
 
 from __future__ import annotations
 
@@ -88,7 +88,7 @@ LITERALS = (
 
 
 @pytest.mark.parametrize(("name", "shown", "literal"), LITERALS, ids=[f"{each[0]} {each[1]!r}" for each in LITERALS])
-def test_a_value_is_written_as_it_is(name: str, shown: str | None, literal: str) -> None:
+def test_value_is_written_as_exact_literal(name: str, shown: str | None, literal: str) -> None:
     quoted = "`we``ird`" if name == "we`ird" else f"`{name}`"
     assert statements(value({name: shown})) == [f"UPDATE `s`.`t``1` SET {quoted} = {literal} WHERE `id` = 1 LIMIT 1"]
 
@@ -112,21 +112,21 @@ NOT_SAID = (
 
 
 @pytest.mark.parametrize("difference", [each[1] for each in NOT_SAID], ids=[each[0] for each in NOT_SAID])
-def test_what_can_not_be_said_exactly_is_cloned(difference: Difference) -> None:
+def test_inexact_value_leads_to_clone(difference: Difference) -> None:
     if difference.key == {"id": None}:
-        # No row has it: it cannot be part of a key.
+        # No row has this value: it cannot be part of a key.
         assert statements(difference) in ([], ["DELETE FROM `s`.`t``1` WHERE `id` = NULL LIMIT 1"])
         return
     assert statements(difference) == []
-    # And neither are the others of that table: half a repair is none.
+    # The table's other rows get no statements either: a partial repair is useless.
     assert statements(value({"t": "x"}, "2"), difference) == []
 
 
-def test_rows_that_are_missing_or_too_many() -> None:
+def test_missing_and_extra_rows() -> None:
     row = {"id": "7", "t": "a", "b": None, "sum": "8"}
     missing = Difference({"id": "7"}, findings.MISSING, (), row, None)
     extra = Difference({"id": "8"}, findings.EXTRA, (), None, {"id": "8"})
-    # Too many first: it may hold a unique value that the missing row needs.
+    # The extra row is deleted first: it may hold a unique value that the missing row needs.
     assert statements(missing, value({"t": "x"}), extra) == [
         "DELETE FROM `s`.`t``1` WHERE `id` = 8 LIMIT 1",
         "UPDATE `s`.`t``1` SET `t` = 'x' WHERE `id` = 1 LIMIT 1",
@@ -146,7 +146,7 @@ STAMPED = Layout(
 )
 
 
-def test_what_the_server_would_set_by_itself_stays_as_it_is() -> None:
+def test_on_update_columns_are_preserved() -> None:
     assert statements(value({"n": "2"}), layout=STAMPED) == [
         "UPDATE `s`.`t``1` SET `n` = 2, `changed` = `changed`, `se``en` = `se``en` WHERE `id` = 1 LIMIT 1"
     ]
@@ -167,7 +167,7 @@ def test_keys_that_differ_in_case_only() -> None:
     ]
 
 
-def test_many_rows_or_rows_that_are_not_all_named_are_cloned() -> None:
+def test_many_or_unlisted_rows_lead_to_clone() -> None:
     rows = [value({"t": "x"}, str(number)) for number in range(repair.FEW + 1)]
     assert len(statements(*rows[:-1])) == repair.FEW
     assert statements(*rows) == []
@@ -177,12 +177,12 @@ def test_many_rows_or_rows_that_are_not_all_named_are_cloned() -> None:
     assert "playbook replace_server" in plan["why"]
 
 
-@pytest.mark.parametrize("verdict", [each for each in findings.GRAVITY if each != findings.DIFFERENT])
-def test_only_what_differs_has_a_plan(verdict: str) -> None:
+@pytest.mark.parametrize("verdict", [each for each in findings.BY_SEVERITY if each != findings.DIFFERENT])
+def test_only_verdict_different_has_a_plan(verdict: str) -> None:
     assert repair.plan(result(value({"t": "x"}), verdict=verdict), LAYOUT) is None
 
 
-def test_the_settings_it_rests_on() -> None:
+def test_plan_starts_with_session_settings() -> None:
     first = " ".join(repair.FIRST)
     for needed in (
         "autocommit = 1",
@@ -193,7 +193,7 @@ def test_the_settings_it_rests_on() -> None:
     assert "NO_BACKSLASH_ESCAPES" not in first
 
 
-# --- read again by a reader of SQL literals that is not ours ---------------------------------------------------------
+# --- round trip through an independent parser of SQL literals --------------------------------------------------------
 _LITERAL = re.compile(
     r"= (?:(?P<intro>_utf8mb4 )?X'(?P<hex>[0-9A-F]*)'|'(?P<text>(?:[^'\\]|''|\\.)*)') WHERE", re.DOTALL
 )
@@ -214,7 +214,7 @@ texts = st.text(st.characters(exclude_categories=("Cs",)), max_size=60) | st.tex
 
 
 @given(texts)
-def test_any_text_comes_back(text: str) -> None:
+def test_any_string_round_trips(text: str) -> None:
     (statement,) = statements(value({"t": text}))
     assert read(statement) == text
 
@@ -228,12 +228,12 @@ def test_mutant_numbers_as_text(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(repair, "_QUOTED", repair._QUOTED | repair._NUMBERS)
     monkeypatch.setattr(repair, "_NUMBERS", frozenset())
     with pytest.raises(AssertionError):
-        test_a_value_is_written_as_it_is("d", "-12345678901234567890.10", "-12345678901234567890.10")
+        test_value_is_written_as_exact_literal("d", "-12345678901234567890.10", "-12345678901234567890.10")
 
 
-def test_mutant_floats_as_shown(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_mutant_floats_as_displayed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(repair, "_QUOTED", repair._QUOTED | {"float", "json"})
     for name, difference in NOT_SAID:
         if name.startswith(("a float", "a document")):
             with pytest.raises(AssertionError):
-                test_what_can_not_be_said_exactly_is_cloned(difference)
+                test_inexact_value_leads_to_clone(difference)

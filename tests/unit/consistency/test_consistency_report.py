@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""When a report fails a play, and what it says then."""
+"""When a report fails a play, and the error message."""
 
 from __future__ import annotations
 
 from typing import Any
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.findings import GRAVITY, worst
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.findings import BY_SEVERITY, worst
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.report import as_failure as room
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.report.as_failure import failure
 from hypothesis import given
@@ -36,15 +36,15 @@ def report(tables: Any = (), servers: Any = (), assertions: Any = ()) -> dict[st
     }  # fmt: skip
 
 
-def test_a_pass_is_no_failure() -> None:
+def test_pass_is_not_a_failure() -> None:
     passed = report([table("pass")], assertions=[asserted("pass"), asserted("different", "info")])
     assert failure(passed) is None
     unfinished = failure({**passed, "finished": False})
     assert unfinished is not None and unfinished.code == "not_compared"
 
 
-@pytest.mark.parametrize("verdict", [each for each in GRAVITY if each != "pass"])
-def test_everything_else_is_one(verdict: str) -> None:
+@pytest.mark.parametrize("verdict", [each for each in BY_SEVERITY if each != "pass"])
+def test_other_verdicts_are_failures(verdict: str) -> None:
     for bad in (report([table("pass"), table(verdict)]), report([table("pass")], [server(verdict)]),
                 report([table("pass")], assertions=[asserted(verdict)])):  # fmt: skip
         error = failure(bad)
@@ -52,23 +52,23 @@ def test_everything_else_is_one(verdict: str) -> None:
         assert error.code == ("not_the_same" if verdict == "different" else "not_compared")
         assert error.evidence["report"] == bad
         assert error.next_step
-        assert verdict in error.message and "Everything compared is the same" not in error.message
+        assert verdict in error.message and "All compared data is identical" not in error.message
 
 
-def test_nothing_at_all_is_no_pass() -> None:
+def test_empty_report_is_not_a_pass() -> None:
     error = failure(report())
     assert error is not None
     assert error.code == "not_compared"
 
 
-def test_it_is_short() -> None:
+def test_failure_message_is_short() -> None:
     error = failure(report([table("different", f"t{number}", why="w" * 50) for number in range(99)]))
     assert error is not None
-    assert error.message.endswith("more lines, in the report") and len(error.message) < 1500
+    assert error.message.endswith("more lines in the report") and len(error.message) < 1500
 
 
-@given(st.lists(st.sampled_from(GRAVITY)), st.lists(st.sampled_from(GRAVITY), max_size=3))
-def test_no_report_with_anything_else_passes(tables: list[str], servers: list[str]) -> None:
+@given(st.lists(st.sampled_from(BY_SEVERITY)), st.lists(st.sampled_from(BY_SEVERITY), max_size=3))
+def test_report_with_any_other_verdict_never_passes(tables: list[str], servers: list[str]) -> None:
     made = report([table(each) for each in tables], [server(each) for each in servers])
     assert (failure(made) is None) == (bool(tables or servers) and {*tables, *servers} == {"pass"})
 
@@ -76,4 +76,4 @@ def test_no_report_with_anything_else_passes(tables: list[str], servers: list[st
 def test_mutant_skipped_is_a_pass(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(room, "passed", lambda report: report["verdict"] in ("pass", "skipped"))
     with pytest.raises(AssertionError):
-        test_everything_else_is_one("skipped")
+        test_other_verdicts_are_failures("skipped")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""One GTID for two servers: what is held is let go of, and what was stopped runs again, whatever happens."""
+"""Snapshots at one GTID set: locks are always released and the applier is always restarted."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ T = Named("s", "t")
 
 
 class Pair:
-    """A primary and a replica, and the sessions that a snapshot is made with."""
+    """A primary, a replica, and the sessions used for a snapshot."""
 
     def __init__(self) -> None:
         self.world = World({"t": keyed(1, 2)}, replicas=1)
@@ -39,7 +39,7 @@ class Pair:
         return self.opened[-1]
 
     @contextmanager
-    def at_one_gtid(self, **limits: float) -> Iterator[snapshot.Held]:
+    def at_one_gtid(self, **limits: float) -> Iterator[snapshot.Snapshots]:
         given = {"statement": 5.0, "catch_up": 2.0, **limits}
         with (
             mock.patch.object(repoint.time, "sleep", self.world.sleep),
@@ -55,14 +55,14 @@ class Pair:
         ):
             yield held
 
-    def as_before(self) -> None:
+    def assert_restored(self) -> None:
         assert self.world.primary.locked_by is None
         for session in (self.primary_session, self.replica_session):
             assert session.snapshot is None and not session.holds
         assert (self.replica.applier, self.replica.until) == (ON, None)
 
 
-def test_both_hold_the_same_while_both_go_on() -> None:
+def test_snapshots_are_identical_while_replication_continues() -> None:
     pair = Pair()
     pair.world.writer = lambda world: world.commit(T, 20_000, f"v{world.count}")
     with pair.at_one_gtid() as held:
@@ -76,24 +76,24 @@ def test_both_hold_the_same_while_both_go_on() -> None:
         assert pair.replica.tables[T].rows[10_000] == "later"
         assert there[T].rows == here[T].rows == seen
         assert pair.world.primary.locked_by is None
-    pair.as_before()
+    pair.assert_restored()
     assert pair.replica.executed == pair.world.primary.executed
 
 
-def test_tables_that_were_read_may_be_changed_and_the_snapshots_stay() -> None:
+def test_releasing_tables_allows_ddl_and_keeps_snapshots() -> None:
     pair = Pair()
     with pair.at_one_gtid() as held:
         sessions = (pair.primary_session, pair.replica_session)
         for session in sessions:
             session.query("edges", (T,), within=1.0)
             assert session.holds == {T}
-        held.let_tables_go()
+        held.release_tables()
         assert all(session.snapshot is not None and not session.holds for session in sessions)
-    pair.as_before()
+    pair.assert_restored()
 
 
-@pytest.mark.parametrize("stays", [True, False], ids=["it goes on", "it stopped again"])
-def test_an_applier_that_somebody_else_starts_before_the_snapshot_is_there_makes_it_none(stays: bool) -> None:
+@pytest.mark.parametrize("stays", [True, False], ids=["still running", "stopped again"])
+def test_applier_started_by_another_client_invalidates_snapshot(stays: bool) -> None:
     pair = Pair()
 
     def before(sql: str) -> None:
@@ -106,13 +106,13 @@ def test_an_applier_that_somebody_else_starts_before_the_snapshot_is_there_makes
 
     pair.replica.before = before
     with pytest.raises(HaError) as raised, pair.at_one_gtid():
-        pytest.fail("there is none")
+        pytest.fail("a snapshot was opened")
     assert raised.value.code == "replica_moved"
-    pair.as_before()
+    pair.assert_restored()
 
 
 @pytest.mark.parametrize("fault", ["error", "lost"])
-def test_whatever_breaks_everything_is_as_before(fault: str) -> None:
+def test_state_is_restored_after_any_fault(fault: str) -> None:
     whole = Pair()
     with whole.at_one_gtid():
         pass
@@ -125,30 +125,30 @@ def test_whatever_breaks_everything_is_as_before(fault: str) -> None:
                 pass
         except HaError:
             failed += 1
-        pair.as_before()
+        pair.assert_restored()
     assert failed > 5
 
 
 @pytest.mark.parametrize("error", [HaError("x", "x"), KeyboardInterrupt(), RuntimeError()])
-def test_what_breaks_in_the_comparison_leaves_everything_as_before(error: BaseException) -> None:
+def test_state_is_restored_after_error_in_comparison(error: BaseException) -> None:
     pair = Pair()
     with pytest.raises(type(error)), pair.at_one_gtid():
         raise error
-    pair.as_before()
+    pair.assert_restored()
 
 
-def test_an_applier_that_stops_late_is_not_started_before_it_has_stopped() -> None:
-    """What is started before is not started at all, and then it stops."""
+def test_slow_stopping_applier_is_restarted_only_after_it_stopped() -> None:
+    """An earlier START would have no effect, and the applier would then stop."""
     pair = Pair()
     pair.world.slow_stop = 6
     over = mock.patch.object(repoint.Deadline, "over", property(lambda self: True))
     with over, pytest.raises(HaError) as raised, pair.at_one_gtid():
         pass
     assert raised.value.code == "applier_still_on"
-    pair.as_before()
+    pair.assert_restored()
 
 
-def test_an_account_that_may_not_stop_an_applier_has_stopped_none() -> None:
+def test_denied_stop_leaves_applier_running() -> None:
     pair = Pair()
 
     def before(sql: str) -> None:
@@ -160,17 +160,17 @@ def test_an_account_that_may_not_stop_an_applier_has_stopped_none() -> None:
         pass
     assert raised.value.errno == 1227
     assert pair.world.now < 1001.0
-    pair.as_before()
+    pair.assert_restored()
 
 
-def test_an_applier_that_was_off_stays_off() -> None:
+def test_stopped_applier_stays_stopped() -> None:
     pair = Pair()
     pair.replica.applier = OFF
     with pair.at_one_gtid():
         pass
     assert pair.replica.applier == OFF
     assert not any("REPLICA SQL_THREAD" in sql for sql in pair.replica.log)
-    # Nor does it execute anything: whoever stopped it had a reason.
+    # It applies nothing either: it was stopped for a reason.
     pair = Pair()
     pair.replica.applier = OFF
     pair.world.commit(T, 20_000, "new")
@@ -180,7 +180,7 @@ def test_an_applier_that_was_off_stays_off() -> None:
     assert not any("REPLICA SQL_THREAD" in sql for sql in pair.replica.log)
 
 
-def test_one_that_is_late_is_not_stopped() -> None:
+def test_lagging_applier_is_not_stopped() -> None:
     pair = Pair()
     pair.world.commit(T, 20_000, "new")
     pair.replica.apply = lambda: None  # type: ignore[method-assign]
@@ -188,20 +188,20 @@ def test_one_that_is_late_is_not_stopped() -> None:
         pass
     assert raised.value.code == "replica_late"
     assert not any("REPLICA SQL_THREAD" in sql for sql in pair.replica.log)
-    pair.as_before()
+    pair.assert_restored()
 
 
-def test_transactions_of_its_own_are_refused() -> None:
+def test_errant_transactions_are_refused() -> None:
     pair = Pair()
     pair.replica.errant = "ffffffff-0000-0000-0000-000000000000:1-3"
     with pytest.raises(HaError) as raised, pair.at_one_gtid():
         pass
     assert raised.value.code == "errant_transactions"
     assert "ffffffff-0000-0000-0000-000000000000:1-3" in raised.value.message
-    pair.as_before()
+    pair.assert_restored()
 
 
-def test_a_lock_that_is_not_to_be_had_keeps_nobody_waiting_for_long() -> None:
+def test_unavailable_lock_blocks_writers_only_briefly() -> None:
     for refused, fails in ((1, False), (4, False), (5, True)):
         pair = Pair()
         pair.world.primary.lock_refused = refused
@@ -212,15 +212,15 @@ def test_a_lock_that_is_not_to_be_had_keeps_nobody_waiting_for_long() -> None:
         else:
             with pair.at_one_gtid():
                 pass
-        pair.as_before()
+        pair.assert_restored()
         log = pair.world.primary.log
-        patience = log.index(f"SET SESSION lock_wait_timeout = {snapshot.LOCK_PATIENCE}")
+        patience = log.index(f"SET SESSION lock_wait_timeout = {snapshot.LOCK_TIMEOUT}")
         assert patience < log.index("FLUSH TABLES WITH READ LOCK")
-        assert snapshot.LOCK_PATIENCE <= 2
+        assert snapshot.LOCK_TIMEOUT <= 2
 
 
-def test_a_lock_that_is_refused_is_let_go_of_before_the_next_attempt() -> None:
-    """MySQL keeps the locks that it has got until then, and nobody could write during the pause."""
+def test_partial_lock_is_released_before_retry() -> None:
+    """MySQL keeps the locks acquired so far, which would block writes during the pause."""
     pair = Pair()
     pair.world.primary.lock_refused = 2
     held: list[bool] = []
@@ -236,21 +236,21 @@ def test_a_lock_that_is_refused_is_let_go_of_before_the_next_attempt() -> None:
     assert len(held) >= 3 and not any(held)
 
 
-def test_where_a_statement_runs_for_long_the_lock_is_not_asked_for() -> None:
+def test_lock_is_not_requested_during_long_statement() -> None:
     pair = Pair()
     pair.world.primary.long_statements = 5
     with pytest.raises(HaError) as raised, pair.at_one_gtid():
         pass
     assert raised.value.code == "snapshot_not_locked"
     assert not any("FLUSH" in sql for sql in pair.world.primary.log)
-    pair.as_before()
+    pair.assert_restored()
     pair.world.primary.long_statements = 4
     with pair.at_one_gtid():
         pass
-    pair.as_before()
+    pair.assert_restored()
 
 
-def test_what_is_told_of_tables_that_are_others_now() -> None:
+def test_replaced_tables_are_reported() -> None:
     pair = Pair()
     with pair.at_one_gtid() as held:
         assert held.changed() == set()
@@ -261,7 +261,7 @@ def test_what_is_told_of_tables_that_are_others_now() -> None:
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGHUP])
-def test_a_signal_in_that_moment_is_an_end_like_any_other(number: int) -> None:
+def test_signal_while_applier_is_stopped_runs_cleanup(number: int) -> None:
     pair, usual = Pair(), signal.getsignal(number)
 
     def before(sql: str) -> None:
@@ -270,15 +270,15 @@ def test_a_signal_in_that_moment_is_an_end_like_any_other(number: int) -> None:
 
     pair.replica.before = before
     with pytest.raises(SystemExit) as raised, pair.at_one_gtid():
-        pytest.fail("it goes on")
+        pytest.fail("the snapshot was not aborted")
     assert raised.value.code == 128 + number
-    pair.as_before()
+    pair.assert_restored()
     assert signal.getsignal(number) == usual
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGHUP])
 @pytest.mark.parametrize("word", ["STOP REPLICA", "START REPLICA"])
-def test_a_signal_while_the_applier_is_started_again_waits_for_that(word: str, number: int) -> None:
+def test_signal_is_deferred_during_applier_restart(word: str, number: int) -> None:
     pair = Pair()
     sent: list[str] = []
 
@@ -290,15 +290,15 @@ def test_a_signal_while_the_applier_is_started_again_waits_for_that(word: str, n
 
     pair.replica.before = before
     with pytest.raises(SystemExit), pair.at_one_gtid():
-        pytest.fail("it goes on")
+        pytest.fail("the snapshot was not aborted")
     assert sent
-    pair.as_before()
+    pair.assert_restored()
 
 
-def test_mutant_a_signal_is_not_held_back(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(snapshot.signals, "held_back", nullcontext)
+def test_mutant_signal_is_not_deferred(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(snapshot.signals, "deferred", nullcontext)
     with pytest.raises(AssertionError):
-        test_a_signal_while_the_applier_is_started_again_waits_for_that("START REPLICA", signal.SIGTERM)
+        test_signal_is_deferred_during_applier_restart("START REPLICA", signal.SIGTERM)
 
 
 def test_the_lock_is_held_for_two_statements() -> None:
@@ -314,7 +314,7 @@ def test_the_lock_is_held_for_two_statements() -> None:
     ]
 
 
-def test_an_unlock_that_fails_closes_the_connection_that_holds_the_lock() -> None:
+def test_failed_unlock_closes_the_connection() -> None:
     pair = Pair()
 
     def before(sql: str) -> None:
@@ -325,11 +325,11 @@ def test_an_unlock_that_fails_closes_the_connection_that_holds_the_lock() -> Non
     with pair.at_one_gtid():
         assert not pair.primary_admin.usable
         assert pair.world.primary.locked_by is None
-    pair.as_before()
+    pair.assert_restored()
 
 
 def gone(pair: Pair) -> None:
-    """The replica is gone when its snapshot is to be opened."""
+    """Make the replica unreachable just before its snapshot is opened."""
 
     def before(sql: str) -> None:
         pair.replica.down = sql.startswith("START TRANSACTION")
@@ -337,17 +337,17 @@ def gone(pair: Pair) -> None:
     pair.replica.before = before
 
 
-def test_a_server_that_is_gone_is_told_of_and_waited_for_no_longer_than_that() -> None:
+def test_unreachable_replica_is_reported_after_restart_timeout() -> None:
     pair = Pair()
     gone(pair)
     with pytest.raises(HaError) as raised, pair.at_one_gtid():
         pass
     assert raised.value.code == "applier_left_stopped"
     assert "START REPLICA" in raised.value.next_step
-    assert pair.world.now < 1000 + 2 * snapshot._RESTART_PATIENCE
+    assert pair.world.now < 1000 + 2 * snapshot._RESTART_TIMEOUT
 
 
-def test_a_server_that_comes_back_is_started() -> None:
+def test_applier_is_restarted_when_replica_returns() -> None:
     pair = Pair()
     gone(pair)
     real = pair.world.sleep
@@ -361,7 +361,7 @@ def test_a_server_that_comes_back_is_started() -> None:
     with pytest.raises(HaError) as raised, pair.at_one_gtid():
         pass
     assert raised.value.code == "connection_lost"
-    pair.as_before()
+    pair.assert_restored()
 
 
 SAID = (
@@ -371,7 +371,7 @@ SAID = (
 
 
 def broken(pair: Pair, until: str) -> None:
-    """Its applier stops at the first thing that it is given, until it is told so."""
+    """Make the applier fail on its first transaction, until the given statement."""
 
     def before(sql: str) -> None:
         if sql.startswith("FLUSH"):
@@ -385,29 +385,29 @@ def broken(pair: Pair, until: str) -> None:
     pair.world.primary.before, pair.replica.before = before, on_replica
 
 
-def told(pair: Pair) -> HaError:
+def snapshot_error(pair: Pair) -> HaError:
     with pytest.raises(HaError) as raised, pair.at_one_gtid():
-        pytest.fail("it goes on")
+        pytest.fail("the snapshot was not aborted")
     assert "canary" not in str(raised.value.as_result())
     return raised.value
 
 
-def test_what_a_replica_says_that_breaks_has_no_values() -> None:
+def test_applier_error_is_redacted() -> None:
     pair = Pair()
     broken(pair, "START REPLICA SQL_THREAD FOR CHANNEL ''")
-    late = told(pair)
+    late = snapshot_error(pair)
     assert late.code == "replica_late"
     assert "error 1062" in late.message and "on table s.t" in late.message
-    pair.as_before()
+    pair.assert_restored()
     pair = Pair()
     broken(pair, "")
-    stopped = told(pair)
+    stopped = snapshot_error(pair)
     assert stopped.code == "applier_broken" and stopped.next_step
     assert stopped.message.endswith("(1062)") and "on table s.t" in stopped.message
     assert stopped.evidence["errno"] == 1062 and "on table s.t" in stopped.evidence["error"]
 
 
-def test_what_a_server_says_that_does_not_start_an_applier_has_no_values() -> None:
+def test_applier_start_error_is_redacted() -> None:
     pair = Pair()
 
     def before(sql: str) -> None:
@@ -416,12 +416,12 @@ def test_what_a_server_says_that_does_not_start_an_applier_has_no_values() -> No
             raise StatementFailed("sql_error", "r1: no 'canary' (1290)", errno=1290, evidence=evidence)
 
     pair.replica.before = before
-    left = told(pair)
+    left = snapshot_error(pair)
     assert left.code == "applier_left_stopped" and "no '...' (1290)" in left.message
     assert "on table s.t" in left.evidence["applier_error"]
 
 
-def test_mutant_the_connection_is_not_opened_again() -> None:
+def test_mutant_no_reconnect() -> None:
     pair = Pair()
     first = pair.replica_admin()
     pair.replica_admin = lambda: first  # type: ignore[method-assign]
@@ -435,25 +435,25 @@ def test_mutant_the_connection_is_not_opened_again() -> None:
         pass
     assert raised.value.code == "applier_left_stopped"
     with pytest.raises(AssertionError):
-        pair.as_before()
+        pair.assert_restored()
 
 
-def test_mutant_nobody_looks_whether_it_stood_still(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(snapshot, "_stood_still", lambda *given: None)
+def test_mutant_no_check_that_applier_stayed_stopped(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(snapshot, "_verify_applier_stayed_stopped", lambda *given: None)
     for stays in (True, False):
         with pytest.raises((AssertionError, pytest.fail.Exception)):
-            test_an_applier_that_somebody_else_starts_before_the_snapshot_is_there_makes_it_none(stays)
+            test_applier_started_by_another_client_invalidates_snapshot(stays)
 
 
-def test_mutant_nobody_unlocks(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(snapshot, "_let_go", lambda *given: None)
+def test_mutant_no_unlock(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(snapshot, "_release", lambda *given: None)
     with pytest.raises(AssertionError):
-        test_whatever_breaks_everything_is_as_before("error")
+        test_state_is_restored_after_any_fault("error")
 
 
-@pytest.mark.parametrize("stops_at", [0, 6], ids=["it goes on", "it gets no further"])
-def test_an_applier_with_one_thread_is_given_up_only_when_it_gets_no_further(stops_at: int) -> None:
-    """MySQL 8.0 applies with one thread up to a GTID, whatever is set."""
+@pytest.mark.parametrize("stops_at", [0, 6], ids=["progressing", "stalled"])
+def test_single_threaded_applier_times_out_only_without_progress(stops_at: int) -> None:
+    """With UNTIL SQL_AFTER_GTIDS, MySQL 8.0 applies with one thread regardless of its settings."""
     uuid = "00000000-0000-0000-0000-000000000001"
     now, asked = 0.0, 0
 
@@ -470,7 +470,7 @@ def test_an_applier_with_one_thread_is_given_up_only_when_it_gets_no_further(sto
 
     with mock.patch.object(repoint, "read_threads", read_threads):
         try:
-            snapshot._advance(mock.Mock(), f"{uuid}:1-10", 5.0, 2.0, lambda: now, sleep, ran=True)
+            snapshot._apply_until(mock.Mock(), f"{uuid}:1-10", 5.0, 2.0, lambda: now, sleep, ran=True)
             late = ""
         except HaError as error:
             late = error.code

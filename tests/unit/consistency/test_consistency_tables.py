@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Which tables are compared: all that are asked for, and no pattern is for nothing."""
+"""Table selection: all requested tables are chosen, and every pattern must match."""
 
 from __future__ import annotations
 
@@ -8,7 +8,12 @@ from typing import Any
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import tables as room
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import Named
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.tables import chosen, idle, layout, tables
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.tables import (
+    layout,
+    select_tables,
+    tables,
+    unmatched_patterns,
+)
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.layout import COLUMNS, UNIQUE_KEYS
 
 THERE = [
@@ -31,18 +36,18 @@ CHOSEN = (
 
 @pytest.mark.parametrize(("include", "exclude", "expected"), CHOSEN, ids=[f"{each[0]} {each[1]}" for each in CHOSEN])
 def test_patterns(include: list[str], exclude: list[str], expected: set[str]) -> None:
-    found = chosen(reversed(THERE), include, exclude)
+    found = select_tables(reversed(THERE), include, exclude)
     assert {"/".join(each) for each in found} == expected
     assert found == sorted(found)
 
 
-def test_a_pattern_that_nothing_fits_is_named() -> None:
-    assert idle(THERE, ["bank", "leger", "bank.acount", "*.account"]) == ["leger", "bank.acount"]
-    assert idle(THERE, []) == []
-    assert idle([], ["bank"]) == ["bank"]
+def test_unmatched_pattern_is_reported() -> None:
+    assert unmatched_patterns(THERE, ["bank", "leger", "bank.acount", "*.account"]) == ["leger", "bank.acount"]
+    assert unmatched_patterns(THERE, []) == []
+    assert unmatched_patterns([], ["bank"]) == ["bank"]
 
 
-def test_mutant_brackets_are_a_class_of_letters(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_mutant_brackets_are_a_character_class(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(
         room, "_fits", lambda each, patterns: any(room.fnmatch.fnmatchcase(".".join(each), one) for one in patterns)
     )
@@ -72,7 +77,7 @@ KEY = {"name": "PRIMARY", "part": "id", "prefix": None, "nullable": ""}
 @pytest.mark.parametrize(
     ("kind", "there"), [("BASE TABLE", True), ("VIEW", False), ("SYSTEM VIEW", False), (None, False)]
 )
-def test_only_a_table_is_a_table(kind: str | None, there: bool) -> None:
+def test_only_base_tables_have_a_layout(kind: str | None, there: bool) -> None:
     rows = [{"kind": kind}] if kind else []
     fake = Fake({room._IS_TABLE: rows, COLUMNS: [COLUMN], UNIQUE_KEYS: [KEY]})
     found = layout(fake, Named("s", "t"), within=1.0)  # type: ignore[arg-type]
@@ -81,7 +86,7 @@ def test_only_a_table_is_a_table(kind: str | None, there: bool) -> None:
     assert set(fake.values) == {("s", "t")}
 
 
-def test_what_belongs_to_one_server_is_not_listed() -> None:
+def test_system_schemas_are_not_listed() -> None:
     answer = [
         {"schema": "s", "table": "t", "engine": "InnoDB", "estimate": 7},
         {"schema": "s", "table": "broken", "engine": None, "estimate": None},

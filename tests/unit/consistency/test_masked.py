@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What servers say, without what they quote of rows and statements."""
+"""Redaction of row values and statements in server messages."""
 
 from __future__ import annotations
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import masked as room
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import masked as redaction
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.masked import masked
 from hypothesis import given
 from hypothesis import strategies as st
@@ -15,7 +15,7 @@ END = ", Error_code: 1062; handler error HA_ERR_FOUND_DUPP_KEY; the event's sour
 WORKER = f"Worker 1 failed executing transaction '{GTID}' at source log binlog.000003, end_log_pos 1234; {EVENT}{END}"
 ON_QUERY = "Error '%s' on query. Default database: 'bank'. Query: 'INSERT INTO customer VALUES (%s)'"
 
-# As 8.0, 8.4 and 9.7 say it, and what is shown of it.
+# Messages from 8.0, 8.4 and 9.7, and their redacted forms.
 SAID = (
     (
         "r1: the applier stopped: " + WORKER % "alice@canary" + " (1062)",
@@ -51,7 +51,7 @@ SAID = (
     ("p: Table 'bank.customer' doesn't exist (1146)", 1146, ""),
     ("p: Lost connection during query", 0, ""),
     ("p: near 'SELECT 42, \"canary' at line 1 (1064)", 1064, "p: near '...' (1064)"),
-    # Cut off where the server has no room for more.
+    # Truncated at the server's message size limit.
     (ON_QUERY[:-2] % ("x", "1, 'canary', canary, 4711"), 0, "Error '...'"),
     ("p: BIGINT value is out of range in '(canary - 5", 1690, "p: BIGINT value is out of range in '...'"),
     ((EVENT + END) % "canary'; the event's source log canary canary", 0,
@@ -62,7 +62,7 @@ SAID = (
 
 
 @pytest.mark.parametrize(("message", "errno", "shown"), SAID)
-def test_what_is_shown_of_a_message(message: str, errno: int, shown: str) -> None:
+def test_message_is_redacted(message: str, errno: int, shown: str) -> None:
     assert masked(message, errno) == (shown or message)
     assert "canary" not in masked(message, errno)
 
@@ -71,15 +71,15 @@ def test_what_is_shown_of_a_message(message: str, errno: int, shown: str) -> Non
     st.text("aB0'\"\\ ;,:()\n#@é", min_size=1, max_size=30).map(lambda value: f"canary{value}canary"),
     st.integers(0, 400),
 )
-def test_no_value_is_shown_wherever_a_message_is_cut_off(value: str, cut: int) -> None:
+def test_truncated_message_never_leaks_a_value(value: str, cut: int) -> None:
     for message in (WORKER % value, ON_QUERY % (value, value), f"p: Incorrect string value: '{value}' for column 'c'"):
         for said in (message, message[:cut]):
             assert "canary" not in masked(said)
             assert masked(masked(said)) == masked(said)
 
 
-def test_mutant_from_the_first_quote_to_the_last(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A message that is cut off has no last one."""
-    monkeypatch.setattr(room, "_APPLIERS_END", room.re.compile(r"[^'\"]*\Z"))
+def test_mutant_redacts_only_between_quotes(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A truncated message has no closing quote."""
+    monkeypatch.setattr(redaction, "_APPLIERS_END", redaction.re.compile(r"[^'\"]*\Z"))
     with pytest.raises(AssertionError):
-        test_no_value_is_shown_wherever_a_message_is_cut_off()
+        test_truncated_message_never_leaks_a_value()

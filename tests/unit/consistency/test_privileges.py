@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Which tables the account cannot see, by what SHOW GRANTS tells. Lines as MySQL 9.7.4 shows them."""
+"""Finding unreadable tables from SHOW GRANTS. The lines are as MySQL 9.7.4 prints them."""
 
 from __future__ import annotations
 
 from typing import Any
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.privileges import grants, unseen
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.privileges import grants, unreadable_schemas
 from ansible_collections.lossless.mysql_ha.tests.unit.consistency.simulated_run import World, keyed, verdicts
 
 TO = " TO `reader`@`%`"
@@ -20,7 +20,7 @@ def app(what: str = "SELECT") -> str:
 
 
 @pytest.mark.parametrize(
-    ("told", "include", "exclude"),
+    ("grant_lines", "include", "exclude"),
     [
         ([ALL, DYNAMIC], [], []),
         ([f"GRANT ALL PRIVILEGES ON *.*{TO} WITH GRANT OPTION"], [], []),
@@ -35,19 +35,19 @@ def app(what: str = "SELECT") -> str:
         ([ALL, "REVOKE INSERT ON `hr`.* FROM `reader`@`%`"], [], []),
     ],
 )
-def test_all_that_is_wanted_is_seen(told: list[str], include: list[str], exclude: list[str]) -> None:
-    assert unseen(told, include, exclude) == ""
+def test_sufficient_grants_hide_nothing(grant_lines: list[str], include: list[str], exclude: list[str]) -> None:
+    assert unreadable_schemas(grant_lines, include, exclude) == ""
 
 
 @pytest.mark.parametrize(
-    ("told", "include", "exclude", "hidden"),
+    ("grant_lines", "include", "exclude", "hidden"),
     [
         ([USAGE], [], [], "*.*"),
         ([USAGE, app()], [], [], "*.*"),
         ([USAGE, app()], ["app", "shop"], [], "shop"),
         ([USAGE, app()], ["a*"], [], "*.*"),
         ([USAGE, app("INSERT")], ["app"], [], "app"),
-        # Single tables and columns: what else there is cannot be known.
+        # With table or column grants, it is unknown what else exists.
         ([USAGE, f"GRANT SELECT ON `app`.`orders`{TO}"], ["app"], [], "app"),
         ([USAGE, f"GRANT SELECT (`id`, `name`) ON `app`.`orders`{TO}"], ["app.orders"], [], "app"),
         ([USAGE, f"GRANT SELECT (`id`) ON `app`.`a``.*`{TO}"], ["app"], [], "app"),
@@ -58,11 +58,13 @@ def test_all_that_is_wanted_is_seen(told: list[str], include: list[str], exclude
         ([ALL, "REVOKE SELECT ON `h``r`.* FROM `reader`@`%`"], [], [], "h`r"),
     ],
 )
-def test_what_may_be_hidden_is_said(told: list[str], include: list[str], exclude: list[str], hidden: str) -> None:
-    assert hidden in unseen(told, include, exclude)
+def test_unreadable_schemas_are_reported(
+    grant_lines: list[str], include: list[str], exclude: list[str], hidden: str
+) -> None:
+    assert hidden in unreadable_schemas(grant_lines, include, exclude)
 
 
-def test_roles_that_are_active_are_asked_for() -> None:
+def test_active_roles_are_included() -> None:
     class Server:
         def __init__(self) -> None:
             self.asked: list[str] = []
@@ -81,10 +83,10 @@ def test_roles_that_are_active_are_asked_for() -> None:
 
 
 @pytest.mark.parametrize("where", ["p", "r2"])
-def test_a_run_that_sees_a_part_is_no_pass(where: str) -> None:
+def test_run_with_partial_privileges_does_not_pass(where: str) -> None:
     made = World({"a": keyed(1, 2)})
     made.nodes[where].grants = [USAGE]
     report = made.run()
     assert report["verdict"] == "error"
     assert [(each["replica"], each["code"]) for each in report["servers"]] == [(where, "account_sees_part")]
-    assert {verdict for verdict, _code in verdicts(report).values()} == {"pass"}, "what is seen is compared"
+    assert {verdict for verdict, _code in verdicts(report).values()} == {"pass"}, "readable tables are compared"

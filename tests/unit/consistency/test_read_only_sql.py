@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Statements that must be refused, and statements that people need. MySQL itself is not asked here."""
+"""Statements that must be rejected, and statements that must be allowed. No MySQL server is involved."""
 
 from __future__ import annotations
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.business import read_only_sql as room
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.business import (
+    read_only_sql as read_only_sql,
+)
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.business.read_only_sql import (
     problems,
     tokens,
@@ -13,7 +15,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 BAD = [
-    # no read
+    # not a read
     ("", "no statement"),
     (" -- nothing\n", "no statement"),
     ("/* nothing */ ;", "no statement"),
@@ -36,7 +38,7 @@ BAD = [
     ("WITH c AS (SELECT 1) UPDATE t JOIN c SET a = 1", "UPDATE"),
     ("WITH c AS (SELECT 1) DELETE FROM t", "DELETE"),
     ("WITH c AS (SELECT 1) INSERT INTO t SELECT * FROM c", "INSERT"),
-    # more than one
+    # multiple statements
     ("SELECT 1; SELECT 2", "more than one"),
     ("SELECT 1; DROP TABLE t", "more than one"),
     ("SELECT 1;;DELETE FROM t", "more than one"),
@@ -72,7 +74,7 @@ BAD = [
     ("SELECT * FROM t WHERE id > 1.for share", "SHARE"),
     ("SELECT * FROM t WHERE id > 0xFF.for share", "SHARE"),
     ("SELECT HIGH_PRIORITY * FROM t", "HIGH_PRIORITY"),
-    # numbers that end where MySQL ends them, and not where a word would
+    # numbers that MySQL ends earlier than a word would end
     ("SELECT id FROM t WHERE id > 1.0for share", "0for"),
     ("SELECT id FROM t WHERE id > 1e0for share", "1e0for"),
     ("SELECT id FROM t WHERE id > 1E-0FOR SHARE", "1E"),
@@ -85,12 +87,12 @@ BAD = [
     ("SELECT id FROM t WHERE id > 0X1F", "0X1F"),
     ("SELECT id FROM t WHERE id > 1\u017e", "1\u017e"),
     ("SELECT id FROM t WHERE id > 1$", "1$"),
-    # of "1.5e--" MySQL makes a minus, and no comment of what follows
+    # in "1.5e--" MySQL reads a minus sign, so what follows is not a comment
     ("SELECT id FROM t WHERE id > 1 1.5e-- 0 FOR SHARE", "5e"),
     ("SELECT id FROM t WHERE id > 1.5e/* x */", "5e"),
     ("SELECT 2fa FROM t", "2fa"),
     ("SELECT t.2fa FROM t", "2fa"),
-    # functions that hold, disturb, differ, or that nobody knows
+    # functions that block, have side effects, are nondeterministic, or are unknown
     ("SELECT GET_LOCK('a', 10)", "get_lock()"),
     ("SELECT get_lock ('a', 10)", "get_lock()"),
     ("SELECT GET_LOCK/* x */('a', 10)", "get_lock()"),
@@ -116,17 +118,17 @@ BAD = [
     ("SELECT LAST_INSERT_ID(5)", "last_insert_id()"),
     ("SELECT JSON_ARRAYAGG(a) FROM t", "json_arrayagg()"),
     ("SELECT ANY_VALUE(a) FROM t", "any_value()"),
-    # what can be read in two ways
+    # ambiguous syntax
     ("SELECT 1 /*! INTO OUTFILE '/tmp/x' */", "executable comments"),
     ("SELECT 1 /*!80000 FOR UPDATE */", "executable comments"),
     ("SELECT /*+ MAX_EXECUTION_TIME(0) */ 1", "optimizer hints"),
     ("SELECT /*+ SET_VAR(sql_mode='ANSI_QUOTES') */ 1", "optimizer hints"),
-    ("SELECT 1 /* x", "does not end"),
-    ("SELECT 1 /*/", "does not end"),
-    ("SELECT 'a", "does not end"),
-    ("SELECT 'a\\'", "does not end"),
-    ('SELECT "a', "does not end"),
-    ("SELECT `a", "does not end"),
+    ("SELECT 1 /* x", "unterminated"),
+    ("SELECT 1 /*/", "unterminated"),
+    ("SELECT 'a", "unterminated"),
+    ("SELECT 'a\\'", "unterminated"),
+    ('SELECT "a', "unterminated"),
+    ("SELECT `a", "unterminated"),
     ("SELECT $$; DROP TABLE t$$", "begins with $"),
     ("SELECT $a$; DROP TABLE t$a$", "begins with $"),
     ("SELECT 1\x00; DROP TABLE t", "control character"),
@@ -139,8 +141,8 @@ BAD = [
     ("SELECT (1", "parentheses"),
     ("SELECT 1)", "parentheses"),
     ("SELECT 1) UNION (SELECT 2", "parentheses"),
-    (f"SELECT '{'x' * room.LONGEST}'", "longer than"),
-    # what no two servers need to agree on
+    (f"SELECT '{'x' * read_only_sql.MAX_LENGTH}'", "longer than"),
+    # nondeterministic results
     ("SELECT a FROM t LIMIT 5", "LIMIT"),
     ("SELECT a FROM (SELECT a FROM t LIMIT 5) x ORDER BY a", "LIMIT"),
     ("SELECT a, ROW_NUMBER() OVER (ORDER BY a) FROM t LIMIT 5", "LIMIT"),
@@ -151,7 +153,7 @@ BAD = [
 
 
 @pytest.mark.parametrize(("sql", "why"), BAD, ids=[repr(sql[:50]) for sql, _why in BAD])
-def test_it_is_refused(sql: str, why: str) -> None:
+def test_unsafe_statement_is_rejected(sql: str, why: str) -> None:
     found = problems(sql, comparable=True)
     assert any(why in each for each in found), found
 
@@ -177,7 +179,7 @@ GOOD = [
     "SELECT 'SLEEP(5); DROP TABLE t -- /*! x */', \"INTO OUTFILE\", 'it''s', 'it\\'s' FROM t",
     "SELECT 1 -- INTO OUTFILE; DROP\n + 1 # FOR UPDATE\n /* SLEEP(1); */ + 1",
     "SELECT 5--1",
-    "SELECT 'a\\'; DELETE FROM t; -- '",  # a text to its end
+    "SELECT 'a\\'; DELETE FROM t; -- '",  # all of it is one string
     "SELECT a->'$.b', a->>'$.c' FROM t WHERE a LIKE '%x%' AND b <=> NULL AND NOT (c XOR d)",
     "SELECT * FROM JSON_TABLE(d, '$[*]' COLUMNS (id INT PATH '$', NESTED PATH '$.a' COLUMNS (b CHAR(9) PATH '$'))) j",
     "SELECT COUNT(*) FROM t PARTITION (p0, p1) WHERE a IN (1, 2) AND EXISTS (SELECT 1) AND b > ALL (SELECT 1)",
@@ -193,23 +195,23 @@ GOOD = [
 
 
 @pytest.mark.parametrize("sql", GOOD)
-def test_it_is_allowed(sql: str) -> None:
+def test_read_only_statement_is_allowed(sql: str) -> None:
     assert problems(sql, comparable=True) == ()
 
 
-def test_rows_that_should_not_be_there_may_be_any_ten_of_them() -> None:
+def test_limit_without_order_by_is_allowed_for_zero_rows() -> None:
     sql = "SELECT GROUP_CONCAT(id) FROM t WHERE amount < 0 LIMIT 10"
     assert problems(sql, comparable=False) == ()
     assert len(problems(sql, comparable=True)) == 2
 
 
-def test_all_problems_are_told_at_once() -> None:
+def test_all_problems_are_reported_at_once() -> None:
     found = problems("DELETE FROM t WHERE SLEEP(1) AND GET_LOCK('a', 1) FOR UPDATE; SELECT 1", comparable=True)
     for why in ("more than one", "does not begin", "DELETE", "UPDATE", "sleep()", "get_lock()"):
         assert any(why in each for each in found), (why, found)
 
 
-def test_texts_comments_and_names_are_cut_where_mysql_cuts_them() -> None:
+def test_strings_comments_and_identifiers_are_tokenized_like_mysql() -> None:
     cut = [(token.kind, token.text) for token in tokens("a 'x''y\\'z' \"q\" `B``c` --x -- y\n/* z */.5#t")]
     assert cut == [
         *(("word", "a"), ("text", ""), ("text", ""), ("quoted", "b`c")),
@@ -218,8 +220,8 @@ def test_texts_comments_and_names_are_cut_where_mysql_cuts_them() -> None:
 
 
 @given(st.text(alphabet="'\"`\\-#/*!;ab \n()", max_size=40))
-def test_what_is_behind_an_allowed_beginning_is_found_or_refused(noise: str) -> None:
-    """Whatever stands before it: a second statement is never taken for a part of the first."""
+def test_second_statement_is_always_detected_or_rejected(noise: str) -> None:
+    """Whatever precedes it, a second statement is never taken as part of the first."""
     sql = f"SELECT 1 {noise}\n; DROP TABLE t"
     assert problems(sql, comparable=False)
 
@@ -233,12 +235,12 @@ def test_a_forbidden_word_between_two_tokens_is_found(sql: str, data: st.DataObj
     place = data.draw(st.sampled_from(spaces))
     spoilt = f"{sql[:place]} OUTFILE {sql[place:]}"
     if len(list(tokens(spoilt))) == len(before):
-        return  # it went into a text or a comment
+        return  # it landed in a string or comment
     assert any("OUTFILE" in each for each in problems(spoilt, comparable=True))
 
 
 # --- each part of the check is needed --------------------------------------------------------------------------------
-@pytest.mark.parametrize("part", ["_whole", "_words", "_calls", "_orders"])
-def test_without_a_part_something_bad_gets_through(monkeypatch: pytest.MonkeyPatch, part: str) -> None:
-    monkeypatch.setattr(room, part, lambda _cut: iter(()))
+@pytest.mark.parametrize("part", ["_check_structure", "_check_keywords", "_check_calls", "_check_ordering"])
+def test_removing_any_check_lets_a_bad_statement_through(monkeypatch: pytest.MonkeyPatch, part: str) -> None:
+    monkeypatch.setattr(read_only_sql, part, lambda _cut: iter(()))
     assert [sql for sql, _why in BAD if not problems(sql, comparable=True)]

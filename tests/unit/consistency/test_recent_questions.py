@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What is asked of the recent rows of a table."""
+"""The SQL statements for the recently changed rows of a table."""
 
 from __future__ import annotations
 
@@ -26,13 +26,13 @@ WITHIN = (
 )
 
 
-def test_each_question_is_of_the_window_and_by_its_index() -> None:
+def test_every_query_is_limited_to_window_and_forces_index() -> None:
     table, everything = recent("branch", "id"), Range(None, None)
     for sql, values in (table.aggregate(everything), table.rows_of(everything, 5), table.boundary(everything, 5)):
         assert f"{WITHIN} TRUE" in sql and values == (100, 200)
 
 
-def test_a_range_is_of_the_date_and_then_of_the_key() -> None:
+def test_chunks_are_ordered_by_timestamp_then_key() -> None:
     bound = ("2026-11-28 02:03:25", 1, 2)
     sql, values = recent("branch", "id").boundary(Range(bound, None), 10)
     assert f"{WITHIN} (`changed` > %s OR (`changed` = %s AND (`branch` > %s OR (`branch` = %s AND `id` > %s))))" in sql
@@ -40,15 +40,15 @@ def test_a_range_is_of_the_date_and_then_of_the_key() -> None:
     assert values == (100, 200, bound[0], bound[0], 1, 1, 2)
 
 
-def test_a_key_that_has_the_date_in_it_names_it_once() -> None:
+def test_timestamp_in_key_is_not_repeated() -> None:
     table = recent("branch", "changed")
     assert [each.name for each in table.key] == ["changed", "branch"]
-    # The rows still have the key as the table has it: that is what they are looked up by.
+    # Rows keep the table's own key, by which they are looked up.
     rows = [{"k0": 5, "k1": "2026-11-28 02:03:25", "content": "x"}]
     assert table.read(rows) == {(5, "2026-11-28 02:03:25"): "x"}
 
 
-def test_rows_have_their_own_key_and_boundaries_the_date() -> None:
+def test_rows_use_table_key_and_boundaries_include_timestamp() -> None:
     table = recent("branch", "id")
     assert table.read([{"k0": 1, "k1": 2, "content": "x"}]) == {(1, 2): "x"}
     assert table.key_of({"k0": "2026-11-28 02:03:25", "k1": 1, "k2": 2}) == ("2026-11-28 02:03:25", 1, 2)

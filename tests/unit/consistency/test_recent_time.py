@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Recent rows on simulated servers: what is found is what differs and has a recent date on either side."""
+"""Mode recent_time on simulated servers: it finds the differing rows with a recent timestamp on either server."""
 
 from __future__ import annotations
 
@@ -46,14 +46,14 @@ Rows = dict[int, Stored]
 
 
 class Question(NamedTuple):
-    """Stands for the SQL of a statement."""
+    """A symbolic statement, used instead of SQL."""
 
     what: str
     detail: Any = None
 
 
 class Recent:
-    """``RecentTable`` for simulated servers. ``closed``: a mutant whose last range ends at the primary's last row."""
+    """``RecentTable`` for simulated servers. ``closed``: a mutant whose last chunk ends at the primary's last row."""
 
     closed = False
 
@@ -77,7 +77,7 @@ class Recent:
 
 
 class Plain(Table):
-    """The table by its own key."""
+    """The table, accessed by its own key."""
 
     def rows_at(self, keys: Any, *, lock: bool = False) -> tuple[Any, Any]:
         return Question("rows_at", [key[0] for key in keys]), ()
@@ -87,7 +87,7 @@ class Plain(Table):
 
 
 class Server:
-    """A simulated server. ``pending``: changes that it executes when somebody waits for them."""
+    """A simulated server. ``pending``: changes that it applies when a client waits for them."""
 
     usable = True
 
@@ -102,7 +102,7 @@ class Server:
     def _in(self, edges: tuple[int, int], range_: Range) -> list[tuple[tuple[str, int], int, Stored]]:
         found = []
         for key, row in self.rows.items():
-            # Texts of the same length are in the order of their numbers.
+            # Strings of equal length sort like their numbers.
             at = (f"2026-01-01 00:{(row.date - LOW) // 60 % 60:02}:{(row.date - LOW) % 60:02}", key)
             if edges[0] <= row.date < edges[1]:
                 after = range_.after is None or at > range_.after
@@ -211,24 +211,26 @@ def recent(rows: Rows, key: int) -> bool:
 
 
 @given(ROWS, ROWS, st.booleans(), st.integers(1, 6))
-def test_what_differs_and_is_recent_on_either_side_is_found(there: Rows, here: Rows, alike: bool, rows: int) -> None:
+def test_recent_differences_on_either_server_are_detected(
+    on_primary: Rows, on_replica: Rows, alike: bool, rows: int
+) -> None:
     if alike:
-        here = {**there, **dict(list(here.items())[:2])}
+        on_replica = {**on_primary, **dict(list(on_replica.items())[:2])}
     wanted = {
-        key: "missing" if key not in here else "extra" if key not in there else "value"
-        for key in {*there, *here}
-        if there.get(key) != here.get(key) and (recent(there, key) or recent(here, key))
+        key: "missing" if key not in on_replica else "extra" if key not in on_primary else "value"
+        for key in {*on_primary, *on_replica}
+        if on_primary.get(key) != on_replica.get(key) and (recent(on_primary, key) or recent(on_replica, key))
     }
     with simulated():
-        result = run(Server("p", there), Server("r", here), rows=rows)
+        result = run(Server("p", on_primary), Server("r", on_replica), rows=rows)
     assert keys(result) == wanted and result.difference_count == len(wanted)
     assert result.verdict == ("different" if wanted else "pass") and result.mode == "recent_time"
 
 
 @given(ROWS, st.lists(st.tuples(st.integers(0, 20), st.none() | ROW), max_size=40), st.integers(1, 6))
-def test_rows_in_flight_are_no_difference(there: Rows, writes: list[Any], rows: int) -> None:
-    """The replica lags by everything that nobody waited for."""
-    primary, replica = Server("p", there), Server("r", {}, there)
+def test_in_flight_rows_are_not_differences(on_primary: Rows, writes: list[Any], rows: int) -> None:
+    """The replica applies nothing until the check waits for it."""
+    primary, replica = Server("p", on_primary), Server("r", {}, on_primary)
     primary.writes, primary.replica = writes, replica
     with simulated():
         result = run(primary, replica, rows=rows)
@@ -238,31 +240,31 @@ def test_rows_in_flight_are_no_difference(there: Rows, writes: list[Any], rows: 
 FULL = {key: Stored(LOW + key, 0) for key in range(12)}
 
 
-def test_an_update_that_was_lost_has_its_old_date_here() -> None:
+def test_lost_update_with_old_timestamp_on_replica_is_detected() -> None:
     with simulated():
         result = run(Server("p", {**FULL, 3: Stored(LOW + 50, 1)}), Server("r", {**FULL, 3: Stored(LOW - 500, 0)}))
     assert keys(result) == {3: "value"} and result.differences[0].columns == ("v", "changed")
 
 
 @pytest.mark.parametrize(("closed", "found"), [(False, {99: "extra"}), (True, {})])
-def test_the_last_range_is_open_for_rows_that_only_the_replica_has(closed: bool, found: dict[int, str]) -> None:
+def test_last_chunk_is_unbounded_to_find_extra_rows(closed: bool, found: dict[int, str]) -> None:
     with simulated(closed):
         result = run(Server("p", FULL), Server("r", {**FULL, 99: Stored(LOW + 90, 1)}))
     assert keys(result) == found
 
 
-def test_without_looking_again_rows_in_flight_would_differ() -> None:
-    """The mutant: what the ranges say is believed."""
+def test_without_recheck_in_flight_rows_would_differ() -> None:
+    """The mutant trusts the chunk comparison."""
 
-    class Believing(RecentByTime):
-        def _small(self, replica: Any, range_: Any) -> None:
+    class WithoutRecheck(RecentByTime):
+        def _compare_small_chunk(self, replica: Any, range_: Any) -> None:
             question = self._table.aggregate(range_)
-            if self._ask(self._primary, question) != self._ask(replica.session, question):
+            if self._query_one(self._primary, question) != self._query_one(replica.session, question):
                 replica.recheck.difference_count += 1
 
     rows = {key: Stored(LOW + key, 0) for key in range(6)}
     counts = []
-    for kind in (RecentByTime, Believing):
+    for kind in (RecentByTime, WithoutRecheck):
         primary, replica = Server("p", rows), Server("r", rows)
         primary.replica = replica
         primary.writes = [(key % 6, Stored(LOW + key % 6, key)) for key in range(1, 30)]
@@ -271,26 +273,28 @@ def test_without_looking_again_rows_in_flight_would_differ() -> None:
     assert counts[0] == 0 and counts[1] > 0
 
 
-def test_a_replica_that_is_late_is_no_pass() -> None:
+def test_lagging_replica_does_not_pass() -> None:
     with simulated():
         assert run(Server("p", FULL), Server("r", FULL, late=True)).verdict == "lagging"
 
 
-def test_a_server_that_is_gone_is_an_error_and_the_result_says_the_window() -> None:
+def test_lost_server_is_an_error_that_names_the_window() -> None:
     broken = Server("r", FULL)
     broken.broken = True
     with simulated():
         result = run(Server("p", FULL), broken)
-    assert result.verdict == "error" and "1970-01-01T00:16:40Z" in result.why and "blind to deletes" in result.why
+    assert (
+        result.verdict == "error" and "1970-01-01T00:16:40Z" in result.why and "does not detect deletes" in result.why
+    )
 
 
-def test_a_run_that_ends_early_says_how_far_it_came() -> None:
+def test_interrupted_run_reports_coverage() -> None:
     with simulated():
         result = run(Server("p", FULL), Server("r", FULL), until=-1.0)
     assert (result.verdict, result.code, result.covered) == ("skipped", "not_finished", 0.0)
 
 
-def test_a_window_that_was_cut_is_no_pass_but_tells_differences() -> None:
+def test_truncated_window_does_not_pass_but_reports_differences() -> None:
     policy = Policy(settle=0, skew=0, first=50, look_back=100)
     began = window(None, Activity(LOW * SECOND, None, (Transaction("t", 0),)), policy).remember(finished=True)
     cut = window(began, Activity(HIGH * SECOND, None, (Transaction("t", 0),)), policy)
@@ -305,7 +309,7 @@ def test_a_window_that_was_cut_is_no_pass_but_tells_differences() -> None:
 ZONED = dataclasses.replace(COLUMN, facts=column("changed", "datetime"))
 
 
-def test_a_datetime_is_looked_for_as_its_clock_showed_it() -> None:
+def test_datetime_window_uses_local_time() -> None:
     shifted = {key: Stored(row.date + 60, row.value) for key, row in FULL.items()}
     primary, replica = Server("p", shifted), Server("r", {**shifted, 5: Stored(LOW + 5 + 60, 1)})
     primary.offset = 60
@@ -314,7 +318,7 @@ def test_a_datetime_is_looked_for_as_its_clock_showed_it() -> None:
         assert run(primary, replica, of=a_window(LOW, LOW + 20)).verdict == "pass", "in UTC none of them is recent"
 
 
-def test_a_zone_that_the_server_does_not_know_is_no_pass() -> None:
+def test_unknown_time_zone_does_not_pass() -> None:
     primary = Server("p", FULL)
     primary.offset = None
     with simulated():

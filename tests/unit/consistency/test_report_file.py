@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A report's files: whole or not at all, private, and only so many."""
+"""Report files: atomic writes, private modes and retention."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def mode_of(path: str | Path) -> int:
     return stat.S_IMODE(os.stat(path).st_mode)
 
 
-def test_everything_is_there_and_private_but_the_metrics(place: Place) -> None:
+def test_all_files_are_written_and_only_metrics_are_public(place: Place) -> None:
     report = reports.rich()
     old = os.umask(0)
     try:
@@ -38,7 +38,7 @@ def test_everything_is_there_and_private_but_the_metrics(place: Place) -> None:
     finally:
         os.umask(old)
     assert json.loads(Path(written.json).read_text()) == json.loads(json.dumps(report))
-    assert "Not a pass" in Path(written.page).read_text(encoding="utf-8")
+    assert "Not passed" in Path(written.page).read_text(encoding="utf-8")
     assert "mysql_ha_consistency_passed" in Path(written.metrics).read_text()
     assert sorted(os.listdir(place.directory)) == [
         "ledger-whole-20261128T020005Z.html",
@@ -52,31 +52,31 @@ def test_everything_is_there_and_private_but_the_metrics(place: Place) -> None:
     assert os.listdir(place.metrics_directory) == ["mysql_ha_consistency-ledger-whole.prom"]
 
 
-def test_a_hostile_report_can_be_written_and_read(place: Place) -> None:
+def test_report_with_malicious_strings_round_trips(place: Place) -> None:
     report = {**reports.hostile(), "cluster": "ledger"}
     written = report_file.write(report, place)
     assert json.loads(Path(written.json).read_text(encoding="ascii")) == json.loads(json.dumps(report))
 
 
-def test_when_it_last_passed_outlives_a_run_that_did_not(place: Place) -> None:
+def test_last_pass_time_survives_a_failed_run(place: Place) -> None:
     assert report_file.last_passed(place) is None
     report_file.write(reports.passing(started_at=100.0), place)
     report_file.write({**reports.rich(), "started_at": 200.0}, place)
     report_file.write(reports.passing(started_at=300.0, finished=False), place)
     assert report_file.last_passed(place) == 100.0
-    told = Path(place.metrics_directory, "mysql_ha_consistency-ledger-whole.prom").read_text()
-    assert 'last_passed_run_timestamp_seconds{cluster="ledger",run="whole"} 100\n' in told
-    assert 'mysql_ha_consistency_passed{cluster="ledger",run="whole"} 0\n' in told
+    metrics_text = Path(place.metrics_directory, "mysql_ha_consistency-ledger-whole.prom").read_text()
+    assert 'last_passed_run_timestamp_seconds{cluster="ledger",run="whole"} 100\n' in metrics_text
+    assert 'mysql_ha_consistency_passed{cluster="ledger",run="whole"} 0\n' in metrics_text
 
 
 @pytest.mark.parametrize("damaged", ["", "{", '"x"', "NaN", "true"])
-def test_a_damaged_memory_is_none(place: Place, damaged: str) -> None:
+def test_corrupt_last_pass_file_is_ignored(place: Place, damaged: str) -> None:
     os.makedirs(place.directory)
     Path(place.directory, "ledger-whole.passed").write_text(damaged)
     assert report_file.last_passed(place) is None
 
 
-def test_only_the_last_reports_of_that_run_stay(place: Place) -> None:
+def test_retention_keeps_only_latest_reports_of_that_run(place: Place) -> None:
     other = dataclasses.replace(place, run="recent")
     report_file.write(reports.passing(started_at=1.0), other)
     kept = Path(place.directory, "ledger-whole-19690101T000000Z.txt")
@@ -92,18 +92,18 @@ def test_only_the_last_reports_of_that_run_stay(place: Place) -> None:
     assert newest["started_at"] == reports.NOW + 4 * 86400
 
 
-def test_a_failure_replaces_the_metrics_and_no_report(place: Place) -> None:
+def test_failure_replaces_metrics_but_no_report(place: Place) -> None:
     report_file.write(reports.passing(), place)
     page = Path(place.directory, "ledger-whole.html").read_text(encoding="utf-8")
     report_file.write_failure(HaError("connect_refused", "no"), reports.NOW + 60, place)
-    told = Path(place.metrics_directory, "mysql_ha_consistency-ledger-whole.prom").read_text()
-    assert 'code="connect_refused"} 1\n' in told and "table_passed" not in told
-    assert f'last_passed_run_timestamp_seconds{{cluster="ledger",run="whole"}} {int(reports.NOW)}\n' in told
+    metrics_text = Path(place.metrics_directory, "mysql_ha_consistency-ledger-whole.prom").read_text()
+    assert 'code="connect_refused"} 1\n' in metrics_text and "table_passed" not in metrics_text
+    assert f'last_passed_run_timestamp_seconds{{cluster="ledger",run="whole"}} {int(reports.NOW)}\n' in metrics_text
     assert Path(place.directory, "ledger-whole.html").read_text(encoding="utf-8") == page
     report_file.write_failure(HaError("x", "no"), 1.0, dataclasses.replace(place, metrics_directory=""))
 
 
-def test_what_can_not_be_written_is_said_and_leaves_the_old_one(place: Place, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_write_error_is_raised_and_keeps_old_report(place: Place, monkeypatch: pytest.MonkeyPatch) -> None:
     report_file.write(reports.passing(), place)
     before = {name: Path(place.directory, name).read_text(encoding="utf-8") for name in os.listdir(place.directory)}
 
@@ -118,8 +118,8 @@ def test_what_can_not_be_written_is_said_and_leaves_the_old_one(place: Place, mo
         assert Path(place.directory, name).read_text(encoding="utf-8") == text
 
 
-def no_room(monkeypatch: pytest.MonkeyPatch, where: str) -> None:
-    """Nothing below that directory can be written any more."""
+def fill_disk(monkeypatch: pytest.MonkeyPatch, where: str) -> None:
+    """Make all writes below that directory fail with ENOSPC."""
     replace = durable_file.replace
 
     def full(path: str, text: str, *, mode: int) -> durable_file.DurableFile:
@@ -130,29 +130,25 @@ def no_room(monkeypatch: pytest.MonkeyPatch, where: str) -> None:
     monkeypatch.setattr(durable_file, "replace", full)
 
 
-def told(place: Place) -> str:
+def metrics_text(place: Place) -> str:
     return Path(place.metrics_directory, "mysql_ha_consistency-ledger-whole.prom").read_text()
 
 
-def test_the_metrics_tell_the_verdict_of_a_report_that_can_not_be_written(
-    place: Place, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_metrics_have_verdict_even_if_report_is_unwritable(place: Place, monkeypatch: pytest.MonkeyPatch) -> None:
     report_file.write(reports.passing(), place)
-    assert 'mysql_ha_consistency_passed{cluster="ledger",run="whole"} 1\n' in told(place)
-    no_room(monkeypatch, place.directory)
+    assert 'mysql_ha_consistency_passed{cluster="ledger",run="whole"} 1\n' in metrics_text(place)
+    fill_disk(monkeypatch, place.directory)
     with pytest.raises(HaError) as caught:
         report_file.write(reports.rich(), place)
     assert caught.value.code == "report_unwritable"
-    assert 'mysql_ha_consistency_passed{cluster="ledger",run="whole"} 0\n' in told(place)
-    assert 'verdict{cluster="ledger",run="whole",verdict="different"} 1\n' in told(place)
+    assert 'mysql_ha_consistency_passed{cluster="ledger",run="whole"} 0\n' in metrics_text(place)
+    assert 'verdict{cluster="ledger",run="whole",verdict="different"} 1\n' in metrics_text(place)
 
 
-def test_metrics_that_can_not_be_replaced_do_not_stay_and_the_report_is_written(
-    place: Place, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_unreplaceable_metrics_are_removed_and_report_is_written(place: Place, monkeypatch: pytest.MonkeyPatch) -> None:
     report_file.write(reports.passing(), place)
-    no_room(monkeypatch, place.metrics_directory)
-    for _time in range(2):  # the second time there are none
+    fill_disk(monkeypatch, place.metrics_directory)
+    for _time in range(2):  # the second time there is no metrics file
         with pytest.raises(HaError) as caught:
             report_file.write(reports.rich(), place)
         assert caught.value.code == "report_unwritable" and caught.value.evidence["path"].endswith(".prom")
@@ -162,7 +158,7 @@ def test_metrics_that_can_not_be_replaced_do_not_stay_and_the_report_is_written(
         report_file.write_failure(HaError("connect_refused", "no"), reports.NOW, place)
 
 
-def test_a_memory_that_can_not_be_read_keeps_no_metrics_from_being_replaced(place: Place, tmp_path: Path) -> None:
+def test_unreadable_last_pass_file_does_not_block_metrics(place: Place, tmp_path: Path) -> None:
     report_file.write(reports.passing(), place)
     memory = Path(place.directory, "ledger-whole.passed")
     memory.unlink()
@@ -170,15 +166,15 @@ def test_a_memory_that_can_not_be_read_keeps_no_metrics_from_being_replaced(plac
     with pytest.raises(HaError) as caught:
         report_file.write_failure(HaError("connect_refused", "no"), reports.NOW + 60, place)
     assert caught.value.code == "report_unwritable"
-    assert 'code="connect_refused"} 1\n' in told(place) and "last_passed_run" not in told(place)
+    assert 'code="connect_refused"} 1\n' in metrics_text(place) and "last_passed_run" not in metrics_text(place)
     with pytest.raises(HaError):
         report_file.write(reports.rich(), place)
-    assert 'mysql_ha_consistency_passed{cluster="ledger",run="whole"} 0\n' in told(place)
-    assert "table_passed" in told(place) and "last_passed_run" not in told(place)
+    assert 'mysql_ha_consistency_passed{cluster="ledger",run="whole"} 0\n' in metrics_text(place)
+    assert "table_passed" in metrics_text(place) and "last_passed_run" not in metrics_text(place)
     assert json.loads(Path(place.directory, "ledger-whole.json").read_text())["verdict"] == "different"
 
 
-def test_a_link_in_the_place_of_a_file_leads_nowhere(place: Place, tmp_path: Path) -> None:
+def test_symlink_in_place_of_a_file_is_not_followed(place: Place, tmp_path: Path) -> None:
     target = tmp_path / "precious"
     target.write_text("1\n")
     os.makedirs(place.directory)
@@ -198,15 +194,15 @@ def test_a_directory_that_is_a_file_is_an_error(tmp_path: Path) -> None:
 
 
 @given(st.lists(st.text(), min_size=2, max_size=2, unique=True))
-def test_two_clusters_never_share_a_file_and_none_leads_elsewhere(names: list[str]) -> None:
+def test_cluster_file_names_are_unique_and_stay_in_directory(names: list[str]) -> None:
     one, other = (Place("/r", name).name for name in names)
-    # Lone surrogates that Python and nobody else can tell from their escapes do not count.
+    # Ignore lone surrogates, which only Python can distinguish from their escapes.
     if names[0].encode("utf-8", "backslashreplace") != names[1].encode("utf-8", "backslashreplace"):
         assert one != other
     assert "/" not in one and not one.startswith(".") and one.isascii()
 
 
 @pytest.mark.parametrize("run", ["", "a-b", "20261128T020005Z", "../x", "A", "a b"])
-def test_the_name_of_a_run_is_a_word(run: str) -> None:
+def test_invalid_run_name_is_rejected(run: str) -> None:
     with pytest.raises(HaError):
         report_file.write(reports.passing(), Place("/nowhere", "ledger", run))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A report in words: what comes first, what counts as a pass, and that no line shows a value or breaks."""
+"""The report as text: ordering, what counts as a pass, and lines without row values or line breaks."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import findings
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.findings import GRAVITY
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.findings import BY_SEVERITY
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.report import words as report_words
 from hypothesis import given
 from hypothesis import strategies as st
@@ -22,14 +22,14 @@ from . import reports
         ({"finished": False}, False),
         ({"finished": None}, False),
         ({"finished": 1}, False),
-        *(({"verdict": verdict}, False) for verdict in (*GRAVITY[1:], "", None, "PASS")),
+        *(({"verdict": verdict}, False) for verdict in (*BY_SEVERITY[1:], "", None, "PASS")),
     ],
 )
-def test_only_a_whole_pass_is_a_pass(changes: dict[str, Any], is_pass: bool) -> None:
+def test_only_a_finished_pass_is_a_pass(changes: dict[str, Any], is_pass: bool) -> None:
     assert report_words.passed(reports.passing(**changes)) is is_pass
-    told = report_words.headline(reports.passing(**changes))
-    assert told.startswith("Everything compared is the same") is is_pass
-    assert ("no pass" in told) is not is_pass
+    headline_text = report_words.headline(reports.passing(**changes))
+    assert headline_text.startswith("All compared data is identical") is is_pass
+    assert ("not passed" in headline_text) is not is_pass
 
 
 def with_table(verdict: str, **more: Any) -> dict[str, Any]:
@@ -39,32 +39,40 @@ def with_table(verdict: str, **more: Any) -> dict[str, Any]:
 @pytest.mark.parametrize(
     ("report", "headline", "advice"),
     [
-        (reports.passing(), "Everything compared is the same on db1, db2 and db3.", ""),
+        (reports.passing(), "All compared data is identical on db1, db2 and db3.", ""),
         (
             with_table(findings.DIFFERENT, difference_count=1),
-            "db2 is not the same as the primary db1: 1 row in 1 table.",
-            "let nobody promote db2,",
+            "db2 differs from the primary db1: 1 row in 1 table.",
+            "Do not promote db2,",
         ),
         (
             with_table(findings.SCHEMA_DIFFERS),
-            "db2 is not the same as the primary db1: 1 table with another definition.",
-            "let nobody promote db2,",
+            "db2 differs from the primary db1: 1 table with a different definition.",
+            "Do not promote db2,",
         ),
         (
             with_table(findings.LAGGING, next_step="See why."),
-            "No difference was found, but 1 thing could not be compared. This is no pass.",
+            "Check not passed: no difference was found, but 1 item could not be compared.",
             "See why.",
         ),
-        (with_table(findings.ERROR), "No difference was found, but 1 thing", "Mend what is named below"),
-        (reports.counted(reports.passing(tables=[], assertions=[])), "Nothing was compared. This is no pass.", "again"),
+        (
+            with_table(findings.ERROR),
+            "Check not passed: no difference was found, but 1 item",
+            "Fix the problems listed below",
+        ),
+        (
+            reports.counted(reports.passing(tables=[], assertions=[])),
+            "Check not passed: nothing was compared.",
+            "again",
+        ),
         (
             reports.counted(reports.passing(assertions=[reports.assertion("x", "db1", findings.DIFFERENT)])),
-            "1 assertion does not hold on db1.",
-            "Show the rows to those who own the assertion",
+            "1 assertion failed on db1.",
+            "Review the rows with the owner of the assertion",
         ),
     ],
 )
-def test_the_whole_in_a_sentence_and_what_to_do(report: dict[str, Any], headline: str, advice: str) -> None:
+def test_headline_and_advice(report: dict[str, Any], headline: str, advice: str) -> None:
     assert report_words.headline(report).startswith(headline)
     said = report_words.advice(report)
     assert advice in said and bool(said) == bool(advice)
@@ -78,7 +86,7 @@ def test_a_row_that_two_modes_found_is_counted_once() -> None:
     assert "5 rows in 1 table" in report_words.headline(reports.counted(reports.passing(tables=tables)))
 
 
-def test_findings_come_by_gravity_and_none_is_lost() -> None:
+def test_findings_are_sorted_by_severity_and_complete() -> None:
     every = report_words.found(reports.rich())
     order = [(not each.counts, -report_words.gravity(each.verdict)) for each in every]
     assert order == sorted(order)
@@ -90,11 +98,11 @@ def test_findings_come_by_gravity_and_none_is_lost() -> None:
     assert len(report_words.lines(reports.rich())) == len(every) + 1
 
 
-def test_lines_are_bounded_and_say_how_many_there_are() -> None:
-    tables = [reports.table(f"a.t{n}", verdict=findings.ERROR) for n in range(report_words.MOST_LINES + 5)]
+def test_lines_are_bounded_and_count_the_rest() -> None:
+    tables = [reports.table(f"a.t{n}", verdict=findings.ERROR) for n in range(report_words.MAX_LINES + 5)]
     lines = report_words.lines(reports.counted(reports.passing(tables=tables)))
-    assert len(lines) == report_words.MOST_LINES + 2
-    assert lines[-1] == "and 5 findings more, in the report"
+    assert len(lines) == report_words.MAX_LINES + 2
+    assert lines[-1] == "and 5 more findings in the report"
 
 
 def test_no_line_has_a_value_of_a_row() -> None:
@@ -107,7 +115,7 @@ def test_no_line_has_a_value_of_a_row() -> None:
             assert not [value for value in values if value and len(value) > 3 and value in said]
 
 
-def test_one_finding_is_one_line_whatever_a_table_is_called() -> None:
+def test_finding_is_one_line_for_any_table_name() -> None:
     lines = report_words.lines(reports.hostile())
     assert len(lines) == len(report_words.found(reports.hostile())) + 1
     for line in lines:
@@ -126,7 +134,7 @@ def test_any_text_is_one_printable_line(given_text: str) -> None:
     ("part", "shown"),
     [(1.0, "100 %"), (0.99999, "99.9 %"), (0.0, "0.0 %"), (0.5, "50.0 %"), (-1, "0.0 %"), (None, "-")],
 )
-def test_nearly_all_is_not_all(part: Any, shown: str) -> None:
+def test_percent_never_rounds_up_to_100(part: Any, shown: str) -> None:
     assert report_words.percent(part) == shown
 
 
@@ -146,19 +154,19 @@ def test_durations(seconds: Any, shown: str) -> None:
     assert report_words.duration(seconds) == shown.replace("60 min 0 s", "1 h 0 min")
 
 
-def test_an_assertion_that_is_not_critical_is_told_and_does_not_count() -> None:
+def test_non_critical_assertion_is_reported_but_does_not_fail() -> None:
     lesser = reports.assertion("orders by state", "db2", findings.DIFFERENT, severity="warning")
     report = reports.passing(assertions=[lesser])
     assert report_words.passed(report) and report_words.advice(report) == ""
     headline, line = report_words.lines(report)
-    assert headline.startswith("Everything compared is the same on db1, db2 and db3. 1 assertion that is not critical")
-    assert line == "different: assertion orders by state on db2 (does not count)"
+    assert headline.startswith("All compared data is identical on db1, db2 and db3. 1 non-critical assertion")
+    assert line == "different: assertion orders by state on db2 (non-critical)"
     grave = reports.counted(reports.passing(assertions=[lesser], tables=[reports.table(verdict=findings.ERROR)]))
     assert [each.about for each in report_words.found(grave)] == [report_words.TABLE, report_words.ASSERTION]
-    assert "1 thing could not be compared" in report_words.headline(grave)
+    assert "1 item could not be compared" in report_words.headline(grave)
 
 
-def test_what_a_whole_server_is_is_not_said_again_of_each_table() -> None:
+def test_server_finding_is_not_repeated_per_table() -> None:
     server = {
         "replica": "db2",
         "verdict": findings.LAGGING,
@@ -172,7 +180,7 @@ def test_what_a_whole_server_is_is_not_said_again_of_each_table() -> None:
     other = reports.table("a.t1", "db3", findings.LAGGING, code="replica_late")
     report = reports.counted(reports.passing(tables=[*tables, other], servers=[server], assertions=[]))
     assert [(each.about, each.on) for each in report_words.found(report)] == [("server", "db2"), ("table", "db3")]
-    assert "x (so none of its 300 results could be had)" in report_words.lines(report)[1]
-    # A server's finding hides nothing that is another one.
+    assert "x (300 results unavailable for this reason)" in report_words.lines(report)[1]
+    # A server finding does not hide a different finding.
     differs = reports.table("a.t1", "db2", findings.DIFFERENT, code="rows_differ")
     assert len(report_words.found({**report, "tables": [*tables, differs]})) == 2

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""By which column the recent rows of a table are found, and when they are not."""
+"""Choosing the timestamp column for mode recent_time, and reasons for skipping a table."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.rece
     COMMON,
     Skip,
     TimeColumn,
-    blind,
+    describe_limitations,
     span,
     time_column,
 )
@@ -50,7 +50,7 @@ def found(
         (("one", "two"), ("one", "two"), ("two",), "", "two"),
     ],
 )
-def test_a_column_is_given_or_found(
+def test_column_is_configured_or_detected(
     times: tuple[str, ...], on_update: tuple[str, ...], indexed: tuple[str, ...], given: str, wanted: str
 ) -> None:
     said = found(layout(*times), on_update=on_update, indexed=indexed, given=given)
@@ -67,21 +67,21 @@ def test_a_column_is_given_or_found(
         (layout("updated_at"), {"indexed": ("updated_at",), "given": "gone"}, "no_time_column"),
         (layout("updated_at"), {"indexed": ("id",)}, "no_index_on_time_column"),
         (layout("updated_at"), {"indexed": ("updated_at",), "servers": 0}, "no_index_on_time_column"),
-        # The name counts, not what else there is.
+        # Only the configured name counts, whatever other columns exist.
         (layout("updated_at", "other"), {"indexed": ("updated_at",), "given": "other"}, "no_index_on_time_column"),
     ],
 )
-def test_a_table_that_cannot_be_compared_so_says_why(of: Layout, more: dict[str, Any], code: str) -> None:
+def test_skipped_table_has_a_reason(of: Layout, more: dict[str, Any], code: str) -> None:
     said = found(of, **more)
     assert isinstance(said, Skip) and said.code == code and said.why and said.next_step
 
 
-def test_the_index_to_add_is_told_as_a_statement() -> None:
+def test_missing_index_hint_is_an_alter_statement() -> None:
     said = found(layout("updated_at"))
     assert "ALTER TABLE `bank`.`led``ger` ADD INDEX (`updated_at`);" in said.next_step
 
 
-def test_an_index_that_only_one_server_has_is_none() -> None:
+def test_index_on_only_one_server_is_unusable() -> None:
     here = [{"name": "by_time", "part": "updated_at"}]
     there = [{"name": "by_time", "part": "id"}, {"name": "other", "part": "updated_at"}]
     assert isinstance(time_column(NAMED, layout("updated_at"), [], [here, there]), Skip)
@@ -89,13 +89,13 @@ def test_an_index_that_only_one_server_has_is_none() -> None:
     assert isinstance(said, TimeColumn) and said.index == "by_time"
 
 
-def test_what_it_does_not_see_is_told() -> None:
-    assert "deletes" in blind(TimeColumn(column("m", "timestamp"), "i", True))
-    assert "NULL" in blind(TimeColumn(column("m", "timestamp", nullable=True), "i", True))
-    assert "application" in blind(TimeColumn(column("m", "timestamp"), "i", False))
+def test_limitations_are_described() -> None:
+    assert "deletes" in describe_limitations(TimeColumn(column("m", "timestamp"), "i", True))
+    assert "NULL" in describe_limitations(TimeColumn(column("m", "timestamp", nullable=True), "i", True))
+    assert "application" in describe_limitations(TimeColumn(column("m", "timestamp"), "i", False))
 
 
-def test_common_names_are_in_lower_case_and_once() -> None:
+def test_common_names_are_lower_case_and_unique() -> None:
     assert len(set(COMMON)) == len(COMMON) and all(name == name.lower() for name in COMMON)
 
 
@@ -114,7 +114,7 @@ def offset(moment: int, zone: zoneinfo.ZoneInfo = ZONE) -> int:
 @given(
     st.integers(-9000, 9000), st.integers(1, 20000), st.sampled_from(["Europe/Berlin", "Australia/Lord_Howe", "UTC"])
 )
-def test_what_the_clock_showed_is_in_the_span(since: int, length: int, name: str) -> None:
+def test_span_contains_every_local_time_in_window(since: int, length: int, name: str) -> None:
     zone = zoneinfo.ZoneInfo(name)
     low, high = AUTUMN + since, AUTUMN + since + length
     least, most = span(low * SECOND, high * SECOND, (offset(low, zone), offset(high, zone)))
@@ -122,7 +122,7 @@ def test_what_the_clock_showed_is_in_the_span(since: int, length: int, name: str
         assert least <= (moment + offset(moment, zone)) * SECOND < most
 
 
-def test_shifting_both_ends_alone_would_leave_nothing() -> None:
+def test_shifting_each_end_by_its_own_offset_would_give_empty_window() -> None:
     low, high = AUTUMN - 600, AUTUMN + 600
     assert low + offset(low) > high + offset(high)
     least, most = span(low * SECOND, high * SECOND, (offset(low), offset(high)))

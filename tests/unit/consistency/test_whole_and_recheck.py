@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Whole tables and single rows, against servers in memory that write, lag, lock and fail.
+"""Mode whole and the row recheck, against in-memory servers that write, lag, lock and fail.
 
-Each thing that must hold is shown to fail by a mutant of the code that is to hold it.
+For each required property, a mutant of the responsible code shows that the test can fail.
 """
 
 from __future__ import annotations
@@ -48,7 +48,7 @@ def numbers(count: int) -> Contents:
 
 
 def writing(seed: int, keys: list[Key], rate: float, *, deletes: bool = False) -> Writer:
-    """Rows that change so often a second, at times of their own."""
+    """Build a writer that changes rows at this rate per second, at random times."""
     dice = random.Random(seed)
     next_at = [dice.expovariate(rate)]
     count = [0]
@@ -64,7 +64,7 @@ def writing(seed: int, keys: list[Key], rate: float, *, deletes: bool = False) -
 
 
 def flipping(seed: int) -> Writer:
-    """Keys that come and go, always with the same values, faster than anybody reads."""
+    """Build a writer that inserts and deletes keys, always with the same values, faster than they can be read."""
     dice = random.Random(seed)
 
     def flip(world: World) -> None:
@@ -75,7 +75,7 @@ def flipping(seed: int) -> Writer:
 
 
 def toggling(seed: int) -> Writer:
-    """Rows that go back and forth between two states."""
+    """Build a writer that alternates rows between two states."""
     dice = random.Random(seed)
 
     def toggle(world: World) -> None:
@@ -86,7 +86,7 @@ def toggling(seed: int) -> Writer:
 
 
 def churning(seed: int) -> Writer:
-    """Rows that are never the same twice, and sometimes gone."""
+    """Build a writer that never repeats a row value and sometimes deletes rows."""
     dice = random.Random(seed)
 
     def churn(world: World) -> None:
@@ -97,14 +97,14 @@ def churning(seed: int) -> Writer:
 
 
 def summary(world: World, **limits: Any) -> dict[str, tuple[str, set[tuple[Any, ...]]]]:
-    """By replica: the verdict, and which keys differ in which way."""
+    """Return the verdict and the differing keys with their kinds, by replica."""
     return {
-        name: (said.verdict, {(*map(int, each.key.values()), each.kind) for each in said.differences})
-        for name, said in compare(world, **{"rows": 10, **limits}).items()
+        name: (result.verdict, {(*map(int, each.key.values()), each.kind) for each in result.differences})
+        for name, result in compare(world, **{"rows": 10, **limits}).items()
     }
 
 
-# What differs is found, and nothing else
+# All real differences are found, and no others
 
 
 @st.composite
@@ -130,7 +130,7 @@ EVEN: list[Key] = [(number,) for number in range(0, 60, 2)]
 
 @settings(max_examples=80)
 @given(plants(), st.integers(0, 99), st.sampled_from([0.1, 5.0, 60.0]), st.sampled_from([0.0, 0.2, 3.0]))
-def test_what_differs_at_rest_is_found_while_others_write(
+def test_stable_differences_are_found_under_concurrent_writes(
     planted: dict[Key, Optional[str]], seed: int, rate: float, lag: float
 ) -> None:
     rows = numbers(60)
@@ -138,9 +138,9 @@ def test_what_differs_at_rest_is_found_while_others_write(
     Replica(world, "r1", rows, lag=lag, planted=planted)
     Replica(world, "r2", rows)
     wanted = {(*key, kind(key, value, rows)) for key, value in planted.items() if kind(key, value, rows)}
-    said = summary(world)
-    assert said["r1"] == (findings.DIFFERENT if wanted else said["r1"][0], wanted)
-    assert said["r2"][0] in (findings.PASS, findings.UNSTABLE) and not said["r2"][1]
+    result = summary(world)
+    assert result["r1"] == (findings.DIFFERENT if wanted else result["r1"][0], wanted)
+    assert result["r2"][0] in (findings.PASS, findings.UNSTABLE) and not result["r2"][1]
 
 
 @settings(max_examples=60)
@@ -158,8 +158,8 @@ def test_a_replica_that_only_lags_never_differs(
     rows = numbers(40)
     world = World(rows, writer=writing(seed, EVEN[:hot], rate, deletes=deletes), unseen=unseen)
     Replica(world, "r", rows, lag=lag)
-    said = summary(world)["r"]
-    assert said[0] in (findings.PASS, findings.UNSTABLE, findings.LAGGING) and not said[1]
+    result = summary(world)["r"]
+    assert result[0] in (findings.PASS, findings.UNSTABLE, findings.LAGGING) and not result[1]
     assert world.longest_lock <= 2.0 + 0.2 + 4 * STATEMENT
 
 
@@ -170,15 +170,15 @@ def hot(lag: float) -> World:
     return world
 
 
-def test_a_row_that_never_rests_is_compared_under_a_lock() -> None:
+def test_hot_row_is_compared_under_a_lock() -> None:
     world = hot(0.05)
     assert summary(world)["r"] == (findings.PASS, set())
     assert 0 < world.longest_lock <= 2.0
     assert not world.locked and not world.waiting
 
 
-def test_a_row_that_never_rests_and_differs_is_found() -> None:
-    """What is written there is lost on the replica: it stands still at the first of it."""
+def test_differing_hot_row_is_detected() -> None:
+    """Writes to that row are lost on the replica, which keeps its first value."""
     rows = numbers(20)
     world = World(rows, writer=writing(1, [(3,)], 1000.0))
     replica = Replica(world, "r", rows)
@@ -186,21 +186,21 @@ def test_a_row_that_never_rests_and_differs_is_found() -> None:
     assert summary(world)["r"] == (findings.DIFFERENT, {(3, findings.VALUE)})
 
 
-def test_a_restless_row_that_may_not_be_locked_is_unstable() -> None:
+def test_hot_row_is_unstable_if_locking_is_disabled() -> None:
     world = hot(0.05)
     assert summary(world, lock=0.0)["r"] == (findings.UNSTABLE, set()) and not world.longest_lock
 
 
-def test_a_restless_row_of_a_late_replica_is_unstable() -> None:
-    """It cannot be compared within the time for which the row may be locked."""
+def test_hot_row_on_lagging_replica_is_unstable() -> None:
+    """It cannot be compared within the lock time limit."""
     world = hot(4.0)
     assert summary(world)["r"] == (findings.UNSTABLE, set())
     assert 0 < world.longest_lock <= 2.1
 
 
 @pytest.mark.parametrize("make", [flipping, toggling, churning])
-def test_a_row_that_comes_and_goes_is_no_difference(make: Callable[[int], Writer]) -> None:
-    """It looks unchanged whenever it is back; and a row that is not there cannot be locked."""
+def test_alternating_row_is_not_a_difference(make: Callable[[int], Writer]) -> None:
+    """It looks unchanged whenever it returns, and a row that does not exist cannot be locked."""
     for seed in range(4):
         rows = numbers(25)
         world = World(rows, writer=make(seed))
@@ -209,13 +209,13 @@ def test_a_row_that_comes_and_goes_is_no_difference(make: Callable[[int], Writer
         assert found[0] in (findings.PASS, findings.UNSTABLE) and not found[1], seed
 
 
-def test_a_composite_key_is_cut_by_asking() -> None:
+def test_composite_key_boundaries_are_queried() -> None:
     rows: Contents = {(one, two): f"{one}" for one in range(7) for two in range(9)}
     world = World(rows)
     Replica(world, "r", rows, planted={(3, 3): None, (3, 99): "x", (6, 8): "y", (9, 0): "z"})
-    said = compare(world, PAIRED, rows=10)["r"]
-    assert said.verdict == findings.DIFFERENT and said.rows == 63 and said.covered == 1.0
-    assert {(*each.key.values(), each.kind) for each in said.differences} == {
+    result = compare(world, PAIRED, rows=10)["r"]
+    assert result.verdict == findings.DIFFERENT and result.rows == 63 and result.covered == 1.0
+    assert {(*each.key.values(), each.kind) for each in result.differences} == {
         ("3", "3", "missing"),
         ("3", "99", "extra"),
         ("6", "8", "value"),
@@ -223,7 +223,7 @@ def test_a_composite_key_is_cut_by_asking() -> None:
     }
 
 
-# A replica that does not follow
+# A replica that does not keep up
 
 
 def test_a_replica_that_never_catches_up_lags() -> None:
@@ -231,12 +231,12 @@ def test_a_replica_that_never_catches_up_lags() -> None:
     world = World(rows, writer=writing(1, EVEN, 20.0))
     Replica(world, "still", rows).stands_still = True
     Replica(world, "r", rows)
-    said = summary(world)
-    assert said["still"] == (findings.LAGGING, set()) and said["r"][0] == findings.PASS
+    result = summary(world)
+    assert result["still"] == (findings.LAGGING, set()) and result["r"][0] == findings.PASS
 
 
-def test_a_replica_whose_applier_meets_a_difference_does_not_pass() -> None:
-    """The row is missing there, the update fails, and it stands still from then on."""
+def test_replica_whose_applier_fails_on_a_difference_does_not_pass() -> None:
+    """The row is missing on the replica, so the update fails and the applier stops."""
     rows = numbers(30)
     world = World(rows, writer=writing(1, EVEN, 20.0))
     Replica(world, "r", rows, planted={(2,): None})
@@ -255,7 +255,7 @@ def broken(at: int, server: str, closes: bool) -> tuple[World, dict[str, str]]:
     Replica(world, "r2", rows, lag=0.05)
     target = world.primary if server == "p" else world.replicas[server]
     target.fails_at, target.closes = at, closes
-    verdicts = {name: said.verdict for name, said in compare(world, rows=10).items()}
+    verdicts = {name: result.verdict for name, result in compare(world, rows=10).items()}
     return world, verdicts
 
 
@@ -279,31 +279,31 @@ def test_an_error_at_any_statement_is_a_verdict(server: str, closes: bool) -> No
     assert reached > 10
 
 
-def test_a_damaged_index_of_one_replica_is_that_replicas_error() -> None:
+def test_corrupt_index_is_an_error_of_that_replica_only() -> None:
     rows = numbers(30)
     world = World(rows)
     Replica(world, "r1", rows, planted={(5,): "other"}).damaged = True
     Replica(world, "r2", rows, planted={(6,): "other"})
     Replica(world, "r3", rows)
-    said = {name: (each.verdict, each.code) for name, each in compare(world, rows=10).items()}
-    assert said == {"r1": ("error", "rows_unreadable"), "r2": ("different", "rows_differ"), "r3": ("pass", "")}
+    result = {name: (each.verdict, each.code) for name, each in compare(world, rows=10).items()}
+    assert result == {"r1": ("error", "rows_unreadable"), "r2": ("different", "rows_differ"), "r3": ("pass", "")}
 
 
-# What a run keeps in memory, and what stops it
+# Memory bounds and stop conditions
 
 
 def test_a_run_keeps_a_bounded_number_of_rows() -> None:
     rows = numbers(400)
     world = World(rows)
     Replica(world, "r", dict.fromkeys(rows, "other"))
-    said = compare(world, rows=50, differences=60, listed=7)["r"]
-    assert said.verdict == findings.DIFFERENT and len(said.differences) == 7
-    assert 60 <= said.difference_count < 60 + SMALL + BATCH and "not read to its end" in said.why and said.covered < 1
+    result = compare(world, rows=50, differences=60, listed=7)["r"]
+    assert result.verdict == findings.DIFFERENT and len(result.differences) == 7
+    assert 60 <= result.difference_count < 60 + SMALL + BATCH and "stopped early" in result.why and result.covered < 1
     assert world.longest_answer <= 60 + SMALL + 1
 
 
-def test_what_could_not_be_listed_is_no_pass() -> None:
-    """A range that was small when it was cut holds many rows when it is listed: some are not looked at."""
+def test_incompletely_listed_chunk_does_not_pass() -> None:
+    """A small chunk has grown large by the time it is listed, so some rows are not checked."""
     rows = numbers(9)
     world = World(rows)
     replica = Replica(world, "r", rows, planted={(5,): "other"})
@@ -317,21 +317,21 @@ def test_what_could_not_be_listed_is_no_pass() -> None:
         return real(sql, values)
 
     with mock.patch.object(world.primary, "answer", answer):
-        said = compare(world, rows=1000, differences=20)["r"]
-    assert (said.verdict, said.difference_count) == (findings.UNSTABLE, 0)
+        result = compare(world, rows=1000, differences=20)["r"]
+    assert (result.verdict, result.difference_count) == (findings.UNSTABLE, 0)
     assert world.longest_answer <= 20 + SMALL + 1
 
 
-def test_a_run_whose_time_is_over_says_so() -> None:
+def test_time_limit_is_reported() -> None:
     rows = numbers(100)
     world = World(rows)
     Replica(world, "r", rows)
-    said = compare(world, rows=10, until=0.05)["r"]
-    assert (said.verdict, said.code) == (findings.SKIPPED, "not_finished") and 0 < said.covered < 1
+    result = compare(world, rows=10, until=0.05)["r"]
+    assert (result.verdict, result.code) == (findings.SKIPPED, "not_finished") and 0 < result.covered < 1
 
 
-def test_waiting_for_a_replica_does_not_make_ranges_small() -> None:
-    """Or a table that a replica follows thirty seconds late would never be read to its end."""
+def test_waiting_for_a_replica_does_not_shrink_chunks() -> None:
+    """Otherwise, with thirty seconds of replication lag, the table would never be finished."""
 
     def ranges(lag: float) -> int:
         rows = numbers(60_000)
@@ -355,13 +355,13 @@ def test_waiting_for_a_replica_does_not_make_ranges_small() -> None:
 
 
 def whole_table() -> Any:
-    from ansible_collections.lossless.mysql_ha.tests.unit.consistency.simulated_pair import Asked, Named
+    from ansible_collections.lossless.mysql_ha.tests.unit.consistency.simulated_pair import Named, SymbolicTable
 
-    return Asked(Named("s", "t"), NUMBERED)
+    return SymbolicTable(Named("s", "t"), NUMBERED)
 
 
-def test_rows_that_come_in_behind_the_greatest_key_are_read_in_ranges_too() -> None:
-    """An hour after the start the last range would hold an hour's rows."""
+def test_rows_inserted_above_maximum_are_also_chunked() -> None:
+    """Otherwise, an hour after the start, the last chunk would hold an hour of inserts."""
     rows = numbers(40)
     world = World(rows)
     last = [100]
@@ -374,14 +374,14 @@ def test_rows_that_come_in_behind_the_greatest_key_are_read_in_ranges_too() -> N
     world.writer = append
     Replica(world, "r", rows)
     sizes: list[int] = []
-    real = whole.WholeTable._range
+    real = whole.WholeTable._compare_chunk
 
     def spy(self: whole.WholeTable, range_: Range) -> tuple[int, float]:
         found = real(self, range_)
         sizes.append(found[0])
         return found
 
-    with mock.patch.object(whole.WholeTable, "_range", spy):
+    with mock.patch.object(whole.WholeTable, "_compare_chunk", spy):
         assert compare(world, rows=20)["r"].verdict == findings.PASS
     assert max(sizes) <= 20 + 2 * 10
 
@@ -389,7 +389,7 @@ def test_rows_that_come_in_behind_the_greatest_key_are_read_in_ranges_too() -> N
 # Recheck alone
 
 
-def test_what_is_equal_on_neither_server_is_equal() -> None:
+def test_row_missing_on_both_servers_matches() -> None:
     world = World({})
     again = rechecking(world, Replica(world, "r", {}))
     again.add([(1,), (2,)])
@@ -397,7 +397,7 @@ def test_what_is_equal_on_neither_server_is_equal() -> None:
     assert (again.rows, again.difference_count, again.restless) == (2, 0, 0)
 
 
-def test_a_key_is_looked_at_once_however_often_it_is_added() -> None:
+def test_duplicate_key_is_rechecked_once() -> None:
     world = World(numbers(3))
     again = rechecking(world, Replica(world, "r", numbers(3), planted={(1,): "x"}))
     again.add([(1,), (1,), (2,)])
@@ -406,22 +406,22 @@ def test_a_key_is_looked_at_once_however_often_it_is_added() -> None:
     assert (again.rows, again.difference_count) == (2, 1)
 
 
-def test_the_locks_of_a_process_that_stands_still_end() -> None:
+def test_locks_of_a_hung_process_expire() -> None:
     """The server itself ends the transaction after its wait_timeout."""
     world = World(numbers(3), writer=writing(1, [(1,)], 200.0))
     replica = Replica(world, "r", numbers(3), lag=0.05)
-    said: list[tuple[str, Any]] = []
+    result: list[tuple[str, Any]] = []
     real = world.primary.query
 
     def spy(sql: str, values: Any = (), **more: Any) -> Any:
-        said.append((sql, tuple(values)))
+        result.append((sql, tuple(values)))
         return real(sql, values, **more)
 
     with mock.patch.object(world.primary, "query", spy):
         again = rechecking(world, replica)
         again.add([(1,)])
         again.flush()
-    words = [sql.split(" ")[0] + str(values if "wait_timeout = " in sql else "") for sql, values in said]
+    words = [sql.split(" ")[0] + str(values if "wait_timeout = " in sql else "") for sql, values in result]
     begins, ends = words.index("START"), words.index("ROLLBACK")
     assert words[begins - 1] == "SET(3,)" and words[ends + 1] == "SET(28800,)" and begins < ends
 
@@ -453,7 +453,7 @@ def planted_world(**more: Any) -> World:
 
 
 def busy(lag: float, unseen: float = 0.0) -> Callable[[int], World]:
-    """Many rows, each written now and then, on a replica that is always behind."""
+    """Build a cluster with many occasionally written rows and a replica that always lags."""
 
     def world(seed: int) -> World:
         rows = numbers(300)
@@ -474,17 +474,17 @@ def no_barrier(session: Any, gtids: str, *, patience: float, statement: float) -
 
 
 def gtids_before(self: Any, key: Key) -> Any:
-    """A mutant of the lock: what is not there counts as locked."""
+    """Mutate the locking so that a missing row counts as locked."""
     there = self._read(self._primary, [key])
     here = self._read(self._replica, [key])
     return None if there.get(key) == here.get(key) else settle.Open(there.get(key), here.get(key), 4)
 
 
 def verdicts(make: Callable[[int], World]) -> set[str]:
-    return {said[0] for seed in range(4) for said in summary(make(seed), rows=100).values()}
+    return {result[0] for seed in range(4) for result in summary(make(seed), rows=100).values()}
 
 
-def test_the_right_code_passes_what_mutants_fail() -> None:
+def test_unmutated_code_passes_the_mutant_scenarios() -> None:
     assert summary(planted_world())["r"] == (
         findings.DIFFERENT,
         {(5, findings.VALUE), (7, findings.MISSING), (61, findings.EXTRA)},
@@ -497,21 +497,26 @@ def test_the_right_code_passes_what_mutants_fail() -> None:
     ("target", "name", "value", "make"),
     [
         (recheck, "ROW_CONFIRMED_BY", 1, busy(2.0, 1.0)),  # one round is enough
-        (recheck, "ROW_CONFIRMED_BY", settle.CONFIRMED_BY, restless(toggling)),  # three are
+        (recheck, "ROW_CONFIRMED_BY", settle.CONFIRMED_BY, restless(toggling)),  # three rounds are enough
         (recheck, "ROW_CONFIRMED_BY", settle.CONFIRMED_BY, restless(flipping)),
-        (recheck, "wait_executed", no_barrier, busy(10.0)),  # nobody waits for the replica
+        (recheck, "wait_executed", no_barrier, busy(10.0)),  # no wait for the replica
         (recheck, "executed", always(""), busy(10.0)),  # it waits for the wrong GTIDs
-        (recheck.Recheck, "_while_locked", gtids_before, restless(churning)),  # what is not there counts as locked
+        (recheck.Recheck, "_while_locked", gtids_before, restless(churning)),  # a missing row counts as locked
     ],
 )
-def test_mutants_that_cry_wolf(target: Any, name: str, value: Any, make: Callable[[int], World]) -> None:
-    # Without the look at the end, which makes up for some of them.
-    with mutant(target, name, value), mutant(recheck.Recheck, "_once_more", lambda self, different: different):
+def test_mutants_that_report_false_differences(
+    target: Any, name: str, value: Any, make: Callable[[int], World]
+) -> None:
+    # Disable the final read, which would compensate for some of them.
+    with (
+        mutant(target, name, value),
+        mutant(recheck.Recheck, "_confirm_after_primary_catches_up", lambda self, different: different),
+    ):
         assert findings.DIFFERENT in verdicts(make)
 
 
 def no_last_range(self: whole.WholeTable, counter: Any, after: Any, rows: int) -> Any:
-    """The last range ends at the primary's greatest key."""
+    """Mutate the last chunk to end at the primary's maximum key."""
     if after is not None and after[0] >= counter.most:
         return None
     return (min((after[0] if after else counter.least - 1) + rows, counter.most),)
@@ -520,20 +525,20 @@ def no_last_range(self: whole.WholeTable, counter: Any, after: Any, rows: int) -
 @pytest.mark.parametrize(
     ("target", "name", "value"),
     [
-        (recheck.Recheck, "flush", always(None)),  # what is pending is never judged
-        (whole.WholeTable, "_same", always(True)),  # every range is the same
-        (whole.WholeTable, "_small", always(None)),  # a range that differs is not looked into
-        (whole.WholeTable, "_list", always({})),  # rows of one side only are left out
+        (recheck.Recheck, "flush", always(None)),  # pending keys are never rechecked
+        (whole.WholeTable, "_checksum_matches", always(True)),  # every chunk matches
+        (whole.WholeTable, "_compare_small_chunk", always(None)),  # a differing chunk is not narrowed down
+        (whole.WholeTable, "_list_rows", always({})),  # rows on only one server are missed
         (recheck, "ROW_CONFIRMED_BY", 99),  # nothing is ever confirmed
     ],
 )
-def test_mutants_that_overlook(target: Any, name: str, value: Any) -> None:
+def test_mutants_that_miss_differences(target: Any, name: str, value: Any) -> None:
     with mutant(target, name, value):
         assert summary(planted_world(), lock=0.0)["r"][0] != findings.DIFFERENT
 
 
-def test_a_mutant_that_swallows_what_stops_it_passes() -> None:
-    """So the errors of a replica are its verdict for a reason."""
+def test_mutant_that_swallows_errors_passes_wrongly() -> None:
+    """This is why a replica's errors must become its verdict."""
 
     def swallow(self: whole.WholeTable, replica: Any, work: Callable[[], None]) -> None:
         with contextlib.suppress(StatementFailed, recheck.Lagging, Unfit):
@@ -541,21 +546,21 @@ def test_a_mutant_that_swallows_what_stops_it_passes() -> None:
 
     with mutant(whole.WholeTable, "_guarded", swallow), pytest.raises(AssertionError):
         for at in range(1, 60):
-            _world, said = broken(at, "r2", False)
-            assert said["r2"] in (findings.ERROR, findings.PASS)
-            assert said["r2"] == findings.ERROR or at > 40
+            _world, result = broken(at, "r2", False)
+            assert result["r2"] in (findings.ERROR, findings.PASS)
+            assert result["r2"] == findings.ERROR or at > 40
 
 
-def test_a_mutant_that_measures_waiting_makes_small_ranges() -> None:
+def test_mutant_that_counts_wait_time_shrinks_chunks() -> None:
     size = whole.Size(0.4)
-    for _range in range(9):
+    for _compare_chunk in range(9):
         size.took(size.rows, 30.0)
     assert size.rows == 1000
 
 
 # --- a replica that is ahead -----------------------------------------------------------------------------------------
 def hanging(until: float, **more: Any) -> World:
-    """A row that waits on the primary for its acknowledgements, and that the replica has already."""
+    """Build a cluster with a row that is on the replica but awaits semi-sync acknowledgement on the primary."""
     world = World(numbers(10))
     world.hanging, world.hangs_until = {(77,): "in flight"}, until
     Replica(world, "r1", numbers(10), **more)
@@ -563,27 +568,27 @@ def hanging(until: float, **more: Any) -> World:
 
 
 @pytest.mark.parametrize("planted", [{}, {(3,): "other"}], ids=["nothing else", "and a row that differs"])
-def test_a_commit_that_hangs_on_the_primary_is_no_difference_of_a_replica(planted: dict[Key, Optional[str]]) -> None:
-    said = compare(hanging(float("inf"), planted=planted), catch_up=5.0)["r1"]
-    assert (said.verdict, said.code, said.difference_count) == (findings.UNSTABLE, "replica_ahead", 0)
-    assert "repair nothing" in said.next_step
+def test_commit_waiting_on_primary_is_not_a_difference(planted: dict[Key, Optional[str]]) -> None:
+    result = compare(hanging(float("inf"), planted=planted), catch_up=5.0)["r1"]
+    assert (result.verdict, result.code, result.difference_count) == (findings.UNSTABLE, "replica_ahead", 0)
+    assert "Do not repair anything" in result.next_step
 
 
-def test_when_it_commits_in_time_the_rest_is_judged() -> None:
+def test_rows_are_judged_if_primary_commits_in_time() -> None:
     assert compare(hanging(3.0))["r1"].verdict == findings.PASS
-    said = compare(hanging(3.0, planted={(3,): "other"}))["r1"]
-    assert [each.key["id"] for each in said.differences] == ["3"]
+    result = compare(hanging(3.0, planted={(3,): "other"}))["r1"]
+    assert [each.key["id"] for each in result.differences] == ["3"]
 
 
-def test_what_a_replica_alone_had_from_the_beginning_is_waited_for_by_nobody() -> None:
+def test_primary_is_not_expected_to_execute_known_errant_gtids() -> None:
     world = hanging(float("inf"))
     errant = {"r1": GtidSet.parse(HANGS)}
-    said = rechecking(world, world.replicas["r1"], errant=errant)
-    said.add([(77,)])
-    said.flush()
-    assert said.difference_count == 1 and not said.ahead and world.now < 5.0
+    result = rechecking(world, world.replicas["r1"], errant=errant)
+    result.add([(77,)])
+    result.flush()
+    assert result.difference_count == 1 and not result.ahead and world.now < 5.0
 
 
-def test_mutant_nobody_asks_what_the_replica_has() -> None:
+def test_mutant_no_replica_ahead_check() -> None:
     with mock.patch.object(recheck, "is_ahead", lambda *_given: False), pytest.raises(AssertionError):
-        test_a_commit_that_hangs_on_the_primary_is_no_difference_of_a_replica({})
+        test_commit_waiting_on_primary_is_not_a_difference({})

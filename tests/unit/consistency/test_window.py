@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""No committed change is in no window: transactions as a server has them, scanned at any times."""
+"""Every committed change falls into some window, for realistic transactions and arbitrary scan times."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from collections.abc import Callable
 from typing import NamedTuple, Optional
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent import window as room
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent import window as window_module
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.window import (
     SECOND,
     Activity,
@@ -27,7 +27,7 @@ START = 10_000 * SECOND
 
 
 class Write(NamedTuple):
-    """A statement that begins, writes its row (until then it waits), and ends."""
+    """A statement that starts, waits, writes its row, and ends."""
 
     begins: int
     writes: int
@@ -36,7 +36,7 @@ class Write(NamedTuple):
 
 @dataclasses.dataclass(frozen=True)
 class Change:
-    """A transaction. InnoDB begins it when its first statement writes. ``prepared``: since when it is in no session."""
+    """A transaction, which InnoDB starts at its first write. ``prepared``: since when it has had no session."""
 
     name: str
     statements: tuple[Write, ...]
@@ -50,7 +50,7 @@ class Scan(NamedTuple):
 
 
 def activity(changes: list[Change], now: int, restarts: tuple[int, ...] = ()) -> Activity:
-    """What the server shows."""
+    """Return the activity that the server would report."""
     began = [each.begins for change in changes for each in change.statements if each.begins <= now < each.ends]
     transactions = []
     for change in changes:
@@ -72,12 +72,12 @@ Chooser = Callable[[Optional[Memory], Activity, Policy], Window]
 def missed(
     changes: list[Change],
     scans: list[Scan],
-    choose: Chooser = room.window,
+    choose: Chooser = window_module.window,
     *,
     unit: int = SECOND,
     policy: Policy = POLICY,
 ) -> list[tuple[str, int]]:
-    """The rows that no window had after their commit. ``unit``: the fraction of a second that the column keeps."""
+    """Return the rows that were in no window after their commit. ``unit``: the column's time resolution."""
     memory: Optional[Memory] = None
     seen = set()
     earliest = None
@@ -131,18 +131,18 @@ def test_every_committed_row_is_in_a_window(
 ) -> None:
     last = max([scans[-1].at, *(change.commits for change in changes)]) + 3 * SECOND
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(room, "REMEMBERED", remembered)
+        patch.setattr(window_module, "REMEMBERED", remembered)
         assert not missed(changes, [*scans, Scan(last)], unit=unit)
 
 
 @given(CHANGES, SCANS)
-def test_a_window_with_nothing_open_begins_where_the_last_one_ended(changes: list[Change], scans: list[Scan]) -> None:
-    """Being safe is no excuse for reading everything each time."""
+def test_window_starts_at_previous_end_without_open_transactions(changes: list[Change], scans: list[Scan]) -> None:
+    """Safety must not come from rereading everything each time."""
     over = max([scans[-1].at, *(change.commits for change in changes)])
     memory: Optional[Memory] = None
     for scan in (*(Scan(scan.at) for scan in scans), Scan(over + SECOND), Scan(over + 9 * SECOND)):
-        memory = room.window(memory, activity(changes, scan.at), POLICY).remember(finished=True)
-    last = room.window(memory, activity(changes, over + 60 * SECOND), POLICY)
+        memory = window_module.window(memory, activity(changes, scan.at), POLICY).remember(finished=True)
+    last = window_module.window(memory, activity(changes, over + 60 * SECOND), POLICY)
     assert memory is not None and last.low == memory.high
 
 
@@ -159,29 +159,29 @@ SCANNED = [Scan(at(0)), *(Scan(at(each)) for each in (5, 15, 25, 35, 55, 65))]
 
 
 def without_watermark(previous: Optional[Memory], seen: Activity, policy: Policy) -> Window:
-    chosen = room.window(previous, seen, policy)
+    chosen = window_module.window(previous, seen, policy)
     end = chosen.after.high
     return dataclasses.replace(chosen, after=Memory(seen.now, end, end, end))
 
 
 def without_statements(previous: Optional[Memory], seen: Activity, policy: Policy) -> Window:
-    return room.window(previous, dataclasses.replace(seen, statement=None), policy)
+    return window_module.window(previous, dataclasses.replace(seen, statement=None), policy)
 
 
 def by_start(previous: Optional[Memory], seen: Activity, policy: Policy) -> Window:
-    """The start of the oldest open transaction as its bound, which is what one would do."""
-    chosen = room.window(previous, seen, policy)
+    """Mutate the window to use the obvious but wrong bound: the start of the oldest open transaction."""
+    chosen = window_module.window(previous, seen, policy)
     bound = min([chosen.after.floor, *(each.started for each in seen.transactions)])
     return dataclasses.replace(chosen, after=dataclasses.replace(chosen.after, bound=bound))
 
 
 def as_if_attached(previous: Optional[Memory], seen: Activity, policy: Policy) -> Window:
     sessions = tuple(each._replace(detached=False) for each in seen.transactions)
-    return room.window(previous, dataclasses.replace(seen, transactions=sessions), policy)
+    return window_module.window(previous, dataclasses.replace(seen, transactions=sessions), policy)
 
 
 def forgetting_the_rest(previous: Optional[Memory], seen: Activity, policy: Policy) -> Window:
-    chosen = room.window(previous, seen, policy)
+    chosen = window_module.window(previous, seen, policy)
     return dataclasses.replace(chosen, after=dataclasses.replace(chosen.after, open={}, whole=True))
 
 
@@ -195,47 +195,47 @@ def forgetting_the_rest(previous: Optional[Memory], seen: Activity, policy: Poli
         (forgetting_the_rest, LONG),
     ],
 )
-def test_without_it_a_row_is_missed(mutant: Chooser, change: Change) -> None:
+def test_each_mutant_misses_a_row(mutant: Chooser, change: Change) -> None:
     assert not missed([change], SCANNED)
     assert missed([change], SCANNED, mutant) == [(change.name, 0)]
 
 
-def test_what_was_not_compared_is_compared_by_the_next_run() -> None:
-    first = room.window(None, Activity(at(0)), POLICY)
-    second = room.window(first.remember(finished=False), Activity(at(60)), POLICY)
+def test_unfinished_window_is_compared_by_next_run() -> None:
+    first = window_module.window(None, Activity(at(0)), POLICY)
+    second = window_module.window(first.remember(finished=False), Activity(at(60)), POLICY)
     assert (second.low, second.high) == (first.low, at(59))
-    third = room.window(second.remember(finished=True), Activity(at(120)), POLICY)
+    third = window_module.window(second.remember(finished=True), Activity(at(120)), POLICY)
     assert (third.low, third.high) == (second.high, at(119))
 
 
-def test_clocks_that_are_apart_by_less_than_the_skew() -> None:
+def test_clock_difference_within_skew_is_tolerated() -> None:
     policy = dataclasses.replace(POLICY, skew=10)
-    first = room.window(None, Activity(at(0)), policy)
-    second = room.window(first.remember(finished=True), Activity(at(-9)), policy)
+    first = window_module.window(None, Activity(at(0)), policy)
+    second = window_module.window(first.remember(finished=True), Activity(at(-9)), policy)
     assert not second.cut and second.low == at(-11) and second.high == first.high
-    set_back = room.window(first.remember(finished=True), Activity(at(-11)), policy)
+    set_back = window_module.window(first.remember(finished=True), Activity(at(-11)), policy)
     assert set_back.cut and set_back.remember(finished=True).high < set_back.low
 
 
-def test_a_window_that_would_be_too_long_is_cut_and_stays_so() -> None:
+def test_window_beyond_look_back_is_truncated_and_stays_so() -> None:
     policy = Policy(settle=0, skew=0, first=10, look_back=100)
-    began = room.window(None, Activity(at(0), transactions=(Transaction("t", at(0)),)), policy)
+    began = window_module.window(None, Activity(at(0), transactions=(Transaction("t", at(0)),)), policy)
     memory = began.remember(finished=True)
     held = Activity(at(200), transactions=(Transaction("t", at(0)),))
-    cut = room.window(memory, held, policy)
+    cut = window_module.window(memory, held, policy)
     assert cut.cut and cut.low == at(100) and cut.wanted == at(-10) and 0.4 < cut.covered < 0.5
-    after = room.window(cut.remember(finished=True), Activity(at(210)), policy)
-    assert after.cut and after.wanted == at(-10), "what was never compared is not forgotten"
+    after = window_module.window(cut.remember(finished=True), Activity(at(210)), policy)
+    assert after.cut and after.wanted == at(-10), "the uncompared range is not forgotten"
 
 
-def test_a_first_run_takes_the_start_of_what_is_open() -> None:
+def test_first_run_uses_start_of_open_transactions() -> None:
     policy = Policy(settle=0, skew=0, first=10, look_back=1000)
     seen = Activity(at(0), transactions=(Transaction("t", at(-300)),))
-    memory = room.window(None, seen, policy).remember(finished=True)
-    assert room.window(memory, Activity(at(5)), policy).low == at(-300)
+    memory = window_module.window(None, seen, policy).remember(finished=True)
+    assert window_module.window(memory, Activity(at(5)), policy).low == at(-300)
 
 
 @pytest.mark.parametrize("state", [{}, {"now": 1}, {"now": 1, "high": 1, "bound": 1, "floor": None, "open": {}}, []])
-def test_a_memory_that_is_none(state: object) -> None:
-    with pytest.raises(ValueError, match="memory"):
+def test_invalid_window_state_is_rejected(state: object) -> None:
+    with pytest.raises(ValueError, match="invalid window state"):
         Memory.from_state(state)  # type: ignore[arg-type]

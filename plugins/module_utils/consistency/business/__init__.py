@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Business assertions. These names are importable from here since before this was a room."""
+"""Business assertions. The names below are re-exported for released imports."""
 
 from .check import Limits, Report, run
 

@@ -1,16 +1,17 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Whether a text is one statement that only reads, and whose result two servers can be compared by. Pure.
+"""Check that SQL text is a single read-only statement whose result is comparable between servers. Pure.
 
-The text is cut into tokens as MySQL does it with the client character set utf8mb4 and neither ANSI_QUOTES nor
-NO_BACKSLASH_ESCAPES in sql_mode (whoever runs it sets that). What the two could read in different ways is refused, not
-guessed at: executable comments, dollar quotes, control characters, words that begin with a digit and are no number (of
-``1.0for`` MySQL makes a number and FOR); and optimizer hints, which could lift the time-out. Words that make a read
-lock or write are refused wherever they stand outside quotes, so a column of such a name needs backquotes.
+The text is tokenized as MySQL does with the client character set utf8mb4 and with neither ANSI_QUOTES nor
+NO_BACKSLASH_ESCAPES in sql_mode (the caller sets that). Anything that MySQL might parse differently is rejected:
+executable comments, dollar quotes, control characters, and words that start with a digit but are not numbers (MySQL
+reads ``1.0for`` as a number followed by FOR). Optimizer hints are rejected because they could lift the timeout.
+Keywords that make a read lock or write are rejected anywhere outside quotes, so a column with such a name needs
+backticks.
 
-Functions are an allow-list. A list of forbidden ones would be incomplete with the next version of MySQL, or with a
-loadable function; and what is missing here is noticed at once, by a refusal that names it.
+Functions are checked against an allowlist. A denylist would become incomplete with the next MySQL version or a loadable
+function, whereas a gap in the allowlist is noticed at once: the error names the function.
 
-This is one of three guards: the statement also runs in a READ ONLY transaction, and the account can only read.
+This is one of three safeguards: the statement also runs in a READ ONLY transaction, with a read-only account.
 """
 
 from __future__ import annotations
@@ -18,21 +19,21 @@ from __future__ import annotations
 import re
 from typing import Iterator, NamedTuple
 
-LONGEST = 1 << 16
-"""Characters of a statement."""
+MAX_LENGTH = 1 << 16
+"""Maximum length of a statement, in characters."""
 
 WORD, QUOTED, TEXT, SIGN = "word", "quoted", "text", "sign"
 
 _BEGINNINGS = frozenset({"select", "with", "table", "values"})
 
 _FORBIDDEN = {
-    **dict.fromkeys(("into", "outfile", "dumpfile"), "a result may not be written anywhere"),
+    **dict.fromkeys(("into", "outfile", "dumpfile"), "writing the result elsewhere is not allowed"),
     **dict.fromkeys(("insert", "update", "delete", "call", "procedure"), "only reading is allowed"),
-    "lock": "it may not lock rows",
-    "high_priority": "it may not go before writes",
+    "lock": "locking reads are not allowed",
+    "high_priority": "taking priority over writes is not allowed",
 }
 
-# What may stand before a parenthesis and is no function.
+# Words that may precede a parenthesis without being a function call.
 _KEYWORDS = frozenset(
     re.findall(
         r"\w+",
@@ -47,9 +48,9 @@ _KEYWORDS = frozenset(
     )
 )
 
-# What gives the same answer from the same rows, on every server and however often it is asked; and the time, which is
-# held still for both sides (business.py). Not here on purpose: rand, uuid, sysdate, connection_id, user, version,
-# any_value, json_arrayagg (whose order is chance), everything that waits, locks, or reads files or keys.
+# Deterministic functions, plus the current-time functions, because check.py pins NOW() on both servers. Omitted on
+# purpose: rand, uuid, sysdate, connection_id, user, version, any_value, json_arrayagg (undefined order), and every
+# function that waits, locks, or reads files or keys.
 _FUNCTIONS = frozenset(
     re.findall(
         r"\w+",
@@ -82,56 +83,56 @@ _FUNCTIONS = frozenset(
 
 _WORD = re.compile(r"[0-9A-Za-z_$\u0080-\U0010ffff]+")
 _NUMBER = re.compile(r"0x[0-9A-Fa-f]+|0b[01]+|[0-9]+([eE][0-9]+)?")
-"""What of a number is one word. The point and the sign of an exponent are signs of their own."""
+"""The part of a number that forms one token. The decimal point and the exponent's sign are separate tokens."""
 _UP_TO_SIGN = re.compile(r"[0-9]+[eE]")
 _SIGNED = re.compile(r"[+-][0-9]+(?![0-9A-Za-z_$\u0080-\U0010ffff])")
 _SIGNS = frozenset("()+-*/%<>=!~^&|,.;")
-# Control characters, and halves of characters, which no connection can send.
+# Control characters, and lone surrogates, which cannot be sent over a connection.
 _NO_TEXT = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f\ud800-\udfff]")
 
 
 class Token(NamedTuple):
-    """``text`` of a word or a quoted name is in lower case, without its quotes; that of a text is empty."""
+    """A token. ``text`` is lower case and unquoted for a word or quoted identifier, and empty for a string."""
 
     kind: str
     text: str
 
 
-class Unreadable(Exception):
-    """The text cannot be cut into tokens without guessing; the message says why."""
+class TokenizeError(Exception):
+    """The text cannot be tokenized unambiguously; the message gives the reason."""
 
 
 def tokens(sql: str) -> Iterator[Token]:
-    """Cut a statement into tokens; comments and white space are none.
+    """Split a statement into tokens, dropping comments and whitespace.
 
-    :raises Unreadable: what MySQL could read in another way, or would not read at all.
+    :raises Unreadable: MySQL might parse the text differently, or reject it.
     """
     if _NO_TEXT.search(sql):
-        raise Unreadable("it has a control character")
+        raise TokenizeError("contains a control character")
     at = 0
     while at < len(sql):
-        here = sql[at]
-        if here in " \t\r\n":
+        char = sql[at]
+        if char in " \t\r\n":
             at += 1
         elif sql.startswith("/*", at):
             if sql[at + 2 : at + 3] in ("!", "+"):
-                raise Unreadable("executable comments and optimizer hints (/*! and /*+) are not allowed")
-            at = _after(sql, "*/", at + 2, "a comment does not end")
-        elif here == "#" or (sql.startswith("--", at) and sql[at + 2 : at + 3] in ("", " ", "\t", "\r", "\n")):
+                raise TokenizeError("executable comments and optimizer hints (/*! and /*+) are not allowed")
+            at = _after(sql, "*/", at + 2, "unterminated comment")
+        elif char == "#" or (sql.startswith("--", at) and sql[at + 2 : at + 3] in ("", " ", "\t", "\r", "\n")):
             end = sql.find("\n", at)
             at = len(sql) if end < 0 else end + 1
-        elif here in "'\"":
+        elif char in "'\"":
             at = _end_of_text(sql, at)
             yield Token(TEXT, "")
-        elif here == "`":
+        elif char == "`":
             name, at = _quoted(sql, at)
             yield Token(QUOTED, name)
-        elif here == "$":
-            raise Unreadable("a word begins with $")
-        elif here == "@":
-            raise Unreadable("variables (@) are not allowed: they differ between servers")
-        elif here in _SIGNS:
-            yield Token(SIGN, here)
+        elif char == "$":
+            raise TokenizeError("a word begins with $")
+        elif char == "@":
+            raise TokenizeError("variables (@) are not allowed: they differ between servers")
+        elif char in _SIGNS:
+            yield Token(SIGN, char)
             at += 1
         else:
             word, at = _word(sql, at)
@@ -139,22 +140,22 @@ def tokens(sql: str) -> Iterator[Token]:
 
 
 def _word(sql: str, at: int) -> tuple[str, int]:
-    """A name, a keyword, or what of a number is one word: its text in lower case, and where it ends."""
+    """Read an identifier, keyword or number token; return it in lower case with its end offset."""
     found = _WORD.match(sql, at)
     if found is None:
-        raise Unreadable(f"there is an unexpected {sql[at]!r}")
+        raise TokenizeError(f"unexpected character {sql[at]!r}")
     word, end = found[0], found.end()
-    # Of 1.5e-- without digits MySQL makes one minus, and no comment of what follows.
+    # In 1.5e-- without digits, MySQL reads a minus sign, so what follows is not a comment.
     number = _NUMBER.fullmatch(word) or (_UP_TO_SIGN.fullmatch(word) and _SIGNED.match(sql, end))
     if "0" <= word[0] <= "9" and not number:
-        raise Unreadable(f"{word} begins with a digit and is no number (a name like that needs backquotes)")
+        raise TokenizeError(f"{word} begins with a digit but is not a number (put such an identifier in backticks)")
     return word.lower(), end
 
 
 def _after(sql: str, ending: str, start: int, otherwise: str) -> int:
     end = sql.find(ending, start)
     if end < 0:
-        raise Unreadable(otherwise)
+        raise TokenizeError(otherwise)
     return end + len(ending)
 
 
@@ -169,105 +170,112 @@ def _end_of_text(sql: str, at: int) -> int:
             at += 2
         else:
             return at + 1
-    raise Unreadable("a text does not end")
+    raise TokenizeError("unterminated string")
 
 
 def _quoted(sql: str, at: int) -> tuple[str, int]:
     found = re.compile(r"`((?:[^`]|``)*)`").match(sql, at)
     if found is None:
-        raise Unreadable("a quoted name does not end")
+        raise TokenizeError("unterminated quoted identifier")
     return found[1].replace("``", "`").lower(), found.end()
 
 
 def problems(sql: str, *, comparable: bool) -> tuple[str, ...]:
-    """Everything that is wrong with a statement; empty: it is one SELECT, WITH, TABLE or VALUES that only reads.
+    """Return all problems of a statement; none if it is a single read-only SELECT, WITH, TABLE or VALUES.
 
-    :param comparable: its rows are compared with another server's, so that the same data has to give the same rows:
-        ``LIMIT`` and ``GROUP_CONCAT`` then need an ``ORDER BY``.
+    :param comparable: the result is compared between servers, so it must be deterministic: ``LIMIT`` and
+        ``GROUP_CONCAT`` then need an ``ORDER BY``.
     """
-    if len(sql) > LONGEST:
-        return (f"it is longer than {LONGEST} characters",)
+    if len(sql) > MAX_LENGTH:
+        return (f"is longer than {MAX_LENGTH} characters",)
     try:
-        cut = list(tokens(sql))
-    except Unreadable as error:
+        parsed = list(tokens(sql))
+    except TokenizeError as error:
         return (str(error),)
-    while cut and cut[-1] == (SIGN, ";"):
-        cut.pop()
-    if not cut:
-        return ("it holds no statement",)
-    found = [*_whole(cut), *_words(cut), *_calls(cut), *(_orders(cut) if comparable else ())]
+    while parsed and parsed[-1] == (SIGN, ";"):
+        parsed.pop()
+    if not parsed:
+        return ("contains no statement",)
+    found = [
+        *_check_structure(parsed),
+        *_check_keywords(parsed),
+        *_check_calls(parsed),
+        *(_check_ordering(parsed) if comparable else ()),
+    ]
     return tuple(dict.fromkeys(found))
 
 
-def _whole(cut: list[Token]) -> Iterator[str]:
-    if (SIGN, ";") in cut:
-        yield "it holds more than one statement"
-    first = next((token for token in cut if token != (SIGN, "(")), Token(SIGN, ""))
+def _check_structure(parsed: list[Token]) -> Iterator[str]:
+    if (SIGN, ";") in parsed:
+        yield "contains more than one statement"
+    first = next((token for token in parsed if token != (SIGN, "(")), Token(SIGN, ""))
     if first.kind != WORD or first.text not in _BEGINNINGS:
-        yield f"it does not begin with SELECT, WITH, TABLE or VALUES, but with {first.text or 'something else'!r}"
+        yield f"does not begin with SELECT, WITH, TABLE or VALUES, but with {first.text or 'something else'!r}"
     depth = 0
-    for token in cut:
+    for token in parsed:
         depth += {(SIGN, "("): 1, (SIGN, ")"): -1}.get(token, 0)
         if depth < 0:
             break
     if depth:
-        yield "its parentheses do not match"
+        yield "unbalanced parentheses"
 
 
-def _words(cut: list[Token]) -> Iterator[str]:
-    for place, token in enumerate(cut):
+def _check_keywords(parsed: list[Token]) -> Iterator[str]:
+    for index, token in enumerate(parsed):
         if token.kind != WORD:
             continue
-        before, after = _at(cut, place - 1), _at(cut, place + 1)
+        before, after = _at(parsed, index - 1), _at(parsed, index + 1)
         if token.text in _FORBIDDEN:
-            yield f"{token.text.upper()}: {_FORBIDDEN[token.text]} (a name like that needs backquotes)"
+            yield f"{token.text.upper()}: {_FORBIDDEN[token.text]} (put such an identifier in backticks)"
         elif token.text == "share" and before != (SIGN, "."):
-            yield "SHARE: it may not lock rows (a name like that needs backquotes)"
+            yield "SHARE: locking reads are not allowed (put such an identifier in backticks)"
         elif token.text == "replace" and after != (SIGN, "("):
-            yield "REPLACE: only reading is allowed (a name like that needs backquotes)"
+            yield "REPLACE: only reading is allowed (put such an identifier in backticks)"
 
 
-def _calls(cut: list[Token]) -> Iterator[str]:
-    """Functions that are not on the list. A quoted name before a parenthesis is called as well."""
-    for place, token in enumerate(cut):
-        if token.kind not in (WORD, QUOTED) or _at(cut, place + 1) != (SIGN, "("):
+def _check_calls(parsed: list[Token]) -> Iterator[str]:
+    """Report calls of functions that are not on the allowlist, including calls by a quoted name."""
+    for index, token in enumerate(parsed):
+        if token.kind not in (WORD, QUOTED) or _at(parsed, index + 1) != (SIGN, "("):
             continue
-        before = _at(cut, place - 1)
+        before = _at(parsed, index - 1)
         if before == (SIGN, "."):
-            yield f"{_at(cut, place - 2).text}.{token.text}(): stored functions are not allowed"
-        elif before == (SIGN, ")") or before == (WORD, "as") or _names_columns(cut, place):
-            continue  # the alias of a subquery, a type, or a common table expression: with its columns or its length
+            yield f"{_at(parsed, index - 2).text}.{token.text}(): stored functions are not allowed"
+        elif before == (SIGN, ")") or before == (WORD, "as") or _names_columns(parsed, index):
+            continue  # a subquery alias or CTE with a column list, or a type with a length
         elif token.text not in _FUNCTIONS and (token.kind == QUOTED or token.text not in _KEYWORDS):
-            yield f"{token.text}(): this function is not among those that are known to only read and to repeat"
+            yield f"{token.text}(): not on the allowlist of read-only, deterministic functions"
 
 
-def _names_columns(cut: list[Token], place: int) -> bool:
-    """``name (a, b) AS (``, after WITH, RECURSIVE or a comma: no call."""
-    if _at(cut, place - 1) not in ((WORD, "with"), (WORD, "recursive"), (SIGN, ",")):
+def _names_columns(parsed: list[Token], index: int) -> bool:
+    """Return whether this is a CTE column list, ``name (a, b) AS (``, after WITH, RECURSIVE or a comma."""
+    if _at(parsed, index - 1) not in ((WORD, "with"), (WORD, "recursive"), (SIGN, ",")):
         return False
-    end = place + 2
-    while _at(cut, end).kind in (WORD, QUOTED) or _at(cut, end) == (SIGN, ","):
+    end = index + 2
+    while _at(parsed, end).kind in (WORD, QUOTED) or _at(parsed, end) == (SIGN, ","):
         end += 1
-    return _at(cut, end) == (SIGN, ")") and _at(cut, end + 1) == (WORD, "as") and _at(cut, end + 2) == (SIGN, "(")
+    return (
+        _at(parsed, end) == (SIGN, ")") and _at(parsed, end + 1) == (WORD, "as") and _at(parsed, end + 2) == (SIGN, "(")
+    )
 
 
-def _orders(cut: list[Token]) -> Iterator[str]:
-    """Which rows a LIMIT leaves, and how texts are joined, is chance without an order."""
+def _check_ordering(parsed: list[Token]) -> Iterator[str]:
+    """Report LIMIT and GROUP_CONCAT without ORDER BY, whose results are nondeterministic."""
     ordered = [False]
     joining = [False]
-    for place, token in enumerate(cut):
+    for index, token in enumerate(parsed):
         if token == (SIGN, "("):
             ordered.append(False)
-            joining.append(_at(cut, place - 1).text == "group_concat")
+            joining.append(_at(parsed, index - 1).text == "group_concat")
         elif token == (SIGN, ")") and len(ordered) > 1:
             if joining.pop() and not ordered[-1]:
-                yield "GROUP_CONCAT needs an ORDER BY inside: without one two servers may join in another order"
+                yield "GROUP_CONCAT needs an ORDER BY inside: otherwise two servers may concatenate in different orders"
             ordered.pop()
         elif token == (WORD, "order"):
             ordered[-1] = True
         elif token == (WORD, "limit") and not ordered[-1]:
-            yield "LIMIT needs an ORDER BY: without one two servers may keep other rows"
+            yield "LIMIT needs an ORDER BY: otherwise two servers may return different rows"
 
 
-def _at(cut: list[Token], place: int) -> Token:
-    return cut[place] if 0 <= place < len(cut) else Token(SIGN, "")
+def _at(parsed: list[Token], index: int) -> Token:
+    return parsed[index] if 0 <= index < len(parsed) else Token(SIGN, "")

@@ -1,20 +1,20 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What the results of an assertion mean. Pure.
+"""Compare the results of an assertion and derive its verdict. Pure.
 
-**What is the same.** Results are multisets of rows: the order never matters, not even with ORDER BY, because rows that
-the ORDER BY does not tell apart may come in any order. Whole numbers and decimals are compared by their exact value
-(1.0 is 1.00), NULL is only NULL, texts and bytes by every character and byte. Floating point numbers of a result are
-the same when they differ by ``FLOAT_RELATIVE`` at most: their sums depend on the order in which rows are read.
+**Equality.** Results are multisets of rows. Order never matters, even with ORDER BY, because ties may come in any
+order. Integers and decimals are compared by exact value (1.0 equals 1.00), NULL equals only NULL, and strings and
+binary values must match exactly. Floating point values are equal within ``FLOAT_RELATIVE``, because their sums depend
+on the order in which rows are read.
 
-**Tolerance.** Rows are paired by their columns that hold no numbers; the numbers of a pair may differ by the tolerance,
-reckoned exactly. A row that only one side has is a difference, however small its numbers are.
+**Tolerance.** Rows are paired by their non-numeric columns. The numbers of a pair may differ by the tolerance, in exact
+arithmetic. A row on only one server is a difference, however small its numbers are.
 
-**Why one difference means nothing.** The replica has executed all that the primary had when it was read, and maybe
-more; and a commit is visible a moment before its GTID is told. So a difference counts after ``CONFIRMED_BY`` rounds in
-a row in all of which the primary's own result, read before and after the replica, was the same one (``Settling``). The
-same once is enough: see rejoin/compare.py, which argues it for rows.
+**A single mismatch proves nothing.** The replica has applied everything the primary had when it was read, and possibly
+more; and a commit is visible shortly before its GTID is in gtid_executed. A difference is therefore confirmed only
+after ``CONFIRMED_BY`` consecutive rounds in which the primary's result, read before and after the replica, did not
+change (``AssertionRounds``). A single match is sufficient: rejoin/compare.py gives the argument for rows.
 
-A violation of ``zero_rows`` on the primary needs no second look: it was read in one snapshot of committed rows.
+A ``zero_rows`` violation on the primary needs no recheck: it was read from one snapshot of committed rows.
 """
 
 from __future__ import annotations
@@ -33,15 +33,15 @@ from ..findings import DIFFERENT, ERROR, LAGGING, PASS, SKIPPED, UNSTABLE
 from .assertions import TOLERANCE, ZERO_ROWS, Assertion, Tolerance
 
 VERDICTS = (PASS, DIFFERENT, UNSTABLE, LAGGING, SKIPPED, ERROR)
-"""Only pass is pass."""
+"""All verdicts. Only ``pass`` counts as success."""
 
 CONFIRMED_BY = 2
-"""Rounds in a row in which a result must differ, with the primary's unchanged, before it counts."""
+"""Consecutive rounds in which a result must differ, with the primary's unchanged, to confirm the difference."""
 FLOAT_RELATIVE = 1e-9
-MOST_LISTED = 20
-"""Differences that are listed; the rest is counted."""
-LONGEST_SHOWN = 200
-"""Characters of a value that is shown."""
+MAX_LISTED = 20
+"""Maximum number of differences listed; the rest are only counted."""
+MAX_SHOWN_LENGTH = 200
+"""Maximum number of characters shown of a value."""
 
 # Kinds of differences.
 COLUMNS, MISSING, EXTRA, VALUE, VIOLATION = "columns", "missing", "extra", "value", "violation"
@@ -55,9 +55,9 @@ _NULL, _NUMBER = "null", "number"
 
 @dataclasses.dataclass(frozen=True)
 class Result:
-    """What one side answered, in the types of ``Session.query_exact``.
+    """One server's result, in the types of ``Session.query_exact``.
 
-    :param more: there were more rows than the assertion's ``max_rows``.
+    :param more: the result had more rows than the assertion's ``max_rows``.
     """
 
     columns: tuple[str, ...]
@@ -67,11 +67,11 @@ class Result:
 
 @dataclasses.dataclass(frozen=True)
 class Difference:
-    """One row that is not as expected.
+    """A row that does not meet the expectation.
 
-    :param kind: ``columns`` (their names or number), ``missing`` (only the primary has the row), ``extra`` (only the
-        replica), ``value`` (a pair of rows differs), ``violation`` (a row where there should be none).
-    :param columns: names of the columns that differ; ``names``: of all columns of the rows.
+    :param kind: ``columns`` (names or number of columns), ``missing`` (row only on the primary), ``extra`` (only on the
+        replica), ``value`` (a pair of rows differs), ``violation`` (a row where none is expected).
+    :param columns: the columns that differ; ``names``: all columns of the rows.
     """
 
     kind: str
@@ -83,10 +83,10 @@ class Difference:
 
 @dataclasses.dataclass(frozen=True)
 class Comparison:
-    """What two results, or one, come to.
+    """The outcome of comparing two results, or of checking one.
 
-    :param count: all differences; ``differences`` lists at most ``MOST_LISTED``.
-    :param incomparable: why nothing can be said; empty: it could be compared. ``verdict`` of that: skipped or error.
+    :param count: the number of differences; ``differences`` lists at most ``MAX_LISTED``.
+    :param incomparable: why no comparison was possible, or empty. If set, ``verdict`` is skipped or error.
     """
 
     count: int
@@ -97,15 +97,15 @@ class Comparison:
 
 @dataclasses.dataclass(frozen=True)
 class Verdict:
-    """One assertion on one server.
+    """The verdict of one assertion on one server. The field names are JSON keys.
 
     :param side: ``primary`` or ``replica``; ``member``: the server's name.
     :param verdict: one of ``VERDICTS``.
-    :param reason: one sentence; empty when it passed. Without values, unless they are revealed.
+    :param reason: one sentence; empty for a pass. Contains row values only with ``reveal``.
     :param rounds: how often the server was read.
-    :param rows: rows of the last results by side, where they are known.
-    :param count: differences; ``evidence`` shows at most ``MOST_LISTED`` of them, see ``shown``.
-    :param errno: MySQL's number of an error, or 0.
+    :param rows: row count of the last result on each side, if known.
+    :param count: the number of differences; ``evidence`` shows at most ``MAX_LISTED``, see ``format_difference``.
+    :param errno: the MySQL error number, or 0.
     """
 
     assertion: str
@@ -133,13 +133,13 @@ class Verdict:
 
 
 def cell(value: Any) -> Cell:
-    """A value with its kind: values of two kinds are never the same, whatever they look like."""
+    """Tag a value with its kind, so that values of different kinds never compare equal."""
     if value is None:
         return (_NULL, None)
     if isinstance(value, (int, float, decimal.Decimal)):
-        # Python compares these by their exact values among each other, and hashes them alike.
+        # Python compares and hashes these types by exact numeric value.
         return (_NUMBER, value)
-    # Text, bytes, date, datetime, timedelta: each is like its own kind only.
+    # str, bytes, date, datetime, timedelta: each equals only values of its own type.
     return (type(value).__name__, value)
 
 
@@ -152,7 +152,7 @@ def _numeric(value: Any) -> bool:
 
 
 def _close(ours: Any, theirs: Any) -> bool:
-    """Two values are the same, floating point numbers nearly."""
+    """Return whether two values are equal; floating point values within ``FLOAT_RELATIVE``."""
     if cell(ours) == cell(theirs):
         return True
     if not (_numeric(ours) and _numeric(theirs)) or not (isinstance(ours, float) or isinstance(theirs, float)):
@@ -161,7 +161,7 @@ def _close(ours: Any, theirs: Any) -> bool:
 
 
 def within(primary: Any, replica: Any, tolerance: Tolerance) -> bool:
-    """Whether two numbers differ by the tolerance at most, reckoned exactly. NULL is near NULL only."""
+    """Return whether two numbers are within the tolerance, in exact arithmetic. NULL matches only NULL."""
     if primary is None or replica is None:
         return primary is replica
     ours, theirs = fractions.Fraction(primary), fractions.Fraction(replica)
@@ -176,9 +176,9 @@ def within(primary: Any, replica: Any, tolerance: Tolerance) -> bool:
 
 
 def compare(assertion: Assertion, primary: Result, replica: Result) -> Comparison:
-    """Two sides' results, of an assertion that expects ``equal`` or ``tolerance``."""
+    """Compare the two results of an assertion that expects ``equal`` or ``tolerance``."""
     if primary.more or replica.more:
-        why = f"more than {assertion.max_rows} rows, so not all were compared"
+        why = f"not compared: the result has more than {assertion.max_rows} rows (max_rows)"
         return Comparison(0, incomparable=why, verdict=SKIPPED)
     if primary.columns != replica.columns:
         names = tuple(dict.fromkeys((*primary.columns, *replica.columns)))
@@ -189,16 +189,16 @@ def compare(assertion: Assertion, primary: Result, replica: Result) -> Compariso
 
 
 def violations(result: Result, *, on_primary: bool) -> Comparison:
-    """The rows of an assertion that expects none."""
+    """Return each row of a ``zero_rows`` assertion as a violation."""
     listed = tuple(
         Difference(VIOLATION, result.columns, result.columns, row if on_primary else None, None if on_primary else row)
-        for row in result.rows[:MOST_LISTED]
+        for row in result.rows[:MAX_LISTED]
     )
     return Comparison(len(result.rows) + result.more, listed)
 
 
 def same(ours: Result, theirs: Result) -> bool:
-    """Whether two results of the primary are one and the same. What is not whole is like nothing."""
+    """Return whether two results of the primary are equal. A truncated result equals nothing."""
     if ours.more or theirs.more or ours.columns != theirs.columns:
         return False
     return not _compare_equal(ours, theirs).count
@@ -207,24 +207,24 @@ def same(ours: Result, theirs: Result) -> bool:
 def _compare_equal(primary: Result, replica: Result) -> Comparison:
     ours, theirs = _without_common(primary.rows, replica.rows)
     floating = [
-        place for place in range(len(primary.columns)) if any(isinstance(row[place], float) for row in (*ours, *theirs))
+        index for index in range(len(primary.columns)) if any(isinstance(row[index], float) for row in (*ours, *theirs))
     ]
     if floating:
         ours, theirs = _without_close(ours, theirs, floating)
     if not ours and not theirs:
         return Comparison(0)
-    keys = [place for place in range(len(primary.columns)) if not any(_numeric(r[place]) for r in (*ours, *theirs))]
+    keys = [index for index in range(len(primary.columns)) if not any(_numeric(r[index]) for r in (*ours, *theirs))]
     found = _paired(primary.columns, ours, theirs, keys, _close)
     if found is None:
         found = [
             *(Difference(MISSING, primary.columns, primary.columns, row) for row in ours),
             *(Difference(EXTRA, primary.columns, primary.columns, None, row) for row in theirs),
         ]
-    return Comparison(len(found), tuple(found[:MOST_LISTED]))
+    return Comparison(len(found), tuple(found[:MAX_LISTED]))
 
 
 def _without_common(ours: Sequence[Row], theirs: Sequence[Row]) -> tuple[list[Row], list[Row]]:
-    """What each side has that the other has not, or not as often."""
+    """Return the rows that remain on each side after removing their multiset intersection."""
     counts = collections.Counter(_cells(row) for row in theirs)
     left = []
     for row in ours:
@@ -241,16 +241,16 @@ def _without_common(ours: Sequence[Row], theirs: Sequence[Row]) -> tuple[list[Ro
 
 
 def _without_close(ours: list[Row], theirs: list[Row], floating: list[int]) -> tuple[list[Row], list[Row]]:
-    """Rows that are the same but for the last bits of floating point numbers are taken away, pair by pair."""
+    """Remove pairs of rows that differ only by floating point rounding."""
 
     def key(row: Row) -> Key:
-        """What has to be exactly the same: all but the numbers of those columns."""
+        """Return the part of a row that must match exactly: all but the numbers in floating point columns."""
         return tuple(
-            _NUMBER if place in floating and _numeric(value) else cell(value) for place, value in enumerate(row)
+            _NUMBER if index in floating and _numeric(value) else cell(value) for index, value in enumerate(row)
         )
 
     def first(row: Row) -> float:
-        return next((float(row[place]) for place in floating if _numeric(row[place])), 0.0)
+        return next((float(row[index]) for index in floating if _numeric(row[index])), 0.0)
 
     groups: dict[Key, list[tuple[float, Row]]] = {}
     for row in theirs:
@@ -260,14 +260,14 @@ def _without_close(ours: list[Row], theirs: list[Row], floating: list[int]) -> t
     left = []
     for row in ours:
         group = groups.get(key(row), [])
-        # A little more than _close allows: it decides.
+        # Search a slightly wider range than _close accepts; _close decides.
         reach = abs(first(row)) * FLOAT_RELATIVE * 2
-        place = bisect.bisect_left([number for number, _row in group], first(row) - reach)
-        while place < len(group) and group[place][0] <= first(row) + reach:
-            if all(_close(a, b) for a, b in zip(row, group[place][1])):
-                del group[place]
+        index = bisect.bisect_left([number for number, _row in group], first(row) - reach)
+        while index < len(group) and group[index][0] <= first(row) + reach:
+            if all(_close(a, b) for a, b in zip(row, group[index][1])):
+                del group[index]
                 break
-            place += 1
+            index += 1
         else:
             left.append(row)
     return left, [row for group in groups.values() for _number, row in group]
@@ -275,8 +275,8 @@ def _without_close(ours: list[Row], theirs: list[Row], floating: list[int]) -> t
 
 def _compare_near(primary: Result, replica: Result, tolerance: Tolerance) -> Comparison:
     rows = (*primary.rows, *replica.rows)
-    numbers = [place for place in range(len(primary.columns)) if _is_of_numbers(row[place] for row in rows)]
-    keys = [place for place in range(len(primary.columns)) if place not in numbers]
+    numbers = [index for index in range(len(primary.columns)) if _is_numeric_column(row[index] for row in rows)]
+    keys = [index for index in range(len(primary.columns)) if index not in numbers]
 
     def near(ours: Any, theirs: Any) -> bool:
         if all(value is None or _numeric(value) for value in (ours, theirs)):
@@ -286,15 +286,15 @@ def _compare_near(primary: Result, replica: Result, tolerance: Tolerance) -> Com
     found = _paired(primary.columns, primary.rows, replica.rows, keys, near)
     if found is None:
         why = (
-            "rows of the two sides cannot be paired: two rows are the same in all columns that hold no numbers."
-            " Give each row a name that is no number, for example CAST(id AS CHAR)"
+            "cannot pair the rows of the two results: two rows are equal in all non-numeric columns."
+            " Add a unique non-numeric column, for example CAST(id AS CHAR)"
         )
         return Comparison(0, incomparable=why, verdict=ERROR)
-    return Comparison(len(found), tuple(found[:MOST_LISTED]))
+    return Comparison(len(found), tuple(found[:MAX_LISTED]))
 
 
-def _is_of_numbers(values: Iterable[Any]) -> bool:
-    """A column that holds numbers, and nothing else but NULL."""
+def _is_numeric_column(values: Iterable[Any]) -> bool:
+    """Return whether a column contains at least one number and otherwise only NULL."""
     known = [value for value in values if value is not None]
     return bool(known) and all(_numeric(value) for value in known)
 
@@ -306,8 +306,8 @@ def _paired(
     keys: Sequence[int],
     alike: Callable[[Any, Any], bool],
 ) -> Optional[list[Difference]]:
-    """The differences of rows that belong together by ``keys``; ``None`` when these do not tell the rows apart."""
-    left, right = _by(ours, keys), _by(theirs, keys)
+    """Pair rows by the ``keys`` columns and return their differences; ``None`` if the keys are not unique."""
+    left, right = _index_by(ours, keys), _index_by(theirs, keys)
     if left is None or right is None:
         return None
     found = []
@@ -323,19 +323,19 @@ def _paired(
     return found
 
 
-def _by(rows: Sequence[Row], keys: Sequence[int]) -> Optional[dict[Key, Row]]:
-    found = {tuple(cell(row[place]) for place in keys): row for row in rows}
+def _index_by(rows: Sequence[Row], keys: Sequence[int]) -> Optional[dict[Key, Row]]:
+    found = {tuple(cell(row[index]) for index in keys): row for row in rows}
     return found if len(found) == len(rows) else None
 
 
 # --- rounds ---------------------------------------------------------------------------------------------------------
 
 
-class Settling:
-    """One assertion on one replica, round by round.
+class AssertionRounds:
+    """The state of one assertion on one replica across rounds.
 
-    :ivar verdict: empty until it is settled.
-    :ivar comparison: the last one.
+    :ivar verdict: empty until decided.
+    :ivar comparison: the latest comparison.
     """
 
     def __init__(self, assertion: Assertion) -> None:
@@ -343,13 +343,13 @@ class Settling:
         self.verdict = ""
         self.comparison = Comparison(0)
         self.rounds = 0
-        self._suspect = 0
-        self._witness: Optional[Result] = None
+        self._mismatches = 0
+        self._last_primary: Optional[Result] = None
 
-    def look(self, primary: Result, replica: Result) -> bool:
-        """The primary's result from before the replica's barrier, and the replica's. False: look at the primary again.
+    def observe(self, primary: Result, replica: Result) -> bool:
+        """Compare the primary's result from before the barrier with the replica's result.
 
-        :returns: it is settled: they agree, or cannot be compared.
+        :returns: True if they match or are incomparable. On False, read the primary again and call ``confirm``.
         """
         self.rounds += 1
         self.comparison = compare(self.assertion, primary, replica)
@@ -360,26 +360,26 @@ class Settling:
         return bool(self.verdict)
 
     def confirm(self, before: Result, replica: Result, after: Result) -> bool:
-        """After a look that did not settle it, with the primary's result read once more. True: it is settled."""
+        """Evaluate a mismatch against a second read of the primary; return whether the verdict is decided."""
         late = compare(self.assertion, after, replica)
         if not late.incomparable and not late.count:
-            # The replica had executed what came to the primary since.
+            # The replica had already applied the primary's newer transactions.
             self.verdict = PASS
         elif not same(before, after):
-            self._suspect, self._witness = 0, None
+            self._mismatches, self._last_primary = 0, None
         else:
-            rested = self._witness is not None and same(self._witness, before)
-            self._suspect = self._suspect + 1 if rested else 1
-            self._witness = before
-            if self._suspect >= CONFIRMED_BY:
+            unchanged = self._last_primary is not None and same(self._last_primary, before)
+            self._mismatches = self._mismatches + 1 if unchanged else 1
+            self._last_primary = before
+            if self._mismatches >= CONFIRMED_BY:
                 self.verdict = DIFFERENT
         return bool(self.verdict)
 
 
-class Repeated:
-    """An assertion that expects no rows, on one replica: rows count when they are there in every look.
+class ZeroRowsState:
+    """The state of a ``zero_rows`` assertion on one replica: a violation must appear in every round.
 
-    A replica that commits in another order than the primary can show for a moment what the primary never was.
+    A replica that commits in a different order can briefly show a state that never existed on the primary.
     """
 
     def __init__(self, assertion: Assertion) -> None:
@@ -388,8 +388,8 @@ class Repeated:
         self.comparison = Comparison(0)
         self.rounds = 0
 
-    def look(self, replica: Result) -> bool:
-        """True: it is settled."""
+    def observe(self, replica: Result) -> bool:
+        """Evaluate one read; return whether the verdict is decided."""
         self.rounds += 1
         found = violations(replica, on_primary=False)
         if found.count:
@@ -397,13 +397,13 @@ class Repeated:
             if self.rounds >= CONFIRMED_BY:
                 self.verdict = DIFFERENT
         else:
-            # What was seen first and is gone was no lie, and is no pass.
+            # A violation that disappeared was really seen, so this is not a pass.
             self.verdict = PASS if self.rounds == 1 else UNSTABLE
         return bool(self.verdict)
 
 
-def said(assertion: Assertion, verdict: str, comparison: Comparison) -> str:
-    """The sentence that goes with a verdict."""
+def describe_verdict(assertion: Assertion, verdict: str, comparison: Comparison) -> str:
+    """Return the sentence that explains a verdict."""
     if comparison.incomparable:
         return comparison.incomparable
     many = f"{comparison.count} row{'' if comparison.count == 1 else 's'}"
@@ -411,30 +411,30 @@ def said(assertion: Assertion, verdict: str, comparison: Comparison) -> str:
         return ""
     if assertion.expect == ZERO_ROWS:
         if verdict == UNSTABLE:
-            return f"{many} that should not be there, gone when looked for again"
-        return f"{many} where there should be none" + ("" if comparison.count <= assertion.max_rows else ", or more")
+            return f"{many} returned unexpectedly, gone on recheck"
+        return f"{many} returned, none expected" + ("" if comparison.count <= assertion.max_rows else " (or more rows)")
     if verdict == UNSTABLE:
-        return f"{many} differed and did not come to rest: the primary's own result kept changing"
+        return f"{many} differed, not confirmed: the result on the primary kept changing"
     if comparison.differences and comparison.differences[0].kind == COLUMNS:
-        return "the results have other columns"
+        return "the results have different columns"
     return f"{many} of the result differ" if comparison.count > 1 else "1 row of the result differs"
 
 
 # --- evidence -------------------------------------------------------------------------------------------------------
 
 
-def shown(difference: Difference, *, reveal: bool, salt: bytes) -> dict[str, Any]:
-    """A difference for a report: ``{kind, columns, primary, replica}``.
+def format_difference(difference: Difference, *, reveal: bool, salt: bytes) -> dict[str, Any]:
+    """Format a difference for the report: ``{kind, columns, primary, replica}``.
 
-    A side is a digest of the row; with ``reveal`` the beginnings of the values by column. The digest is keyed with the
-    run's ``salt``: within a run the same row has the same one, and nobody can find a balance by trying all balances.
+    Each side is a digest of the row or, with ``reveal``, the truncated values by column. The digest is keyed with the
+    run's ``salt``: it is stable within a run, and a value such as a balance cannot be recovered by brute force.
     """
     entry: dict[str, Any] = {"kind": difference.kind, "columns": list(difference.columns)}
     for side, row in (("primary", difference.primary), ("replica", difference.replica)):
         if row is None:
             continue
         if difference.kind == COLUMNS:
-            entry[side] = [str(name)[:LONGEST_SHOWN] for name in row]
+            entry[side] = [str(name)[:MAX_SHOWN_LENGTH] for name in row]
         elif reveal:
             entry[side] = [{"column": name, "value": _text(value)} for name, value in zip(difference.names, row)]
         else:
@@ -443,11 +443,11 @@ def shown(difference: Difference, *, reveal: bool, salt: bytes) -> dict[str, Any
 
 
 def digest(row: Row, salt: bytes) -> str:
-    """32 hexadecimal digits of a row. Rows that are compared as the same have the same one, floats of a hair apart."""
+    """Return 32 hex digits for a row. Equal rows have equal digests, unless their floats differ by rounding."""
     framed = b""
     for value in row:
         kind, _value = cell(value)
-        content = (_exact(value) if kind == _NUMBER else _whole(value)).encode("utf-8", "surrogatepass")
+        content = (_exact(value) if kind == _NUMBER else _untruncated(value)).encode("utf-8", "surrogatepass")
         framed += f"{kind}:{len(content)}:".encode() + content
     return hmac.new(salt, framed, hashlib.sha256).hexdigest()[:32]
 
@@ -456,12 +456,12 @@ def _exact(value: Any) -> str:
     return str(fractions.Fraction(value))
 
 
-def _whole(value: Any) -> str:
+def _untruncated(value: Any) -> str:
     return value.hex() if isinstance(value, bytes) else str(value)
 
 
 def _text(value: Any) -> Optional[str]:
-    """The beginning of a value as text; None is NULL."""
+    """Return the truncated value as text; None for NULL."""
     if value is None:
         return None
-    return _whole(value)[:LONGEST_SHOWN]
+    return _untruncated(value)[:MAX_SHOWN_LENGTH]

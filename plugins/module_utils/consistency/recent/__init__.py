@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Rows that were written lately. These names are importable from here since before this was a room."""
+"""The modes that compare recently changed rows. The names below are re-exported for released imports."""
 
 from .prepare import Recent, Wish, before, since, younger
 

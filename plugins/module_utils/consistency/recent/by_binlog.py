@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The rows of one table that a binary log touched, looked at one by one on both servers.
+"""Mode ``recent_binlog``: compare, row by row, the rows of one table that the binlog shows as changed.
 
-Which rows these are was read from the log's files (``touched``), so it costs the servers nothing to find out, and it
-finds deletes. It is blind to what a replica changed by itself in rows that the log did not touch.
+The keys come from the binlog files (``touched``), so finding them puts no load on the servers, and deletes are
+detected. Local changes on a replica to rows that are not in the binlog are not detected.
 """
 
 from __future__ import annotations
@@ -19,9 +19,9 @@ from ..whole import Limits, WholeTable
 
 
 class RecentByBinlog(WholeTable):
-    """One table with a key, on the primary and its replicas.
+    """The comparison of the changed rows of one table with a key, on the primary and its replicas.
 
-    :param keys: of the rows, each once, in the order of the table's key; ``number`` of them.
+    :param keys: the distinct keys of the rows, with columns in the order of the table's key. ``number``: their count.
     """
 
     mode = findings.RECENT_BINLOG
@@ -46,15 +46,15 @@ class RecentByBinlog(WholeTable):
         self._keys = keys
         self._number = number
 
-    def _all(self) -> str:
+    def _compare_chunks(self) -> str:
         for batch in _batches(self._keys):
             if self._clock() >= self._limits.until:
-                return "the time for this run is over"
-            if all(self._enough(replica) for replica in self._replicas.values()):
-                return "so much differs that it was not read to its end"
+                return "the time limit of the run was reached"
+            if all(self._is_finished(replica) for replica in self._replicas.values()):
+                return "stopped early: too many differences (max_differences)"
             self._before_range()
             for replica in self._replicas.values():
-                if not self._enough(replica):
+                if not self._is_finished(replica):
                     self._guarded(replica, functools.partial(replica.recheck.add, batch))
             self._rows += len(batch)
             self._covered = self._rows / max(self._number, 1)

@@ -1,13 +1,14 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The rows of one table that were written lately, by the date that they carry themselves.
+"""Mode ``recent_time``: compare the recently changed rows of one table, selected by a timestamp column.
 
-The window (see ``window``) is read in the order of date and key, range by range, like a whole table: a digest of each
-range from both servers, and where they differ, their rows. Both sides are asked, so a row that has a date in the window
-on either of them is compared: one that changed, one that the replica lacks, one that it has alone, one whose update was
-lost on the replica and has its old date there. Each such row is looked at again by its key, whatever its date is then.
+The window (see ``window``) is read in chunks ordered by timestamp and key, like a whole table: first a checksum per
+chunk on both servers, then the rows of chunks that differ. Both servers are queried, so a row is compared if its
+timestamp is in the window on either one. That covers changed, missing and extra rows, and rows whose update was lost on
+the replica and that still have the old timestamp there. Each such row is rechecked by key, whatever its timestamp is by
+then.
 
-It is blind to deletes, to changes that leave the date as it was, and to rows that the replica changed by itself and
-that have an old date on both sides: other modes see these.
+Not detected: deletes, changes that leave the timestamp unchanged, and local changes on the replica to rows with an old
+timestamp on both servers. Other modes detect these.
 """
 
 from __future__ import annotations
@@ -24,9 +25,9 @@ from .. import findings
 from ..chunks import Counter
 from ..findings import TableResult
 from ..queries import Table
-from ..whole import Compared, Limits, Reached, WholeTable
+from ..whole import ChunkProgress, Limits, ReplicaProgress, WholeTable
 from .queries import RecentTable
-from .time_column import TimeColumn, blind, span
+from .time_column import TimeColumn, describe_limitations, span
 from .window import SECOND, Window
 
 GLOBAL_ZONE = "@@GLOBAL.time_zone"
@@ -35,14 +36,14 @@ _EPOCH = datetime.datetime(1970, 1, 1)
 
 
 class RecentByTime(WholeTable):
-    """One table with a key and a column that ``time_column`` found, on the primary and its replicas.
+    """The comparison of one table that has a key and a timestamp column, on the primary and its replicas.
 
-    All sessions are under ``barrier.reading``. What ``Window.remember`` gives is kept for each table and replica, and
-    is ``finished`` after a pass only: one replica that is late keeps its window. The other parameters are those of
-    ``WholeTable``; ``after`` is for the same window only.
+    All sessions must be under ``barrier.reading``. The result of ``Window.remember`` is stored per table and replica,
+    and is ``finished`` only after a pass, so a lagging replica keeps its window. The other parameters are those of
+    ``WholeTable``; ``after`` is valid only for the same window.
 
-    :param window: made from the primary's activity before this.
-    :param time_zone: of a DATETIME column: what MySQL takes for one, ``+02:00`` or a name; empty: the primary's own.
+    :param window: computed beforehand from the primary's activity.
+    :param time_zone: of a DATETIME column, as an offset (``+02:00``) or a name; empty for the primary's time zone.
     """
 
     mode = findings.RECENT_TIME
@@ -60,7 +61,7 @@ class RecentByTime(WholeTable):
         reveal: bool = False,
         after: Bound = None,
         before_range: Callable[[], None] = lambda: None,
-        reached: Callable[[Reached], bool] = lambda reached: False,
+        reached: Callable[[ChunkProgress], bool] = lambda reached: False,
         clock: Callable[[], float] = time.monotonic,
         sleep: Callable[[float], None] = time.sleep,
     ) -> None:
@@ -80,67 +81,70 @@ class RecentByTime(WholeTable):
         self._column = column
         self._window = window
         self._zone = time_zone
-        self._told = reached
+        self._on_progress = reached
         self._edges = (window.low, window.high)
 
-    def _all(self) -> str:
+    def _compare_chunks(self) -> str:
         if self._column.zoned:
             self._edges = span(*self._edges, self._offsets())
         self._table = RecentTable(self._plain, self._column, *self._edges)
-        return super()._all()
+        return super()._compare_chunks()
 
     def _offsets(self) -> tuple[int, int]:
-        """Of the zone at both ends of the window, in seconds.
+        """Return the time zone's UTC offset at both ends of the window, in seconds.
 
         :raises HaError: ``time_zone_unknown``.
         """
         values: list[object] = []
         for edge in self._edges:
             values += [edge // SECOND, edge // SECOND, *([self._zone] if self._zone else [])]
-        shown = _OFFSET.format("%s", "%s" if self._zone else GLOBAL_ZONE)
-        row = self._ask(self._primary, (f"SELECT {shown} AS low, {shown} AS high", tuple(values)))
+        expression = _OFFSET.format("%s", "%s" if self._zone else GLOBAL_ZONE)
+        row = self._query_one(self._primary, (f"SELECT {expression} AS low, {expression} AS high", tuple(values)))
         if row["low"] is None or row["high"] is None:
-            # With NULL for an edge no row would be found on either side, and nothing equals nothing.
+            # A NULL bound would select no rows on either server, and two empty sets would pass.
             raise HaError(
                 "time_zone_unknown",
-                f"{self._primary.name} does not know the time zone {self._zone or 'of its own'}",
+                f"{self._primary.name} cannot resolve the time zone {self._zone or 'in @@GLOBAL.time_zone'}",
                 evidence={"member": self._primary.name, "time_zone": self._zone},
-                next_step="Load the time zones (mysql_tzinfo_to_sql), or give the zone as an offset like +02:00.",
+                next_step="Load the time zone tables (mysql_tzinfo_to_sql), or set time_zone to an offset like +02:00.",
             )
         return int(row["low"]), int(row["high"])
 
     def _counter(self) -> Optional[Counter]:
         return None
 
-    def _step(self, reached: Reached) -> bool:
+    def _step(self, reached: ChunkProgress) -> bool:
         if reached.upto is not None:
             at = datetime.datetime.fromisoformat(str(reached.upto[0])[:19])
             low, high = self._edges
             seconds = (at - _EPOCH).total_seconds() - low / SECOND
             self._covered = min(max(seconds / max((high - low) / SECOND, 1.0), 0.0), 1.0)
-        return self._told(dataclasses.replace(reached, covered=self._covered))
+        return self._on_progress(dataclasses.replace(reached, covered=self._covered))
 
-    def _said(self, name: str, verdict: str, code: str = "", why: str = "", next_step: str = "") -> TableResult:
+    def _make_result(self, name: str, verdict: str, code: str = "", why: str = "", next_step: str = "") -> TableResult:
         if verdict == findings.PASS and self._window.cut:
-            return super()._said(
+            return super()._make_result(
                 name,
                 findings.SKIPPED,
                 "look_back_exceeded",
-                f"the window would have to begin at {_shown(self._window.wanted)}, further back than a run looks;"
-                f" since {_shown(self._window.low)} all is the same. {self._scope}",
-                "Look for a transaction that is open for long, a clock that was set back, or a difference that stayed;"
-                " compare the whole table (mode whole), then begin anew.",
+                f"the window would have to start at {_format_utc(self._window.wanted)}, earlier than look_back allows;"
+                f" all rows since {_format_utc(self._window.low)} match. {self._scope}",
+                "Look for a long-running transaction, a clock that was set back, or an unresolved difference."
+                " Check the table with mode whole, then reset the window:"
+                " delete CLUSTER.recent.json in the state directory.",
             )
-        return super()._said(name, verdict, code, f"{why}. {self._scope}" if why else self._scope, next_step)
+        return super()._make_result(name, verdict, code, f"{why}. {self._scope}" if why else self._scope, next_step)
 
     @property
     def _scope(self) -> str:
-        return f"[{_shown(self._window.low)}, {_shown(self._window.high)}): {blind(self._column)}"
+        return (
+            f"[{_format_utc(self._window.low)}, {_format_utc(self._window.high)}): {describe_limitations(self._column)}"
+        )
 
-    def _result(self, name: str, replica: Compared, stopped: str, seconds: float) -> TableResult:
-        said = super()._result(name, replica, stopped, seconds)
-        return dataclasses.replace(said, covered=round(said.covered * self._window.covered, 4))
+    def _result(self, name: str, replica: ReplicaProgress, stopped: str, seconds: float) -> TableResult:
+        result = super()._result(name, replica, stopped, seconds)
+        return dataclasses.replace(result, covered=round(result.covered * self._window.covered, 4))
 
 
-def _shown(moment: int) -> str:
+def _format_utc(moment: int) -> str:
     return f"{(_EPOCH + datetime.timedelta(microseconds=moment)).isoformat(timespec='seconds')}Z"

@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What the modes that look at recent rows remember from run to run: where the next one has to begin.
+"""The state that the recent modes keep between runs: where the next run must start.
 
-One small file for a cluster. Without a directory nothing is remembered, and each run looks back as far as a first one.
+There is one small file per cluster. Without a directory nothing is stored, and every run behaves like a first run.
 
-Of the binary log it is remembered by server which transactions were compared there. All servers that have one in their
-sets agreed on the rows that it touched, so what all servers of a run have in theirs need not be looked at again,
-whichever of them is the primary now. For one that was away, or differed, the others look at theirs again.
+For the binlog, the verified GTID set is stored per server. All servers whose sets contain a transaction agreed on the
+rows that it changed. Transactions in the sets of all servers of a run therefore need no recheck, whichever server is
+the primary now. If a server was unreachable or differed, its unverified transactions are checked again on all.
 """
 
 from __future__ import annotations
@@ -23,40 +23,42 @@ from .window import Memory
 FORMAT = 2
 
 
-class Remembered:
-    """``window``: where it ended, by table and replica (mode ``recent_time``). ``read``: the transactions of which
-    every touched row was found the same (mode ``recent_binlog``), by server.
+class RecentState:
+    """The stored state of the recent modes.
 
-    :param tables: which tables are compared (``include``, ``exclude``); ``read`` counts for these only.
+    ``window``: where the last window ended, by table and replica (mode ``recent_time``). ``read``: by server, the GTIDs
+    whose changed rows were all found identical (mode ``recent_binlog``).
+
+    :param tables: the table filters (``include``, ``exclude``); ``read`` is valid only for the same filters.
     """
 
     def __init__(self, directory: str, cluster: str, tables: Mapping[str, Any]) -> None:
         self._tables = question(**tables)
         self._changed = False
         self._path = os.path.join(directory, f"{cluster}.recent.json") if directory else ""
-        kept = state_file.read(self._path)
-        if kept.get("format") != FORMAT:
-            kept = {}
-        windows = kept.get("windows")
+        stored = state_file.read(self._path)
+        if stored.get("format") != FORMAT:
+            stored = {}
+        windows = stored.get("windows")
         self._windows: dict[str, Any] = dict(windows) if isinstance(windows, dict) else {}
-        read = kept.get("read")
-        self._read = dict(read) if isinstance(read, dict) and kept.get("tables") == self._tables else {}
+        read = stored.get("read")
+        self._read = dict(read) if isinstance(read, dict) and stored.get("tables") == self._tables else {}
 
     def window(self, named: Named, replica: str) -> Optional[Memory]:
-        """Where that table's window ended on that replica; None: it is the first."""
+        """Return the state of the last window for this table and replica; None on the first run."""
         try:
             return Memory.from_state(self._windows[_key(named, replica)])
         except (KeyError, ValueError):
             return None
 
-    def keep_window(self, named: Named, replica: str, memory: Memory) -> None:
+    def store_window(self, named: Named, replica: str, memory: Memory) -> None:
         self._windows[_key(named, replica)] = memory.as_state()
         self._changed = True
 
     def read(self, servers: Collection[str]) -> Optional[GtidSet]:
-        """The transactions whose rows are the same on all of these servers that are not ``unknown``; None: all are.
+        """Return the GTIDs verified on all of these servers, ignoring ``unknown`` ones; None if all are unknown.
 
-        :param servers: their UUIDs.
+        :param servers: server UUIDs.
         """
         common: Optional[GtidSet] = None
         for uuid in servers:
@@ -66,7 +68,7 @@ class Remembered:
         return common
 
     def unknown(self, servers: Collection[str]) -> list[str]:
-        """Those that were never compared."""
+        """Return the servers that were never compared."""
         return [uuid for uuid in servers if self._of(uuid) is None]
 
     def _of(self, uuid: str) -> Optional[GtidSet]:
@@ -75,24 +77,24 @@ class Remembered:
         except (KeyError, HaError):
             return None
 
-    def forget_read(self) -> None:
-        """The transactions' numbers began again: those that are remembered are others now."""
+    def clear_verified(self) -> None:
+        """Forget the verified GTIDs after a GTID reset: the same numbers now identify different transactions."""
         self._read.clear()
 
-    def keep_read(self, servers: Collection[str], gtids: GtidSet) -> None:
-        """They hold the same rows, as far as these transactions touched them."""
+    def mark_verified(self, servers: Collection[str], gtids: GtidSet) -> None:
+        """Record that the rows changed by these transactions are identical on these servers."""
         self._read.update(dict.fromkeys(servers, str(gtids)))
         self._changed = True
 
     def save(self) -> None:
-        """What was kept since the last time. Without it the next run begins where this one did.
+        """Write pending changes. Without this, the next run starts where this one did.
 
         :raises HaError: ``state_unwritable``.
         """
         if self._changed:
             self._changed = False
-            kept = {"format": FORMAT, "windows": self._windows, "tables": self._tables, "read": self._read}
-            state_file.write(self._path, kept)
+            stored = {"format": FORMAT, "windows": self._windows, "tables": self._tables, "read": self._read}
+            state_file.write(self._path, stored)
 
 
 def _key(named: Named, replica: str) -> str:

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What the modes that look at recent rows need once in each run: the primary's activity, and what its log touched.
+"""Per-run inputs of the recent modes: the primary's activity, and the rows changed according to its binlog.
 
-Both are found out when the first table asks.
+Both are loaded when the first table needs them.
 """
 
 from __future__ import annotations
@@ -28,16 +28,16 @@ from ...server.session import Session, StatementFailed
 from ..checkpoint import State
 from ..queries import Key
 from .activity import activity
-from .memory import Remembered
+from .memory import RecentState
 from .window import Activity, Policy
 
 
 @dataclasses.dataclass(frozen=True)
-class Wish:
-    """
-    :param time_column: empty: it is detected. ``time_zone``: of DATETIME columns; empty: the primary's own.
-    :param binlog_index: the index of the binary log files, on this host. ``binlog_within``: seconds that a first run
-        looks back.
+class RecentOptions:
+    """The options of the recent modes.
+
+    :param time_column: empty to detect it. ``time_zone``: of DATETIME columns; empty for the primary's time zone.
+    :param binlog_index: the binlog index file on this host. ``binlog_within``: seconds that a first run looks back.
     """
 
     time_column: str = ""
@@ -48,25 +48,28 @@ class Wish:
     directory: str = ""
 
 
+Wish = RecentOptions
+"""The released name of ``RecentOptions``."""
+
 GTIDS_RESET = "gtids_reset"
-"""Why every table is looked at as a whole: the primary lacks transactions that were compared."""
-_CLOCKS = 60
-"""Seconds that are looked back further than to the beginning of a run."""
+"""Reason for comparing every table in full: the primary no longer has GTIDs that were verified earlier."""
+_CLOCK_MARGIN = 60
+"""Safety margin in seconds when looking back to the start of a run."""
 _WRITERS_WITHIN = 15.0
-"""Seconds of a run for which files are searched for who wrote last; that takes as long for each table that differs."""
+"""Seconds per run for last-writer searches; each differing table needs another scan of the binlog files."""
 
 
 class Recent:
-    """For one run. ``close`` it: it removes the files that keys were written to. ``primary`` gives the connection.
+    """The inputs for one run. ``close`` removes the temporary key files. ``primary`` returns the connection.
 
-    :param servers: UUIDs of all that are compared, the primary's with them.
-    :param state: of the run; keeps up to where its results are about the log, for its later parts.
+    :param servers: UUIDs of all compared servers, including the primary.
+    :param state: the run's checkpoint; it records the GTID set that the results cover, for later invocations.
     """
 
     def __init__(
         self,
-        wish: Wish,
-        remembered: Remembered,
+        options: RecentOptions,
+        remembered: RecentState,
         primary: Callable[[], Session],
         *,
         servers: Collection[str],
@@ -76,7 +79,7 @@ class Recent:
         clock: Callable[[], float] = time.monotonic,
         sleep: Callable[[float], None],
     ) -> None:
-        self.wish = wish
+        self.options = options
         self.remembered = remembered
         self._primary = primary
         self._statement = statement
@@ -97,26 +100,27 @@ class Recent:
 
     @property
     def activity(self) -> Activity:
-        """:raises HaError: as ``activity.activity``."""
+        """Return the primary's activity. Raises as ``activity.activity``."""
         if self._activity is None:
             self._activity = activity(self._primary(), within=self._statement, sleep=self._sleep)
         return self._activity
 
     @property
     def touched(self) -> Touched:
-        """
-        :raises HaError: ``binlog_index_needed``, ``log_behind``; what reading the files raises.
+        """Return the rows that the binlog shows as changed.
+
+        :raises HaError: ``binlog_index_needed``, ``log_behind``, or an error from reading the files.
         """
         if self._touched is None:
-            if not self.wish.binlog_index:
+            if not self.options.binlog_index:
                 raise HaError(
                     "binlog_index_needed",
-                    "the mode recent_binlog reads the binary log's files, and nobody said where they are",
-                    next_step="Give binlog_index, and run where the files are: on the primary's host, or on an"
-                    " archive's.",
+                    "cannot run mode recent_binlog: binlog_index is not set, so the binlog files cannot be found",
+                    next_step="Set binlog_index (in a playbook: mysql_ha_consistency_binlog_index),"
+                    " and run the check on a host that has the files: the primary, or a host with archived binlogs.",
                 )
             if self._unreadable is not None:
-                raise self._unreadable  # it takes as long for the next table
+                raise self._unreadable  # do not repeat a slow, failing scan for every table
             began = self._clock()
             try:
                 self._touched = self._scan()
@@ -129,70 +133,73 @@ class Recent:
         return self._touched
 
     def begin(self) -> GtidSet:
-        """The transactions that this run is about. Called before the tables are listed: one that comes in later is of a
-        later run, with all that touched it. A later part of a run is about those of the first, whose results it keeps.
+        """Fix and return the GTID set that this run covers.
 
-        :raises HaError: the primary does not answer.
+        Call it before listing the tables: a table created later belongs to a later run, with all its transactions.
+        Later invocations of a run use the set of the first one, whose results they keep.
+
+        :raises HaError: the primary is unreachable.
         """
         if self._executed is None:
-            told = self._state.executed or executed(self._primary(), within=self._statement)
-            self._executed = GtidSet.parse(told)
+            response = self._state.executed or executed(self._primary(), within=self._statement)
+            self._executed = GtidSet.parse(response)
         return self._executed
 
     def _scan(self) -> Touched:
-        wanted = self.begin()
+        target_gtids = self.begin()
         known = self.remembered.read(self._servers)
-        self._reset = known is not None and not known <= wanted
+        self._reset = known is not None and not known <= target_gtids
         paths = self._newest()
         start = before(paths[0])
         if known is not None:
             start = start & known if self.remembered.unknown(self._servers) else known
-        # Copies of the files may be a little behind, and what they lack is for the next run.
-        lately = wanted - before(paths[-1])
+        # Archived binlogs may lag slightly; the next run covers what they do not have yet.
+        lately = target_gtids - before(paths[-1])
         found = touched.scan(
             paths,
-            wanted - start,
-            directory=self.wish.directory or tempfile.gettempdir(),
+            target_gtids - start,
+            directory=self.options.directory or tempfile.gettempdir(),
             cascades=self._cascades(),
             altered=self._altered(),
             lately=lately,
         )
         try:
-            self._refuse_old(paths, found.missing & lately)
+            self._reject_stale(paths, found.missing & lately)
         except HaError:
             found.close()
             raise
-        self._state.executed = str(wanted - (found.missing & lately))
+        self._state.executed = str(target_gtids - (found.missing & lately))
         return found
 
-    def _refuse_old(self, paths: Sequence[str], missing: GtidSet) -> None:
-        """Files that nobody brings up to date tell of nothing, and nothing is always the same.
+    def _reject_stale(self, paths: Sequence[str], missing: GtidSet) -> None:
+        """Reject stale binlog files: they show no changes, so the check would pass without comparing anything.
 
         :raises HaError: ``log_behind``.
         """
         if not missing:
             return
-        age = self._now - _written(paths[-1])
-        if age > self.wish.binlog_within:
+        age = self._now - _modified_at(paths[-1])
+        if age > self.options.binlog_within:
             raise HaError(
                 "log_behind",
-                f"{paths[-1]} was last written {age:.0f} s ago, and lacks {missing}",
+                f"the binlog files are stale: {paths[-1]} was last written {age:.0f} s ago and lacks {missing}",
                 evidence={"path": paths[-1], "seconds": round(age), "missing": str(missing)},
-                next_step="See why the log's files are not copied any more; or compare whole tables.",
+                next_step="Check why the binlog files are no longer copied to this host, or use mode whole.",
             )
 
     def reasons(self, named: Named) -> tuple[str, ...]:
-        """Why all rows of a table have to be looked at. Errors as ``touched``."""
+        """Return the reasons why a table must be compared in full. Raises as ``touched``."""
         reasons = self.touched.reasons(*named)
         return (*reasons, GTIDS_RESET) if self._reset else reasons
 
     def last_writers(self, named: Named, columns: Sequence[ColumnFacts], keys: Sequence[Key]) -> list[str]:
-        """The transaction that last wrote each of these rows, in the files that this run looks at; empty where they do
-        not tell, or where nobody said where they are.
+        """Return the GTID that last wrote each of these rows, according to the binlog files of this run.
 
-        :raises HaError: what reading the files raises.
+        An entry is empty if the files do not show it or ``binlog_index`` is not set.
+
+        :raises HaError: an error from reading the files.
         """
-        if not keys or not self.wish.binlog_index or self._writers_seconds > _WRITERS_WITHIN:
+        if not keys or not self.options.binlog_index or self._writers_seconds > _WRITERS_WITHIN:
             return [""] * len(keys)
         logged = [_as_logged(columns, key) for key in keys]
         began = self._clock()
@@ -203,53 +210,55 @@ class Recent:
         return [found.get(key, "") for key in logged]
 
     def _newest(self) -> list[str]:
-        """The files to look at, oldest first."""
-        paths = read_index(self.wish.binlog_index)
+        """Return the binlog files to scan, oldest first."""
+        paths = read_index(self.options.binlog_index)
         known = self.remembered.read(self._servers)
-        young = younger(paths, self._now - self.wish.binlog_within)
+        young = younger(paths, self._now - self.options.binlog_within)
         if known is None:
             return young
         found = since(paths, known)
-        # A server that was never compared is looked at as far back as in a first run.
+        # For a server that was never compared, look back as far as a first run does.
         return max(found, young, key=len) if self.remembered.unknown(self._servers) else found
 
     def finished(self, same: Collection[str]) -> None:
-        """Every table was looked at on every server.
+        """Record the verified GTID set after every table was checked on every server.
 
-        :param same: the servers on which all was the same, the primary with them; empty: on none.
+        :param same: the servers without any difference, including the primary; empty if no replica passed.
         """
         if not self._state.executed or not same:
             return
         if self._reset:
             if {*same} != {*self._servers}:
-                return  # everything is looked at as a whole until all of them are the same
-            self.remembered.forget_read()
-        self.remembered.keep_read(same, GtidSet.parse(self._state.executed))
+                return  # keep comparing in full until all servers match
+            self.remembered.clear_verified()
+        self.remembered.mark_verified(same, GtidSet.parse(self._state.executed))
 
     def close(self) -> None:
-        """:raises HaError: ``state_unwritable``."""
+        """Save the state and remove temporary files. Raises ``HaError`` ``state_unwritable``."""
         self.remembered.save()
         if self._touched is not None:
             self._touched.close()
             self._touched = None
 
     def _cascades(self) -> Cascades:
-        """The foreign keys that change rows of other tables; whether the log has these, it says itself."""
+        """Return the cascading foreign keys. The binlog itself shows whether it includes cascaded changes."""
         if self._foreign_keys is None:
-            told = self._primary().query(cascades.FOREIGN_KEYS, within=self._statement)
-            self._foreign_keys = Cascades(cascades.foreign_keys(told))
+            response = self._primary().query(cascades.FOREIGN_KEYS, within=self._statement)
+            self._foreign_keys = Cascades(cascades.foreign_keys(response))
         return self._foreign_keys
 
     def _altered(self) -> list[Named]:
-        """Tables whose definition was changed since the run began. The log tells of it only behind the transactions
-        that the run is about, which may have met other foreign keys."""
-        since = max(0.0, self._now - self._state.started_at) + self._clock() - self._began + _CLOCKS
-        told = self._primary().query(cascades.ALTERED_WITHIN, (int(since),), within=self._statement)
-        return [Named(str(row["schema"]), str(row["table"])) for row in told]
+        """Return the tables altered since the run started.
+
+        Their DDL comes after this run's transactions in the binlog, and those may have run with other foreign keys.
+        """
+        since = max(0.0, self._now - self._state.started_at) + self._clock() - self._began + _CLOCK_MARGIN
+        response = self._primary().query(cascades.ALTERED_WITHIN, (int(since),), within=self._statement)
+        return [Named(str(row["schema"]), str(row["table"])) for row in response]
 
 
 def _as_logged(columns: Sequence[ColumnFacts], key: Key) -> KeyValue:
-    """A key as it is read from a server, in the form that it has in the log: texts are text."""
+    """Convert a key read from a server to its binlog form, decoding character strings."""
     codecs = [codec_named(column.charset) for column in columns]
     return tuple(
         decoder(codec)(value) if codec and isinstance(value, bytes) else value for codec, value in zip(codecs, key)
@@ -257,34 +266,34 @@ def _as_logged(columns: Sequence[ColumnFacts], key: Key) -> KeyValue:
 
 
 def younger(paths: Sequence[str], moment: float) -> list[str]:
-    """The files that were written to after a moment; at least the last one.
+    """Return the files modified at or after ``moment``, and at least the last file.
 
     :raises HaError: ``binlog_unreadable``.
     """
-    return [path for path in paths if _written(path) >= moment] or list(paths[-1:])
+    return [path for path in paths if _modified_at(path) >= moment] or list(paths[-1:])
 
 
-def _written(path: str) -> float:
-    """When it was last written to. Errors as ``younger``."""
+def _modified_at(path: str) -> float:
+    """Return the file's modification time. Raises ``HaError`` ``binlog_unreadable``."""
     try:
         return os.path.getmtime(path)
     except OSError as error:
         raise HaError(
             "binlog_unreadable",
-            f"cannot look at {path}: {error.strerror or error}",
+            f"cannot access {path}: {error.strerror or error}",
             evidence={"path": path, "errno": error.errno},
-            next_step="Run where the binary log's files are, as a user who may read them.",
+            next_step="Run the check on the host that has the binlog files, as a user that can read them.",
         ) from error
 
 
 def before(path: str) -> GtidSet:
-    """What all files before this one held. Errors as ``BinlogFile.open``."""
+    """Return the Previous_gtids set of a binlog file. Raises as ``BinlogFile.open``."""
     with BinlogFile.open(path) as file:
         return file.prelude().previous_gtids or EMPTY
 
 
 def since(paths: Sequence[str], known: GtidSet) -> list[str]:
-    """The newest files that together hold everything beyond ``known``, oldest first.
+    """Return the newest binlog files that together contain all GTIDs not in ``known``, oldest first.
 
     :raises HaError: as ``BinlogFile.open``.
     """

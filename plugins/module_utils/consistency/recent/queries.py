@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What is asked of the recent rows of one table, as SQL. Pure."""
+"""SQL statements for the recently changed rows of one table. Pure."""
 
 from __future__ import annotations
 
@@ -14,13 +14,13 @@ from .window import SECOND
 
 
 class RecentTable(Table):
-    """The rows of a table whose date is in ``low <= date < high``, in the order of date and key.
+    """The rows of a table with ``low <= timestamp < high``, ordered by timestamp and key.
 
-    Its ranges are of that order. The rows that it reads have the table's own key: a row whose date is another one on
-    the other server is the same row.
+    Chunks follow that order, but rows are identified by the table's own key: a row with a different timestamp on the
+    other server is still the same row.
 
-    :param low: as the column shows it, as if that were UTC: microseconds since 1970, whole seconds. The sessions are
-        under ``barrier.reading``, in UTC.
+    :param low: the column's value interpreted as UTC, in microseconds since the epoch, rounded to whole seconds. The
+        sessions are under ``barrier.reading``, which sets UTC.
     """
 
     def __init__(self, table: Table, column: TimeColumn, low: int, high: int) -> None:
@@ -33,7 +33,7 @@ class RecentTable(Table):
 
     @property
     def _from(self) -> str:
-        # A plan of its own could read the whole table.
+        # Otherwise the optimizer might choose a full table scan.
         return f"{super()._from} FORCE INDEX ({quoted(self._time.index)})"
 
     def _within(self, range_: Range) -> Statement:

@@ -1,15 +1,15 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The column that says when a row was written last, whether an index reads a window of it, and its time zone. Pure.
+"""Find a table's modification timestamp column and an index on it, and handle its time zone. Pure.
 
-A TIMESTAMP is a moment, and is compared in UTC. A DATETIME is what a clock showed: the server sets it by the time zone
-of the *session* that writes. Which zone that is only people know: ``time_zone``, by default ``@@GLOBAL.time_zone`` of
-the primary, which may be the host's own (``SYSTEM``). If sessions write it in several zones, no window of it is safe;
-use a TIMESTAMP. Where the clock is set back in autumn, an hour comes twice in a DATETIME: the window then has both, see
+A TIMESTAMP is an instant and is compared in UTC. A DATETIME is a wall-clock time: the server sets it in the time zone
+of the writing *session*. Only the operator knows that zone. It is given as ``time_zone`` and defaults to the primary's
+``@@GLOBAL.time_zone``, which may be the host's (``SYSTEM``). If sessions write in different zones, no window is safe;
+use a TIMESTAMP. When daylight saving time ends, one hour occurs twice in a DATETIME, and the window covers both; see
 ``span``.
 
-A date that the server sets is that of the statement, and no window misses it. One that the application sets is older
-than its statement, and by the application's clock: where that is more than ``Policy.skew``, the row is missed. So is
-one whose old date somebody writes as a value, or by SET TIMESTAMP.
+A timestamp set by the server is the statement's start time, and no window misses it. One set by the application is
+older than its statement and comes from the application's clock; if the gap exceeds ``Policy.skew``, the row is missed.
+So is a row written with an old timestamp, as a literal value or through SET TIMESTAMP.
 """
 
 from __future__ import annotations
@@ -47,24 +47,24 @@ COMMON = (
     "modified",
     "updated",
 )
-"""Names by which a column is found that the application sets, the best first. Case does not matter."""
+"""Usual names of a timestamp column that the application sets, in order of preference; case-insensitive."""
 KINDS = frozenset({"timestamp", "datetime"})
 
 ON_UPDATE = (
     "SELECT COLUMN_NAME AS name FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = %s AND TABLE_NAME = %s"
     " AND EXTRA LIKE '%%on update CURRENT_TIMESTAMP%%' ORDER BY ORDINAL_POSITION"
 )
-"""Columns that the server sets."""
+"""Query for the columns with ON UPDATE CURRENT_TIMESTAMP."""
 INDEXES = (
     "SELECT INDEX_NAME AS name, COLUMN_NAME AS part FROM information_schema.STATISTICS"
     " WHERE TABLE_SCHEMA = %s AND TABLE_NAME = %s AND SEQ_IN_INDEX = 1 AND INDEX_TYPE = 'BTREE' AND IS_VISIBLE = 'YES'"
     " ORDER BY INDEX_NAME"
 )
-"""Indexes that may read a range, and their first column."""
+"""Query for the indexes that support range scans, with their first column."""
 
 
 class Skip(NamedTuple):
-    """Why a table cannot be compared in this mode, as a ``TableResult`` says it."""
+    """The reason why a table is skipped in this mode, with the fields of a ``TableResult``."""
 
     code: str
     why: str
@@ -73,7 +73,7 @@ class Skip(NamedTuple):
 
 @dataclasses.dataclass(frozen=True)
 class TimeColumn:
-    """The column and the index that begins with it. ``by_server``: the server sets it at each change of a row."""
+    """The timestamp column and an index that starts with it. ``by_server``: the server sets it on each update."""
 
     facts: ColumnFacts
     index: str
@@ -81,7 +81,7 @@ class TimeColumn:
 
     @property
     def zoned(self) -> bool:
-        """Whether it depends on a time zone."""
+        """Return whether the column's values depend on a time zone."""
         return self.facts.data_type == "datetime"
 
 
@@ -93,19 +93,19 @@ def time_column(
     *,
     given: str = "",
 ) -> Union[TimeColumn, Skip]:
-    """The column of a table by which its recent rows are found.
+    """Choose the column that selects a table's recently changed rows.
 
-    :param on_update: the answer to ``ON_UPDATE``.
-    :param indexes: the answers to ``INDEXES`` of every server that is to be compared.
-    :param given: the name that people chose; empty: it is detected, first by what the server sets, then by its name.
-        Of several, one with an index.
-    :returns: a ``Skip`` with the code ``no_key``, ``no_time_column`` or ``no_index_on_time_column``.
+    :param on_update: the result of ``ON_UPDATE``.
+    :param indexes: the result of ``INDEXES`` on each compared server.
+    :param given: the configured column name. If empty, it is detected by ON UPDATE, then by name. Among several
+        candidates, one with an index is chosen.
+    :returns: the column, or a ``Skip`` with code ``no_key``, ``no_time_column`` or ``no_index_on_time_column``.
     """
     if not layout.key:
         return Skip(
             "no_key",
-            f"{named.schema}.{named.table} has no key that names a row, so rows of both servers cannot be paired",
-            "Give it a primary key, or compare the whole table (mode whole).",
+            f"{named.schema}.{named.table} has no usable unique key, so rows cannot be matched between the servers",
+            "Add a primary key, or use mode whole.",
         )
     times = {column.name.lower(): column for column in layout.columns if column.data_type in KINDS}
     set_by_server = {str(row["name"]).lower() for row in on_update}
@@ -115,11 +115,12 @@ def time_column(
         candidates = [name for name in times if name in set_by_server] or [name for name in COMMON if name in times]
     found = [times[name] for name in candidates if name in times]
     if not found:
-        what = f"no column {given} of type TIMESTAMP or DATETIME" if given else "no column that tells when rows changed"
+        what = f"no column {given} of type TIMESTAMP or DATETIME" if given else "no modification timestamp column"
         return Skip(
             "no_time_column",
             f"{named.schema}.{named.table} has {what}",
-            "Name its column, or compare the table in another mode (recent_binlog, whole).",
+            "Set time_column (in a playbook: mysql_ha_consistency_time_column),"
+            " or use mode recent_binlog or whole for this table.",
         )
     for column in found:
         index = _index(column, indexes)
@@ -128,32 +129,37 @@ def time_column(
     table, name = f"{identifier(named.schema)}.{identifier(named.table)}", identifier(found[0].name)
     return Skip(
         "no_index_on_time_column",
-        f"no visible index that every server has begins with {found[0].name}: each run would read the whole table",
+        f"no visible index common to all servers begins with {found[0].name}: each run would scan the whole table",
         f"Run on the primary: ALTER TABLE {table} ADD INDEX ({name});",
     )
 
 
 def _index(column: ColumnFacts, indexes: Sequence[Sequence[Mapping[str, Any]]]) -> str:
-    """One that all servers have: the answers come from the same question, so it is named by the same name."""
-    wanted = column.name.lower()
-    names = [{str(row["name"]) for row in rows if str(row["part"]).lower() == wanted} for rows in indexes]
+    """Return an index that starts with the column and has the same name on all servers, which run the same SQL."""
+    column_name = column.name.lower()
+    names = [{str(row["name"]) for row in rows if str(row["part"]).lower() == column_name} for rows in indexes]
     return min(set.intersection(*names), default="") if names else ""
 
 
 def span(low: int, high: int, offsets: tuple[int, int]) -> tuple[int, int]:
-    """The dates that a clock shows in ``[low, high)``, for a zone with these offsets from UTC (seconds) at both ends.
+    """Return the range of local times in ``[low, high)``, given the zone's UTC offsets (seconds) at both ends.
 
-    A clock that is set back in between shows times before the first one; so the least and the greatest offset count. A
-    clock that is set back and forward again within one window is left out: zones do that months apart.
+    A clock that is set back within the window shows times before its start, so the smallest and largest offsets are
+    used. A clock that is set back and forward again within one window is not handled: such changes are months apart.
     """
     return low + min(offsets) * SECOND, high + max(offsets) * SECOND
 
 
-def blind(column: TimeColumn) -> str:
-    """What this mode does not see, for people."""
-    told = f"rows by {column.facts.name}: blind to deletes, and to changes that leave {column.facts.name} as it was"
+def describe_limitations(column: TimeColumn) -> str:
+    """Describe what this mode cannot detect, for the report."""
+    description = (
+        f"rows selected by {column.facts.name}: does not detect deletes,"
+        f" or changes that leave {column.facts.name} unchanged"
+    )
     if column.facts.nullable:
-        told += " or set it to NULL"
+        description += " or set it to NULL"
     if not column.by_server:
-        told += "; the application sets it, so changes are missed whose date is older than their statement by the skew"
-    return told
+        description += (
+            "; the application sets it, so a change is missed if it is backdated by more than the allowed clock skew"
+        )
+    return description

@@ -1,27 +1,27 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Which modification dates a run compares, so that no row is left out however long its transaction took. Pure.
+"""Choose the time window of a run so that no row is missed, however long its transaction took. Pure.
 
-A row's date is the time at which the *statement* began that wrote it; the row is seen when its *transaction* commits,
-which may be hours later. "The last five minutes" never see such a row. So each run remembers how early the dates can be
-that are not committed yet, and the next run begins there.
+A row's timestamp is the start time of the *statement* that wrote it, but the row becomes visible when its *transaction*
+commits, possibly hours later. A fixed window such as "the last five minutes" never sees that row. Each run therefore
+stores a watermark, the earliest timestamp that an uncommitted row can have, and the next run starts there.
 
-**The invariant.** Whatever commits after a run read the activity of the primary has a date that is not before that
-run's ``Memory.bound``. So with windows ``[low, high)`` where ``low <= min(bound, high)`` of the run before, each change
-lies in a window that is read after its commit, or in one that is still to come. Why the bound holds:
+**The invariant.** Anything that commits after a run read the primary's activity has a timestamp at or after that run's
+``Memory.bound``. With windows ``[low, high)`` where ``low <= min(bound, high)`` of the previous run, every change is in
+a window that is read after its commit, or in a future window. The bound holds because:
 
-* a statement that begins later has a later date than ``now``, which is read first;
-* a statement at work is in the list of statements, with the time it began at: that is its rows' date;
-* an open transaction has written rows already, with the dates of statements that are over. **Its own start is no bound
-  for these.** Without BEGIN a transaction starts when its first statement gets at the table. One that had waited for
-  four seconds for a metadata lock wrote a row with a date of four seconds before ``trx_started`` (measured on 9.7).
-  What holds is: at the run before either the transaction had rows already, then it has the bound that it got there; or
-  it had none, and all of its dates are of statements that were at work then, or began later: ``Memory.floor``.
+* a statement that starts later has a timestamp after ``now``, which is read first;
+* a running statement is in the statement list with its start time, which is the timestamp of its rows;
+* an open transaction has already written rows, with the timestamps of finished statements. **Its own start time is not
+  a bound for these.** Without BEGIN, a transaction starts when its first statement opens the table. One that had waited
+  four seconds for a metadata lock wrote a row dated four seconds before ``trx_started`` (measured on 9.7). Instead:
+  either the transaction already had rows at the previous run, and keeps the bound that it got then; or it had none, and
+  all its timestamps are from statements that were running then or started later: ``Memory.floor``.
 
-A prepared XA transaction belongs to no session, and after a restart has a new start: as long as one is there that the
-run before did not know, the bound stays where it was.
+A prepared XA transaction has no session and gets a new start time after a restart. While there is one that the previous
+run did not see, the bound does not advance.
 
-All times are microseconds since 1970 in UTC, by the primary's clock. What the invariant cannot cover, and ``skew`` is
-for: a clock that is set back, or another primary's clock that is behind.
+All times are microseconds since the epoch in UTC, by the primary's clock. The invariant does not cover a clock that is
+set back, or a new primary whose clock is behind; ``skew`` is the margin for those.
 """
 
 from __future__ import annotations
@@ -31,15 +31,15 @@ from typing import Any, Mapping, NamedTuple, Optional
 
 SECOND = 1_000_000
 REMEMBERED = 1_000
-"""Open transactions that are remembered one by one."""
+"""Maximum number of open transactions that are tracked individually."""
 
 
 class Transaction(NamedTuple):
     """An open transaction that has written rows.
 
-    :param identity: the same as long as it is open, and of no other transaction, on any server.
-    :param started: only a first run has to rely on it.
-    :param detached: no session has it: its start may be that of the server.
+    :param identity: stable while the transaction is open, and unique across servers.
+    :param started: its start time; only a first run relies on it.
+    :param detached: it has no session, so its start time may be that of the server.
     """
 
     identity: str
@@ -49,8 +49,9 @@ class Transaction(NamedTuple):
 
 @dataclasses.dataclass(frozen=True)
 class Activity:
-    """What the primary is at, read in this order: ``now``; when the oldest ``statement`` at work began, None for none;
-    the open ``transactions``."""
+    """The primary's activity, read in this order: ``now``; the start of the oldest running ``statement`` (None if there
+    is none); the open ``transactions``.
+    """
 
     now: int
     statement: Optional[int] = None
@@ -58,14 +59,18 @@ class Activity:
 
 
 LEAST = 60.0
-"""Seconds that a run looks back at least: the newest rows are in flight, and left to the next one."""
+"""Minimum look-back in seconds: the newest rows are in flight and are left to the next run."""
 
 
 @dataclasses.dataclass(frozen=True)
 class Policy:
-    """Seconds. ``settle``: younger rows are left to the next run, for most of them are in flight. ``skew``: how far
-    clocks may be apart, or set back. ``first``: how far back the first run looks, half of ``look_back`` at most.
-    ``look_back``: how far any run looks at most."""
+    """Window parameters, in seconds.
+
+    :param settle: newer rows are left to the next run, because most of them are in flight.
+    :param skew: how far clocks may differ or be set back.
+    :param first: how far the first run looks back; at most half of ``look_back``.
+    :param look_back: the maximum for any run.
+    """
 
     settle: float = 2.0
     skew: float = 10.0
@@ -75,12 +80,12 @@ class Policy:
 
 @dataclasses.dataclass(frozen=True)
 class Memory:
-    """What the next run has to know of this one.
+    """The state that a run stores for the next one. The field names are JSON keys.
 
-    :param high: everything before it was compared, but for what was not committed.
-    :param bound: no date of what was not committed is before it.
-    :param floor: the same, of what had written nothing yet.
-    :param open: the bounds of single transactions; ``whole``: all that were open are in it.
+    :param high: all committed rows before this time were compared.
+    :param bound: no uncommitted row has an earlier timestamp.
+    :param floor: the same bound for statements that had not written anything yet.
+    :param open: the bounds of individual transactions; ``whole``: it lists all open transactions.
     """
 
     now: int
@@ -91,27 +96,27 @@ class Memory:
     whole: bool = True
 
     def as_state(self) -> dict[str, Any]:
-        """As JSON knows it."""
+        """Return the state as a JSON-compatible dict."""
         return {**dataclasses.asdict(self), "open": dict(self.open)}
 
     @classmethod
     def from_state(cls, state: Mapping[str, Any]) -> Memory:
-        """:raises ValueError: it is not what ``as_state`` gave."""
+        """Deserialize the output of ``as_state``; raise ``ValueError`` for anything else."""
         try:
             times = {name: int(state[name]) for name in ("now", "high", "bound", "floor")}
             known = {str(name): int(bound) for name, bound in state["open"].items()}
             return cls(open=known, whole=bool(state["whole"]), **times)
         except (KeyError, TypeError, AttributeError) as error:
-            raise ValueError(f"no memory of a window: {error}") from error
+            raise ValueError(f"invalid window state: {error}") from error
 
 
 @dataclasses.dataclass(frozen=True)
 class Window:
-    """Dates ``low <= date < high``, both whole seconds.
+    """The timestamps ``low <= timestamp < high``; both bounds are whole seconds.
 
-    :param wanted: where it has to begin for the invariant; before ``low`` only if it is ``cut``.
-    :param after: what to remember if everything in it was compared.
-    :param base: what ``wanted`` is without the skew.
+    :param wanted: the start that the invariant requires; before ``low`` only if the window is truncated (``cut``).
+    :param after: the state to store if the whole window was compared.
+    :param base: ``wanted`` without the skew margin.
     """
 
     low: int
@@ -122,31 +127,31 @@ class Window:
 
     @property
     def cut(self) -> bool:
-        """It would have to begin further back than any run looks: it is no whole window, whatever it finds."""
+        """Return whether ``look_back`` truncated the window, which makes it incomplete whatever it finds."""
         return self.wanted < self.low
 
     @property
     def covered(self) -> float:
-        """How much of the window wanted this one is, 0 to 1."""
+        """Return the fraction of the required window that this one covers, 0 to 1."""
         return (self.high - self.low) / max(self.high - self.wanted, 1)
 
     def remember(self, *, finished: bool) -> Memory:
-        """What the next run is to be given.
+        """Return the state for the next run.
 
-        :param finished: everything that was wanted was compared, and was the same. Otherwise the next window begins
-            where this one does, so that a difference is told until it is gone, and nothing that was not compared is
-            forgotten. When that gets beyond ``look_back``, the windows are cut, and no pass, until somebody has
-            compared the whole table and begins anew.
+        :param finished: the whole required window was compared and matched. Otherwise the next window starts where this
+            one did, so a difference is reported until it is fixed and no uncompared rows are forgotten. Once that
+            exceeds ``look_back``, windows are truncated and cannot pass until an operator has checked the whole table
+            and reset the state.
         """
         return self.after if finished and not self.cut else dataclasses.replace(self.after, high=self.base)
 
 
 def window(previous: Optional[Memory], activity: Activity, policy: Policy) -> Window:
-    """The window of a run.
+    """Compute the window of a run.
 
-    :param previous: what the run before remembered; None for the first, which begins ``first`` seconds ago. What was
-        committed before the first run with an earlier date is not looked at; of transactions that are open then, the
-        start is taken for a bound.
+    :param previous: the state from the previous run; None for the first run, which starts ``first`` seconds ago. Rows
+        committed before the first run with an earlier timestamp are not checked. For transactions that are open at that
+        time, their start time is used as the bound.
     """
     now = activity.now
     furthest = now - _micro(policy.look_back)
@@ -158,7 +163,7 @@ def window(previous: Optional[Memory], activity: Activity, policy: Policy) -> Wi
         before = previous
     base = min(before.high, before.bound)
     if now < before.now - _micro(policy.skew):
-        # Rows got dates that were compared before; nobody knows how early: the window is cut.
+        # The clock went back, so new rows may have timestamps in any range already compared. Truncate the window.
         base = min(base, furthest - SECOND)
     wanted = _second(base - (_micro(policy.skew) if previous else 0))
     low = max(wanted, _second(furthest))
@@ -185,5 +190,5 @@ def _micro(seconds: float) -> int:
 
 
 def _second(time: int) -> int:
-    """A column without fractions holds the second that had begun."""
+    """Round down to a whole second, as a column without fractional seconds does."""
     return time // SECOND * SECOND

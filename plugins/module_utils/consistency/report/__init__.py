@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What a run's report becomes. This name is importable from here since before this was a room."""
+"""Output formats of a consistency report. The name below is re-exported for released imports."""
 
 from .as_failure import failure
 

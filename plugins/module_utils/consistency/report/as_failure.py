@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""A report as the failure of a play. Pure."""
+"""Convert a report into the error that fails a play. Pure."""
 
 from __future__ import annotations
 
@@ -13,15 +13,17 @@ _SHOWN = 6
 
 
 def failure(report: Mapping[str, Any]) -> Optional[HaError]:
-    """None for a pass. Otherwise ``not_the_same``, or ``not_compared`` where no difference was found; the report is its
-    evidence."""
+    """Return None for a pass, else an error with the report as evidence.
+
+    The code is ``not_the_same``, or ``not_compared`` if no difference was found.
+    """
     if passed(report):
         return None
-    told = lines(report)
-    more = (f"and {len(told) - _SHOWN} more lines, in the report",) if len(told) > _SHOWN else ()
+    summary = lines(report)
+    more = (f"and {len(summary) - _SHOWN} more lines in the report",) if len(summary) > _SHOWN else ()
     return HaError(
         "not_the_same" if report["verdict"] == DIFFERENT else "not_compared",
-        " ".join((*told[:_SHOWN], *more)),
+        " ".join((*summary[:_SHOWN], *more)),
         evidence={"report": dict(report)},
-        next_step=advice(report) or "Run again; it has not come to its end.",
+        next_step=advice(report) or "The check did not finish. Run it again.",
     )

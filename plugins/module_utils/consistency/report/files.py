@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""A run's report on disk: JSON, page, and metrics, each of them all or nothing.
+"""Write a run's report as JSON, HTML and metrics. Each file is replaced atomically.
 
-In the directory of the reports, for a cluster ``ledger`` and a run ``whole``:
+The report directory contains, for a cluster ``ledger`` and a run ``whole``:
 
-* ``ledger-whole.json`` and ``.html``: the newest report, always under that name;
-* ``ledger-whole-20261128T020005Z.json`` and ``.html``: each report by when its run began, the last ``keep`` of them;
-* ``ledger-whole.passed``: when a run last passed, for the metrics.
+* ``ledger-whole.json`` and ``.html``: the latest report, under a fixed name;
+* ``ledger-whole-20261128T020005Z.json`` and ``.html``: the last ``keep`` reports, named by start time;
+* ``ledger-whole.passed``: the time of the last pass, for the metrics.
 
-All of these have mode 0640: they name rows, and show them when the run was allowed to reveal values. The metrics, in a
-directory of their own, have 0644: whoever collects them is another user, and they name tables and numbers only.
+These files have mode 0640 because they contain keys and, with ``reveal``, row values. The metrics are in a separate
+directory with mode 0644: the collector runs as another user, and they contain only table names and numbers.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ PRIVATE, PUBLIC = 0o640, 0o644
 DIRECTORY_MODE = 0o750
 
 RUN = re.compile(r"[a-z][a-z0-9_]*")
-"""Names of runs: without a dash, and never like the time that follows it, so that each file is one run's."""
+"""Valid run names. They have no dash and cannot look like a timestamp, so each file belongs to exactly one run."""
 
 _PLAIN = frozenset(string.ascii_letters + string.digits + "._-")
 _STAMP = r"[0-9]{8}T[0-9]{6}Z"
@@ -41,7 +41,7 @@ _STAMP = r"[0-9]{8}T[0-9]{6}Z"
 
 @dataclasses.dataclass(frozen=True)
 class Written:
-    """Where a report is: the newest one's paths. ``metrics`` is empty when none were asked for."""
+    """The paths of the latest report. ``metrics`` is empty if no metrics were requested."""
 
     json: str
     page: str
@@ -53,11 +53,11 @@ class Written:
 
 @dataclasses.dataclass(frozen=True)
 class Place:
-    """Where the reports of one run go.
+    """The destination of one run's reports.
 
-    :param run: the name of this run among those on the same cluster, as ``RUN`` allows it.
-    :param metrics_directory: of node_exporter's textfile collector; empty for none.
-    :param keep: how many reports stay besides the newest name.
+    :param run: the run's name within the cluster; must match ``RUN``.
+    :param metrics_directory: the directory of node_exporter's textfile collector; empty for no metrics.
+    :param keep: the number of timestamped reports to retain.
     """
 
     directory: str
@@ -69,46 +69,45 @@ class Place:
     @property
     def name(self) -> str:
         if not RUN.fullmatch(self.run):
-            raise defect(f"a run has the name {self.run!r}")
+            raise defect(f"invalid run name {self.run!r}")
         return f"{_file_name(self.cluster)}-{self.run}"
 
     @property
     def path(self) -> str:
-        """Of the newest report, without its ending."""
+        """Return the path of the latest report, without the extension."""
         return os.path.join(self.directory, self.name)
 
 
 def write(report: Mapping[str, Any], place: Place) -> Written:
-    """Write a report, and remove those that are too old.
+    """Write a report and apply retention.
 
-    The metrics come first: they say what was found whatever becomes of the report, and it is written whatever becomes
-    of them.
+    The metrics are written first. A failure to write either the metrics or the report does not prevent the other.
 
-    :param report: as ``run.run`` gives it.
-    :raises HaError: ``report_unwritable``. What was written before it stays, but for metrics that cannot be replaced:
-        these are removed, for what they say no longer holds. No file is half written.
+    :param report: the result of ``run.run``.
+    :raises HaError: ``report_unwritable``. Existing files are kept, except metrics that cannot be replaced: they are
+        removed because they are stale. No file is left partly written.
     """
     try:
-        _tell(report, place)
+        _write_metrics(report, place)
     finally:
-        _keep(report, place)
+        _write_report(report, place)
     return Written(f"{place.path}.json", f"{place.path}.html", _metrics_path(place))
 
 
-def _tell(report: Mapping[str, Any], place: Place) -> None:
-    """The metrics of a report that is not written yet. Errors as ``write``."""
+def _write_metrics(report: Mapping[str, Any], place: Place) -> None:
+    """Write the metrics of a report that is not on disk yet. Raises as ``write``."""
     if not place.metrics_directory:
         return
-    passed, unread = _passed_now(report), None
+    passed, read_error = _passed_now(report), None
     if passed is None:
-        passed, unread = _passed_before(place)
+        passed, read_error = _passed_before(place)
     _replace_metrics(metrics.render(report, place.run, passed), place)
-    if unread is not None:
-        raise unread
+    if read_error is not None:
+        raise read_error
 
 
-def _keep(report: Mapping[str, Any], place: Place) -> None:
-    """The report itself, and when it passed. Errors as ``write``."""
+def _write_report(report: Mapping[str, Any], place: Place) -> None:
+    """Write the report files and, for a pass, its time. Raises as ``write``."""
     document = f"{json.dumps(report, indent=1, ensure_ascii=True)}\n"
     page = report_page.render(report)
     newest = place.path
@@ -125,26 +124,26 @@ def _keep(report: Mapping[str, Any], place: Place) -> None:
 
 
 def write_failure(error: HaError, now: float, place: Place) -> None:
-    """Say in the metrics that a run could not compare anything, so that the verdict of an earlier one does not stay.
+    """Record in the metrics that the check could not run, replacing the verdict of the previous run.
 
-    :raises HaError: ``report_unwritable``: the metrics cannot be replaced, and are removed; or they are replaced, but
-        it cannot be read when a run last passed, so they do not say it.
+    :raises HaError: ``report_unwritable``: the metrics could not be replaced and were removed; or they were replaced
+        without the time of the last pass, which could not be read.
     """
     if not place.metrics_directory:
         return
-    passed, unread = _passed_before(place)
+    passed, read_error = _passed_before(place)
     _replace_metrics(metrics.render_failure(place.cluster, place.run, error.code, now, passed), place)
-    if unread is not None:
-        raise unread
+    if read_error is not None:
+        raise read_error
 
 
 def _passed_now(report: Mapping[str, Any]) -> Optional[float]:
-    """When this run began, if it passed."""
+    """Return this run's start time if it passed."""
     return real(report.get("started_at")) if report_words.passed(report) else None
 
 
 def _passed_before(place: Place) -> tuple[Optional[float], Optional[HaError]]:
-    """``last_passed``, or None and what kept us from reading it: metrics without that are better than old ones."""
+    """Return ``last_passed``, or None and the read error: incomplete metrics are better than stale ones."""
     try:
         return last_passed(place), None
     except HaError as error:
@@ -152,9 +151,9 @@ def _passed_before(place: Place) -> tuple[Optional[float], Optional[HaError]]:
 
 
 def last_passed(place: Place) -> Optional[float]:
-    """When a run of that name last passed, since the epoch. None: never, or it is not known.
+    """Return when this run last passed, in seconds since the epoch; None if never or unknown.
 
-    :raises HaError: ``report_unwritable``: the file is there and cannot be read.
+    :raises HaError: ``report_unwritable``: the file exists but cannot be read.
     """
     path = f"{place.path}.passed"
     with _writing(path):
@@ -162,7 +161,7 @@ def last_passed(place: Place) -> Optional[float]:
             with open(durable_file.open_file(path, os.O_RDONLY), encoding="utf-8") as found:
                 return real(json.load(found))
         except (FileNotFoundError, ValueError):
-            # Damaged is as good as missing: the next pass writes it, and until then the metric is absent.
+            # Treat a corrupt file as missing: the metric is absent until the next pass rewrites it.
             return None
 
 
@@ -173,7 +172,7 @@ def _metrics_path(place: Place) -> str:
 
 
 def _replace_metrics(text: str, place: Place) -> None:
-    """All or nothing: what an earlier run found is no longer known, and absent metrics can be alerted on."""
+    """Replace the metrics file, or remove it on failure: absent metrics can be alerted on, stale ones cannot."""
     path = _metrics_path(place)
     try:
         _replace(path, text, PUBLIC)
@@ -184,7 +183,7 @@ def _replace_metrics(text: str, place: Place) -> None:
 
 
 def _prune(place: Place) -> None:
-    """Keep the newest reports by the time in their names; never anything with another name."""
+    """Delete all but the newest reports, by the timestamp in their names. Other files are never touched."""
     ours = re.compile(rf"{re.escape(place.name)}-({_STAMP})\.(json|html)")
     with _writing(place.directory):
         found = [match for match in map(ours.fullmatch, os.listdir(place.directory)) if match]
@@ -207,21 +206,21 @@ def _writing(path: str) -> Any:
     except OSError as error:
         raise HaError(
             "report_unwritable",
-            f"the report cannot be written: {error.filename or path}: {error.strerror or error}",
+            f"cannot write the report: {error.filename or path}: {error.strerror or error}",
             evidence={"path": str(error.filename or path), "error": error.strerror or str(error)},
-            next_step="Make room, or let the user that compares write in that directory; then run again.",
+            next_step="Free disk space, or give the user that runs the check write access there; then run it again.",
         ) from error
 
 
 def _stamp(moment: Any) -> str:
-    """``20261128T020005Z``."""
-    said = utc(moment)
-    if said == "-":
+    """Format a time as ``20261128T020005Z``."""
+    formatted = utc(moment)
+    if formatted == "-":
         return "19700101T000000Z"
-    return said.removesuffix(" UTC").replace("-", "").replace(":", "").replace(" ", "T") + "Z"
+    return formatted.removesuffix(" UTC").replace("-", "").replace(":", "").replace(" ", "T") + "Z"
 
 
 def _file_name(name: str) -> str:
-    """A name as the beginning of a file's name: two names never give one, and none is hidden or leads elsewhere."""
+    """Encode a name as a file name prefix that is unique, not hidden, and cannot leave the directory."""
     encoded = "".join(chr(b) if chr(b) in _PLAIN else f"%{b:02X}" for b in name.encode("utf-8", "backslashreplace"))
     return f"%2E{encoded[1:]}" if encoded.startswith(".") else encoded or "%"

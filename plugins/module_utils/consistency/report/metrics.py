@@ -1,11 +1,14 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Prometheus metrics of one run's report, for the textfile collector of node_exporter. Pure.
+"""Prometheus metrics of one run's report, for node_exporter's textfile collector. Pure.
 
-Each run (``run`` in the labels) has a file of its own, and a file holds what its last run found and nothing else. What
-is not known gives no sample: an absent sample can be alerted on, a zero that is none cannot.
+Each run (label ``run``) has its own file, which holds only the results of its last execution. An unknown value produces
+no sample: an absent sample can be alerted on, a false zero cannot.
 
-The number of series is bounded: up to ``EVERY`` tables each result has a line; beyond that only those that are no pass,
-the gravest first and ``MOST`` at most. How many results have none is a sample of its own.
+The number of series is bounded. Up to ``EVERY`` tables, every result is exported. Above that, only results other than
+``pass`` are, most severe first and at most ``MOST``. A separate sample counts the omitted results.
+
+The collector merges the files of all runs and rejects differing HELP texts for one metric. Keep them stable: after an
+upgrade, files written by the old and the new version coexist.
 """
 
 from __future__ import annotations
@@ -13,35 +16,35 @@ from __future__ import annotations
 from typing import Iterable, Iterator, Optional, Sequence
 
 from ...plain_words import mapping, real
-from ..findings import GRAVITY, PASS
+from ..findings import BY_SEVERITY, PASS
 from .words import Fields, entries, gravity, passed, table_name
 
 EVERY = 1000
-"""Up to so many tables, each of them is listed."""
+"""Up to this many tables, every table is exported."""
 MOST = 5000
-"""Results, and assertions, that are listed at most."""
+"""Maximum number of table results, and of assertions, that are exported."""
 
 Labels = tuple[tuple[str, str], ...]
 Sample = tuple[Labels, Optional[float]]
 Family = tuple[str, str, Iterable[Sample]]
-"""Name, help, samples. All are gauges: a file that is written anew has no counters."""
+"""Name, help text, samples. All are gauges, because the file is rewritten by every run."""
 
 _PREFIX = "mysql_ha_consistency_"
 
 
 def render(report: Fields, run: str, last_passed: Optional[float]) -> str:
-    """What a run found.
+    """Render the metrics of a report.
 
-    :param last_passed: when a run of that name last ended with a pass, this one included, since the epoch; None: never.
+    :param last_passed: when this run last passed, including now, in seconds since the epoch; None if never.
     """
     base = _base(str(report.get("cluster")), run)
     return "".join(_family(*family) for family in _families(report, base, last_passed))
 
 
 def render_failure(cluster: str, run: str, code: str, now: float, last_passed: Optional[float]) -> str:
-    """A run that could not compare anything. No verdict of an earlier run is left standing.
+    """Render the metrics of a run that could not compare anything. They include no verdict of an earlier run.
 
-    :param code: of the ``HaError`` that ended it.
+    :param code: the code of the ``HaError`` that ended the run.
     """
     base = _base(cluster, run)
     families: tuple[Family, ...] = (
@@ -64,7 +67,7 @@ def _families(report: Fields, base: Labels, last_passed: Optional[float]) -> Ite
     yield (
         "verdict",
         "The verdict of the last run: 1 for the one that holds.",
-        [((*base, ("verdict", each)), float(each == verdict)) for each in GRAVITY],
+        [((*base, ("verdict", each)), float(each == verdict)) for each in BY_SEVERITY],
     )
     yield "finished", "1 when the last run came to its end.", [(base, float(report.get("finished") is True))]
     yield "last_run_timestamp_seconds", _LAST_RUN, [(base, real(report.get("started_at")))]
@@ -77,26 +80,26 @@ def _families(report: Fields, base: Labels, last_passed: Optional[float]) -> Ite
         "replica_verdict",
         "A finding about a whole replica: the verdict that holds.",
         [
-            ((*base, ("replica", str(entry.get("replica"))), *_said(entry)), 1.0)
-            for entry in _listed(_grave_first(entries(report, "servers")))
+            ((*base, ("replica", str(entry.get("replica"))), *_verdict_labels(entry)), 1.0)
+            for entry in _listed(_most_severe_first(entries(report, "servers")))
         ],
     )
 
 
 def _counts(report: Fields, base: Labels) -> Iterator[Family]:
     counts = mapping(report.get("counts"))
-    for key, about in (
+    for key, help_text in (
         ("tables", "Tables that were compared in the last run."),
         ("rows", "Rows that were compared in the last run."),
         ("rechecked", "Rows that were looked at again one by one."),
         ("differences", "Differences that were confirmed."),
     ):
-        yield key, about, [(base, real(counts.get(key)))]
+        yield key, help_text, [(base, real(counts.get(key)))]
     by_verdict = mapping(counts.get("by_verdict"))
     yield (
         "results",
         "Results of the last run by verdict.",
-        [((*base, ("verdict", each)), real(by_verdict.get(each, 0))) for each in GRAVITY] if by_verdict else [],
+        [((*base, ("verdict", each)), real(by_verdict.get(each, 0))) for each in BY_SEVERITY] if by_verdict else [],
     )
     covered = [real(entry.get("covered")) for entry in entries(report, "tables")]
     known = [value for value in covered if value is not None]
@@ -110,8 +113,8 @@ def _counts(report: Fields, base: Labels) -> Iterator[Family]:
 def _tables(report: Fields, base: Labels) -> Iterator[Family]:
     every = entries(report, "tables")
     many = len({table_name(entry) for entry in every}) > EVERY
-    wanted = [entry for entry in every if entry.get("verdict") != PASS] if many else list(every)
-    listed = [(_table_labels(entry, base), entry) for entry in _listed(_grave_first(wanted))]
+    selected = [entry for entry in every if entry.get("verdict") != PASS] if many else list(every)
+    listed = [(_table_labels(entry, base), entry) for entry in _listed(_most_severe_first(selected))]
     yield (
         "table_passed",
         "1 when the table is the same on the replica, as far as the mode sees.",
@@ -120,16 +123,16 @@ def _tables(report: Fields, base: Labels) -> Iterator[Family]:
     yield (
         "table_verdict",
         "A table that is no pass: the verdict that holds, and its code.",
-        [((*labels, *_said(entry)), 1.0) for labels, entry in listed if entry.get("verdict") != PASS],
+        [((*labels, *_verdict_labels(entry)), 1.0) for labels, entry in listed if entry.get("verdict") != PASS],
     )
-    for name, key, about in (
+    for name, key, help_text in (
         ("table_differences", "difference_count", "Differences that were confirmed in the table."),
         ("table_rows", "rows", "Rows of the table that were compared."),
         ("table_rechecked", "rechecked", "Rows of the table that were looked at again one by one."),
         ("table_covered_ratio", "covered", "How much of the table was compared, 0 to 1."),
         ("table_duration_seconds", "seconds", "How long the table took."),
     ):
-        yield name, about, [(labels, real(entry.get(key))) for labels, entry in listed]
+        yield name, help_text, [(labels, real(entry.get(key))) for labels, entry in listed]
     yield (
         "tables_not_listed",
         "Results of tables that have no line here, for there are too many.",
@@ -151,12 +154,12 @@ def _assertions(report: Fields, base: Labels) -> Iterator[Family]:
                 ),
                 float(entry.get("verdict") == PASS),
             )
-            for entry in _listed(_grave_first(entries(report, "assertions")))
+            for entry in _listed(_most_severe_first(entries(report, "assertions")))
         ],
     )
 
 
-def _grave_first(every: Iterable[Fields]) -> list[Fields]:
+def _most_severe_first(every: Iterable[Fields]) -> list[Fields]:
     return sorted(every, key=lambda entry: -gravity(entry.get("verdict")))
 
 
@@ -172,14 +175,16 @@ def _table_labels(entry: Fields, base: Labels) -> Labels:
     return (*base, *((key, str(entry.get(key))) for key in ("schema", "table", "replica", "mode")))
 
 
-def _said(entry: Fields) -> Labels:
+def _verdict_labels(entry: Fields) -> Labels:
     return (("verdict", str(entry.get("verdict"))), ("code", str(entry.get("code") or "")))
 
 
 # --- the format ------------------------------------------------------------------------------------------------------
-def _family(name: str, about: str, samples: Iterable[Sample]) -> str:
-    """A family with its head, or nothing when it has no sample. Of two samples with the same labels the first counts:
-    one that is there twice makes the collector refuse the whole file."""
+def _family(name: str, help_text: str, samples: Iterable[Sample]) -> str:
+    """Render a metric family with its header, or nothing if it has no samples.
+
+    Of samples with identical labels only the first is kept: a duplicate makes the collector reject the whole file.
+    """
     lines: dict[str, str] = {}
     for labels, value in samples:
         if value is not None:
@@ -188,7 +193,7 @@ def _family(name: str, about: str, samples: Iterable[Sample]) -> str:
         return ""
     full = f"{_PREFIX}{name}"
     body = "".join(f"{full}{labels} {value}\n" for labels, value in lines.items())
-    return f"# HELP {full} {about}\n# TYPE {full} gauge\n{body}"
+    return f"# HELP {full} {help_text}\n# TYPE {full} gauge\n{body}"
 
 
 def _labels(labels: Labels) -> str:
@@ -196,9 +201,9 @@ def _labels(labels: Labels) -> str:
 
 
 def _escaped(value: str) -> str:
-    """As the format wants it; what is no text in UTF-8 as escapes, for the collector refuses a file with such bytes."""
-    sound = value.encode("utf-8", "backslashreplace").decode("utf-8")
-    return sound.replace("\\", "\\\\").replace('"', '\\"').replace("\n", "\\n")
+    """Escape a label value, including invalid UTF-8, which would make the collector reject the file."""
+    valid = value.encode("utf-8", "backslashreplace").decode("utf-8")
+    return valid.replace("\\", "\\\\").replace('"', '\\"').replace("\n", "\\n")
 
 
 def _value(value: float) -> str:

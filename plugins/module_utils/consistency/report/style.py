@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""How the page of a comparison looks, and its signs. The reader's light or dark setting is followed. Pure.
+"""The stylesheet and icons of the report page. It follows the reader's light or dark preference. Pure.
 
-Hues are Okabe and Ito's, as on the manager's page; each verdict has a shape and a word besides.
+The colours are from the Okabe-Ito palette, as on the manager's page. Each verdict also has a shape and a label.
 """
 
 from __future__ import annotations
@@ -110,9 +110,9 @@ TONES = {
     findings.SCHEMA_DIFFERS: BAD,
     findings.DIFFERENT: BAD,
 }
-"""Colours. A verdict that is not here is told as ``error``."""
+"""The colour class of each verdict. An unknown verdict is shown like ``error``."""
 
-# A shape for each verdict, so that none is told by its colour alone.
+# One shape per verdict, so that colour is never the only indicator.
 _SHAPES = {
     findings.PASS: '<circle cx="8" cy="8" r="6.5"/><path d="M5 8.3l2.1 2.1L11.2 6"/>',
     findings.SKIPPED: '<circle cx="8" cy="8" r="6.5"/><path d="M5 8h6"/>',

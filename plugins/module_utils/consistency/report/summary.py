@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What a run found, as its report: see docs/consistency.md for the shape. Pure."""
+"""Build the report of a run; docs/consistency.md describes its structure. Pure."""
 
 from __future__ import annotations
 
@@ -16,12 +16,13 @@ from ..preflight import ServerFinding
 
 @dataclasses.dataclass(frozen=True)
 class Outcome:
-    """:param started_at: seconds since the epoch. ``seconds``: that this part took.
+    """Everything that goes into a report.
 
-    :param finished: nothing is left to do. ``resumed``: it went on with what another run had left.
-    :param under_way: what the caller has to hand over to the next part; None where there is none.
-    :param line: how far it is, for a person. ``plans``: as ``checkpoint.State`` keeps them.
-    :param asserted: as ``asserted`` has them.
+    :param started_at: seconds since the epoch. ``seconds``: the duration of this invocation.
+    :param finished: no work is left. ``resumed``: the run continued from a checkpoint.
+    :param under_way: the state that the caller must pass to the next invocation; None if there is none.
+    :param line: the progress message. ``plans``: repair plans as stored in ``checkpoint.State``.
+    :param asserted: assertion results in report form.
     """
 
     cluster: str
@@ -70,10 +71,10 @@ def of(outcome: Outcome) -> dict[str, Any]:
     }
 
 
-def _plans(kept: Iterable[Mapping[str, Any]]) -> list[dict[str, Any]]:
-    """One for each table and replica; of what several modes found, a clone before statements, then the most rows."""
+def _plans(stored: Iterable[Mapping[str, Any]]) -> list[dict[str, Any]]:
+    """Choose one plan per table and replica across modes: prefer a clone, then the plan with the most rows."""
     found: dict[tuple[str, str], dict[str, Any]] = {}
-    for each in kept:
+    for each in stored:
         plan = {name: value for name, value in each.items() if name != "mode"}
         known = found.setdefault((each["table"], each["replica"]), plan)
         if _weight(plan) > _weight(known):
@@ -85,13 +86,13 @@ def _weight(plan: Mapping[str, Any]) -> tuple[bool, int]:
     return plan["way"] == repair.CLONE, plan["rows"]
 
 
-def _sides_of(evidence: Mapping[str, Any]) -> dict[str, Any]:
-    """A difference of two results, its rows by column as those of tables are; a name that is there twice is counted."""
-    told = dict(evidence)
+def _rows_by_column(evidence: Mapping[str, Any]) -> dict[str, Any]:
+    """Convert an assertion's difference to rows by column, as for tables. Duplicate column names are numbered."""
+    entry = dict(evidence)
     for side in ("primary", "replica"):
-        row = told.get(side)
+        row = entry.get(side)
         if isinstance(row, str):
-            told[side] = {"digest": row}
+            entry[side] = {"digest": row}
         elif isinstance(row, list):
             cells: dict[str, Any] = {}
             for place, cell in enumerate(row, 1):
@@ -99,12 +100,12 @@ def _sides_of(evidence: Mapping[str, Any]) -> dict[str, Any]:
                     (cell["column"], cell["value"]) if isinstance(cell, Mapping) else (f"column {place}", cell)
                 )
                 cells[f"{name} ({place})" if name in cells else str(name)] = value
-            told[side] = cells
-    return told
+            entry[side] = cells
+    return entry
 
 
 def asserted(verdict: Verdict) -> dict[str, Any]:
-    """As the report has it."""
+    """Convert an assertion's verdict to its report entry."""
     return {
         "name": verdict.assertion,
         "expect": verdict.expect,
@@ -117,7 +118,7 @@ def asserted(verdict: Verdict) -> dict[str, Any]:
         "rows_primary": verdict.rows.get("primary"),
         "rows_replica": verdict.rows.get("replica"),
         "difference_count": verdict.count,
-        "differences": [_sides_of(each) for each in verdict.evidence],
+        "differences": [_rows_by_column(each) for each in verdict.evidence],
         "rounds": verdict.rounds,
         "errno": verdict.errno,
     }

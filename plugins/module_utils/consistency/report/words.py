@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""A comparison's report in words, for its page, the journal and a playbook's output. Pure.
+"""Turn a consistency report into text for the HTML page, the systemd journal and playbook output. Pure.
 
-A report is the dict that ``run.run`` gives. What is missing in it or is not of its type is told as not known; what is
-not known is never told as a pass.
+A report is the dict returned by ``run.run``. A missing or mistyped field is treated as unknown, and unknown is never
+reported as a pass.
 """
 
 from __future__ import annotations
@@ -15,27 +15,27 @@ from typing import Any, Iterable, Mapping, Sequence
 from ...plain_words import mapping, real, sequence
 from .. import findings
 from ..business.assertions import CRITICAL
-from ..findings import DIFFERENT, ERROR, GRAVITY, LAGGING, PASS, SCHEMA_DIFFERS, SKIPPED, UNSTABLE
+from ..findings import BY_SEVERITY, DIFFERENT, ERROR, LAGGING, PASS, SCHEMA_DIFFERS, SKIPPED, UNSTABLE
 
 Fields = Mapping[str, Any]
 
 LABELS: Mapping[str, str] = {
-    PASS: "the same",
-    SKIPPED: "not compared",
-    LAGGING: "replica too late",
-    UNSTABLE: "would not rest",
-    ERROR: "could not be read",
-    SCHEMA_DIFFERS: "another definition",
+    PASS: "consistent",
+    SKIPPED: "skipped",
+    LAGGING: "replica lagging",
+    UNSTABLE: "unstable",
+    ERROR: "error",
+    SCHEMA_DIFFERS: "schema differs",
     DIFFERENT: "different",
 }
 
 SERVER, TABLE, ASSERTION = "server", "table", "assertion"
-"""What a finding is about."""
+"""The subject of a finding."""
 
 
 @dataclasses.dataclass(frozen=True)
 class Mode:
-    """A mode for people: what it is called, what it finds, what it does not see."""
+    """The description of a mode: its title, what it checks (``finds``), and what it cannot detect (``blind``)."""
 
     title: str
     finds: str
@@ -45,61 +45,61 @@ class Mode:
 MODES: Mapping[str, Mode] = {
     findings.RECENT_TIME: Mode(
         "recent by time",
-        "Rows whose time column lies in the window since the last run, both ways.",
-        "Rows whose time column was not set by the change; rows that were deleted long after they were last changed; "
+        "Rows whose timestamp column is in the window since the last run, on either server.",
+        "Changes that did not set the timestamp column; rows deleted long after their last change; "
         "tables without such a column, or without an index on it.",
     ),
     findings.RECENT_BINLOG: Mode(
-        "recent by binary log",
-        "Rows that the binary logs say were touched, whatever their columns hold.",
-        "What was changed behind the binary log: with sql_log_bin=0, in files, by a faulty disk.",
+        "recent by binlog",
+        "Rows that the binlog shows as changed, regardless of their column values.",
+        "Changes that bypass the binlog: sql_log_bin=0, edited data files, disk corruption.",
     ),
     findings.WHOLE: Mode(
         "whole tables",
-        "Every row and every column, by a digest of each range of the key.",
-        "What is wrong on both sides alike. A change that comes after its range was read.",
+        "Every row and column, by a checksum of each key range.",
+        "Data that is equally wrong on both servers. Changes made after a range was read.",
     ),
     findings.SNAPSHOT: Mode(
         "snapshot",
-        "Every row, both sides at exactly the same transaction.",
-        "What is wrong on both sides alike. What happens after the snapshot. Tables that are changed (DDL) meanwhile.",
+        "Every row, with both servers at exactly the same GTID set.",
+        "Data that is equally wrong on both servers. Changes after the snapshot. Tables altered (DDL) during the run.",
     ),
     findings.BUSINESS: Mode(
         "business assertions",
-        "What the application's people say must hold, on both sides.",
-        "Whatever no assertion says.",
+        "Application-defined invariants, on both servers.",
+        "Anything that no assertion covers.",
     ),
 }
 
-MOST_LINES = 200
-"""Findings that are told one a line; a report has all of them."""
+MAX_LINES = 200
+"""Maximum number of findings listed as lines; the report contains all of them."""
 
 
 # --- reading a report ------------------------------------------------------------------------------------------------
 def whole(value: Any) -> int:
-    """A count; 0 when it is not known."""
+    """Return a value as an integer count; 0 if unknown."""
     number = real(value)
     return 0 if number is None else int(number)
 
 
 def gravity(verdict: Any) -> int:
-    """The greater, the worse. A verdict that is not known here is the worst."""
-    return GRAVITY.index(verdict) if verdict in GRAVITY else len(GRAVITY)
+    """Return a verdict's severity rank; higher is worse. An unknown verdict ranks worst."""
+    return BY_SEVERITY.index(verdict) if verdict in BY_SEVERITY else len(BY_SEVERITY)
 
 
 def passed(report: Fields) -> bool:
-    """Whether everything that was to be compared was compared, and is the same."""
+    """Return whether everything requested was compared and is identical."""
     return report.get("verdict") == PASS and report.get("finished") is True
 
 
 @dataclasses.dataclass(frozen=True)
 class Finding:
-    """Something that is no pass.
+    """A result other than ``pass``.
 
-    :param about: ``server``, ``table`` or ``assertion``; ``name``: of that; ``on``: the server.
-    :param counts: whether it keeps the report from being a pass; an assertion that is not critical does not.
-    :param likewise: of a server: results of its tables and assertions that are the same finding.
-    :param entry: what the report holds of it.
+    :param about: ``server``, ``table`` or ``assertion``; ``name``: its name; ``on``: the server.
+    :param counts: whether it prevents a pass; a non-critical assertion does not.
+    :param likewise: for a server, the number of table and assertion results with the same finding.
+    :param entry: the report entry.
     """
 
     about: str
@@ -125,9 +125,9 @@ def entries(report: Fields, key: str) -> tuple[Fields, ...]:
 
 
 def found(report: Fields) -> tuple[Finding, ...]:
-    """Everything that is no pass, the gravest first; servers before tables before assertions, then by name.
+    """Return all findings, most severe first; then servers, tables and assertions; then by name.
 
-    What is said of a whole server is not said again of each of its tables and assertions.
+    A finding about a whole server is not repeated for each of its tables and assertions.
     """
     servers = [_finding(SERVER, entry, str(entry.get("replica")), "") for entry in entries(report, "servers")]
     every = [
@@ -136,14 +136,16 @@ def found(report: Fields) -> tuple[Finding, ...]:
     every += [
         _finding(ASSERTION, entry, str(entry.get("name")), findings.BUSINESS) for entry in entries(report, "assertions")
     ]
-    said = {(each.on, each.verdict, each.code): 0 for each in servers if each.code}
+    collected = {(each.on, each.verdict, each.code): 0 for each in servers if each.code}
     left = []
     for each in every:
-        if (each.on, each.verdict, each.code) in said:
-            said[each.on, each.verdict, each.code] += 1
+        if (each.on, each.verdict, each.code) in collected:
+            collected[each.on, each.verdict, each.code] += 1
         else:
             left.append(each)
-    servers = [dataclasses.replace(each, likewise=said.get((each.on, each.verdict, each.code), 0)) for each in servers]
+    servers = [
+        dataclasses.replace(each, likewise=collected.get((each.on, each.verdict, each.code), 0)) for each in servers
+    ]
     every = [*servers, *left]
     order = (SERVER, TABLE, ASSERTION)
     return tuple(
@@ -181,95 +183,97 @@ def _finding(about: str, entry: Fields, name: str, mode: str) -> Finding:
 
 # --- sentences -------------------------------------------------------------------------------------------------------
 def headline(report: Fields) -> str:
-    """The whole report in one sentence."""
+    """Summarize the report in one sentence."""
     every = [each for each in found(report) if each.counts]
     differing = [each for each in every if gravity(each.verdict) >= gravity(SCHEMA_DIFFERS)]
     if differing:
-        return _differing(differing, report)
+        return _differences_headline(differing, report)
     if every:
-        what = counted(len(every), "thing")
-        return f"No difference was found, but {what} could not be compared. This is no pass."
+        what = counted(len(every), "item")
+        return f"Check not passed: no difference was found, but {what} could not be compared."
     if passed(report):
         replicas = [str(name) for name in sequence(report.get("replicas"))]
         return (
-            f"Everything compared is the same on {joined([str(report.get('primary')), *replicas])}.{_besides(report)}"
+            "All compared data is identical on"
+            f" {joined([str(report.get('primary')), *replicas])}.{_non_critical_note(report)}"
         )
     if report.get("verdict") == PASS:
-        return "The same so far, but not everything was compared. This is no pass."
-    return "Nothing was compared. This is no pass."
+        return "Check not passed: no difference was found so far, but the run did not finish."
+    return "Check not passed: nothing was compared."
 
 
-def _besides(report: Fields) -> str:
-    """Assertions that do not count."""
+def _non_critical_note(report: Fields) -> str:
+    """Return a sentence about non-critical assertions that did not pass, if any."""
     names = {each.name for each in found(report)}
-    return f" {counted(len(names), 'assertion')} that is not critical does not hold or is not known." if names else ""
+    return f" {counted(len(names), 'non-critical assertion')} failed or could not be evaluated." if names else ""
 
 
-def _differing(differing: Sequence[Finding], report: Fields) -> str:
+def _differences_headline(differing: Sequence[Finding], report: Fields) -> str:
     copies = [each for each in differing if each.about != ASSERTION]
-    said = []
+    collected = []
     if copies:
         who = joined(sorted({each.on for each in copies}))
-        verb = "is" if len({each.on for each in copies}) == 1 else "are"
-        said.append(f"{who} {verb} not the same as the primary {report.get('primary')}: {_what(copies)}")
+        verb = "differs" if len({each.on for each in copies}) == 1 else "differ"
+        collected.append(f"{who} {verb} from the primary {report.get('primary')}: {_describe_differences(copies)}")
     broken = [each for each in differing if each.about == ASSERTION]
     if broken:
         names = len({each.name for each in broken})
         where = joined(sorted({each.on for each in broken}))
-        said.append(f"{counted(names, 'assertion')} {'does' if names == 1 else 'do'} not hold on {where}")
-    return "; ".join(said) + "."
+        collected.append(f"{counted(names, 'assertion')} failed on {where}")
+    return "; ".join(collected) + "."
 
 
-def _what(copies: Sequence[Finding]) -> str:
+def _describe_differences(copies: Sequence[Finding]) -> str:
     parts = []
     rows = [each for each in copies if each.about == TABLE and each.verdict != SCHEMA_DIFFERS]
     if rows:
         tables = counted(len({each.name for each in rows}), "table")
-        # Two modes may have found the same row: the greater number is the one that is certain.
+        # Two modes may have found the same row, so only the larger count is certain.
         most: dict[tuple[str, str], int] = {}
         for each in rows:
             most[each.name, each.on] = max(each.differences, most.get((each.name, each.on), 0))
         number = sum(most.values())
         parts.append(f"{counted(number, 'row')} in {tables}" if number else tables)
-    shapes = {each.name for each in copies if each.about == TABLE and each.verdict == SCHEMA_DIFFERS}
-    if shapes:
-        parts.append(f"{counted(len(shapes), 'table')} with another definition")
+    schemas_differing = {each.name for each in copies if each.about == TABLE and each.verdict == SCHEMA_DIFFERS}
+    if schemas_differing:
+        parts.append(f"{counted(len(schemas_differing), 'table')} with a different definition")
     parts += sorted({each.code.replace("_", " ") or each.verdict for each in copies if each.about == SERVER})
     return ", ".join(parts)
 
 
 def advice(report: Fields) -> str:
-    """What a person does now; empty for a pass."""
+    """Return the recommended action; empty for a pass."""
     every = [each for each in found(report) if each.counts]
     differing = [each for each in every if gravity(each.verdict) >= gravity(SCHEMA_DIFFERS)]
     copies = sorted({each.on for each in differing if each.about != ASSERTION})
     if copies:
         return (
-            f"Until this is explained, let nobody promote {joined(copies, 'or')}, nor restore from its backups. Find "
-            "out who wrote there; then rebuild it from the primary (clone). Nothing was changed by this comparison."
+            f"Do not promote {joined(copies, 'or')}, or restore from its backups,"
+            " until the cause is known. Find out what "
+            "wrote to it, then rebuild it from the primary (playbook replace_server). This check changed nothing."
         )
     if differing:
-        return "Show the rows to those who own the assertion: the data are wrong, or the assertion is."
+        return "Review the rows with the owner of the assertion: either the data or the assertion is wrong."
     if every:
-        return every[0].next_step or "Mend what is named below, then compare again."
-    return "" if passed(report) else "Compare again: it goes on where it ended."
+        return every[0].next_step or "Fix the problems listed below, then run the check again."
+    return "" if passed(report) else "Run the check again to resume."
 
 
 def lines(report: Fields) -> tuple[str, ...]:
-    """The headline, then one line for each finding, none of them with a value of a row."""
+    """Return the headline and one line per finding. No line contains a row value."""
     every = found(report)
-    told = [headline(report), *(line(each) for each in every[:MOST_LINES])]
-    if len(every) > MOST_LINES:
-        told.append(f"and {counted(len(every) - MOST_LINES, 'finding')} more, in the report")
-    return tuple(one_line(each) for each in told)
+    output = [headline(report), *(line(each) for each in every[:MAX_LINES])]
+    if len(every) > MAX_LINES:
+        output.append(f"and {counted(len(every) - MAX_LINES, 'more finding')} in the report")
+    return tuple(one_line(each) for each in output)
 
 
 def line(finding: Finding) -> str:
-    """One finding: what, where, why, what to do."""
+    """Format one finding: object, server, reason and next step."""
     if finding.about == SERVER:
         what = f"server {finding.on}"
     elif finding.about == ASSERTION:
-        what = f"assertion {finding.name} on {finding.on}{'' if finding.counts else ' (does not count)'}"
+        what = f"assertion {finding.name} on {finding.on}{'' if finding.counts else ' (non-critical)'}"
     else:
         what = f"{finding.name} on {finding.on}{f' ({finding.mode})' if finding.mode else ''}"
     why = f": {reason(finding)}" if reason(finding) else ""
@@ -279,26 +283,26 @@ def line(finding: Finding) -> str:
 
 
 def reason(finding: Finding) -> str:
-    """Why; of a server with how much it keeps from being compared."""
+    """Return the reason; for a server, with the number of results that it affects."""
     if not finding.likewise:
         return finding.why
-    return f"{finding.why} (so none of its {counted(finding.likewise, 'result')} could be had)"
+    return f"{finding.why} ({counted(finding.likewise, 'result')} unavailable for this reason)"
 
 
-def one_line(said: str) -> str:
-    """Whatever it holds as one line that a terminal and a log only show: names of tables may hold anything."""
-    return "".join(escape(each) if hidden(each) else each for each in said)
+def one_line(text: str) -> str:
+    """Escape text into one line that is safe for a terminal or log; table names may contain anything."""
+    return "".join(escape(each) if hidden(each) else each for each in text)
 
 
 def hidden(character: str) -> bool:
-    """Whether a reader would not see it, or see something else: control and format characters, spaces but the usual."""
+    """Return whether a character is invisible or misleading: control, format, or any space but U+0020."""
     return character != " " and (
         unicodedata.category(character)[0] in "CZ" or character in "\u115f\u1160\u3164\uffa0\u2800"
     )
 
 
 def escape(character: str) -> str:
-    """As Python and JSON write it."""
+    """Return a character's escape sequence, as in Python and JSON."""
     short = {"\n": "\\n", "\r": "\\r", "\t": "\\t"}.get(character)
     number = ord(character)
     return short or (
@@ -306,23 +310,23 @@ def escape(character: str) -> str:
     )
 
 
-# --- words and numbers -----------------------------------------------------------------------------------------------
-def joined(names: Iterable[str], word: str = "and") -> str:
-    """``a``, ``a and b``, ``a, b and c``."""
+# --- formatting ------------------------------------------------------------------------------------------------------
+def joined(names: Iterable[str], conjunction: str = "and") -> str:
+    """Join names as ``a``, ``a and b``, ``a, b and c``."""
     every = list(names)
     if len(every) < 2:
         return every[0] if every else "no server"
-    return f"{', '.join(every[:-1])} {word} {every[-1]}"
+    return f"{', '.join(every[:-1])} {conjunction} {every[-1]}"
 
 
 def counted(number: Any, noun: str) -> str:
-    """``1 row``, ``1,300 rows``."""
+    """Format a count as ``1 row``, ``1,300 rows``."""
     value = whole(number)
     return f"{value:,} {noun}{'' if value == 1 else 's'}"
 
 
 def duration(seconds: Any) -> str:
-    """``0.4 s``, ``3 min 12 s``, ``5 h 3 min``; ``-`` when it is not known."""
+    """Format a duration as ``0.4 s``, ``3 min 12 s``, ``5 h 3 min``; ``-`` if unknown."""
     value = real(seconds)
     if value is None or value < 0:
         return "-"
@@ -335,7 +339,7 @@ def duration(seconds: Any) -> str:
 
 
 def percent(part: Any) -> str:
-    """0.9999 is no 100 %."""
+    """Format a fraction as a percentage, rounding down so that 0.9999 is not 100 %."""
     value = real(part)
     if value is None:
         return "-"
