@@ -264,7 +264,7 @@ class Host:
         urgent = ("nice", "-n", "-10")
         self.start("keeper", *urgent, *self.keeper("--config", "/etc/keeper.json"), log="/var/log/keeper.log")
         newer = ("find", "/run/lossless-mysql-ha/keeper.json", "-newer", "/run/keeper.pid")
-        eventually("the keeper is at work", lambda: self.run(*newer, check=False))
+        eventually("the keeper is running", lambda: self.run(*newer, check=False))
 
     def start_health_checks(self) -> None:
         self.start("health", *self.program("health_service", "--port", str(HEALTH_PORT)), log="/var/log/health.log")

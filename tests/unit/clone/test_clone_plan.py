@@ -375,12 +375,12 @@ def test_recipient_needs_a_clone_when(what: str) -> None:
 
 
 def test_running_clone_is_waited_for_or_refused() -> None:
-    at_work = Progress("In Progress", "2026", "10.0.0.2:3306", thread=9)
-    world = World().fact("db4", clone=at_work, running=True)
+    running_clone = Progress("In Progress", "2026", "10.0.0.2:3306", thread=9)
+    world = World().fact("db4", clone=running_clone, running=True)
     assert world.decide() == Running("db2") == world.decide(Wanted("db4", "db2"))
     assert codes(world.decide(Wanted("db4", "db3"))) == {"clone_in_progress"}
-    stranger = dataclasses.replace(at_work, source="10.9.9.9:3306")
-    assert codes(world.fact("db4", clone=stranger).decide()) == {"clone_in_progress"}
+    unknown_donor = dataclasses.replace(running_clone, source="10.9.9.9:3306")
+    assert codes(world.fact("db4", clone=unknown_donor).decide()) == {"clone_in_progress"}
 
 
 def test_unreachable_recipient_is_refused() -> None:

@@ -84,7 +84,7 @@ def test_unusable_password_file_is_refused_at_start(tmp_path: Path, content: str
         ({"lease": True}, 16, "lease must be a number"),
         ({"lease": 1.0}, 16, "one late heartbeat would release the VIP"),
         ({"lease": 2.0}, 16, "must be shorter than failover_notice"),
-        ({"port": 1.5}, 17, "port must be a whole number"),
+        ({"port": 1.5}, 17, "port must be an integer"),
         ({"host": None}, 1, "one of host and unix_socket"),
         ({"unix_socket": "/run/mysqld/mysqld.sock"}, 1, "one of host and unix_socket"),
         ({"statement_deadline": 0}, 17, "greater than 0"),

@@ -291,14 +291,14 @@ def violated(facts: Facts, decision: Decision) -> str:
     if not 0 <= now - s.asked_at <= TIMING.lease:
         return "acted on a server that does not answer"
     newest = max((h for h in facts.reported), key=lambda h: (h.term, h.revision), default=None)
-    deposed = (
+    demoted = (
         newest is not None
         and (newest.term, newest.revision) > (s.term, s.revision)
         and newest.primary_uuid not in ("", s.server_uuid)
     )
     if decision.action == FENCE:
-        return "" if deposed else "fenced a server that was not demoted"
-    if deposed:
+        return "" if demoted else "fenced a server that was not demoted"
+    if demoted:
         return "left a demoted server unfenced"
     if not s.writable:
         return "ended sessions on a server that takes no writes"

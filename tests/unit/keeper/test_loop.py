@@ -26,7 +26,7 @@ TICK = Timing().tick
 
 ME, OTHER = "me", "other"
 VIP = Vip(ipaddress.ip_address("10.0.0.100"), 32, "eth0")
-STRANGER = "02:00:00:00:00:99"
+OTHER_MAC = "02:00:00:00:00:99"
 
 
 class Host:
@@ -89,7 +89,7 @@ class Host:
     def probe(self) -> None:
         self.sent.append((self.now, "probe"))
         if self.stranger_answers:
-            self.reported.append(STRANGER)
+            self.reported.append(OTHER_MAC)
 
     def announce(self) -> None:
         self.sent.append((self.now, "announce"))
@@ -217,7 +217,7 @@ def test_vip_in_use_by_another_host_is_taken_only_after_it_is_free(host: Host) -
     host.stranger_answers = True
     host.run(5.0)
     assert not host.has_it
-    assert host.status["addresses"]["10.0.0.100"]["conflict"] == STRANGER
+    assert host.status["addresses"]["10.0.0.100"]["conflict"] == OTHER_MAC
     assert host.status["conflict"]
     assert sum("not taken" in line for line in host.journal) == 2, "once at first, once when it stays too long"
     late = sum(what == "probe" for at, what in host.sent if at > 104.0)
@@ -229,13 +229,13 @@ def test_vip_in_use_by_another_host_is_taken_only_after_it_is_free(host: Host) -
 
 def test_rival_is_reported_and_wins_only_against_an_overdue_lease(host: Host) -> None:
     host.run(1.0)
-    host.reported.append(STRANGER)
+    host.reported.append(OTHER_MAC)
     host.run(0.2)
     assert host.has_it
     assert host.status["conflict"]
     host.acknowledges = False
     host.run(0.6)
-    host.reported.append(STRANGER)
+    host.reported.append(OTHER_MAC)
     host.run(0.6)
     assert not host.has_it
     assert any("the local heartbeat is overdue" in line for line in host.journal)
