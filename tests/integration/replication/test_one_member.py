@@ -72,7 +72,7 @@ def test_taken_out_stopped_and_brought_back_under_writes(lossless: Any) -> None:
         done = as_result(report)
         assert [step["step"] for step in done["steps"]] == ["LockOut", "WriteTerm", "StopAcknowledging", "Readmit"]
         assert (done["n"], done["k"], done["out_of_service"]) == (1, 1, {"s3": "new disk"})
-        assert any("no failover can be completed" in warning for warning in report.warnings)
+        assert any("no failover can complete" in warning for warning in report.warnings)
         assert acknowledgers(s1) == {"s2"}
         assert out(s1) == {"s3": "new disk"}
         assert term(s1)["reason"] == "s3 out of service: new disk"

@@ -462,7 +462,7 @@ def test_replicas_that_were_not_stopped_are_listed_with_reasons() -> None:
     refusal = plan.enough_held(begun(), seen, Request(EMERGENCY))
     assert refusal is not None
     assert refusal.reasons[0].evidence["not_held"] == {
-        "db2": "it has further replication channels: audit",
+        "db2": "it has additional replication channels: audit",
         "db3": "it is unreachable",
     }
 

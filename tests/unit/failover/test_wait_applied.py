@@ -70,7 +70,7 @@ def test_statement_that_runs_for_an_hour_is_waited_for() -> None:
 
 def test_stalled_applier_times_out_and_reports_its_position() -> None:
     server = Server(3600.0, lambda now: Work(HAS, (ApplierThread("altering table", f"{UUID}:8"),), 7))
-    assert wait(server)[0] == f"nothing was done for 10 s: it is at {UUID}:8 (altering table)"
+    assert wait(server)[0] == f"no progress for 10 s: it is applying {UUID}:8 (altering table)"
     assert server.now < 12.0
 
 

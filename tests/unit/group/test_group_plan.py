@@ -68,7 +68,7 @@ def node(n, executed=9, view=(), *, version="9.7.4", own=EMPTY, variables=(), ca
 
 def seen(*nodes, silent=()):
     names = sorted([*(each.name for each in nodes), *(f"db{n}" for n in silent)])
-    gone = {f"db{n}": NoAnswer(f"db{n}", "refused", f"db{n}: nobody listens") for n in silent}
+    gone = {f"db{n}": NoAnswer(f"db{n}", "refused", f"db{n}: connection refused") for n in silent}
     return Snapshot("ledger", tuple(Member(name, name) for name in names), {each.name: each for each in nodes}, gone)
 
 

@@ -587,8 +587,8 @@ def test_start_is_allowed_for_a_read_only_primary_that_waits_for_the_receiver() 
     ("count", "k", "expected"),
     [
         (5, 2, ()),
-        (4, 2, ("stops writes: 2 of 2", "would have 1 acknowledgers and wait for 2, unless lower_k allows 1")),
-        (3, 1, ("stops writes: 1 of 1", "would have 0 acknowledgers and wait for 1")),
+        (4, 2, ("blocks writes: 2 of 2", "would have 1 semi-sync replicas and wait for 2, unless lower_k allows 1")),
+        (3, 1, ("blocks writes: 1 of 1", "would have 0 semi-sync replicas and wait for 1")),
         (4, 1, ()),
     ],
 )

@@ -177,7 +177,7 @@ def test_check_mode_warns_if_only_one_semi_sync_replica_remains() -> None:
     desired = inventory(4, s3=READ, s4=READ)
     _steps, end, then = predict.plan(lossless(4).observe(desired), desired)
     assert (then.term.n, then.term.k) == (1, 1)
-    assert "one more acknowledger stops writes" in end.warnings[0] and "no failover" in end.warnings[1]
+    assert "one more semi-sync replica blocks writes" in end.warnings[0] and "no failover" in end.warnings[1]
 
 
 def test_death_of_the_only_semi_sync_replica_changes_neither_k_nor_roles() -> None:
