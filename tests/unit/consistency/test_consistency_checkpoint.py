@@ -34,7 +34,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 STATE = State(
-    "asked", 900.0, {"a": {"verdict": "pass"}}, TablePosition("t", "l", ["r1"], [5, {"hex": "00ff"}], 7), [{"way": "x"}],
+    "asked", 900.0, {"a": {"verdict": "pass"}}, TablePosition("t", "l", ["r1"], [5, {"hex": "00ff"}], 7),
+    [{"way": "x"}],
     saved_at=1000.0,
 )  # fmt: skip
 
