@@ -695,5 +695,5 @@ def test_the_process_serves_reloads_and_ends(tmp_path: Path) -> None:
             process.kill()
             peer.close()
     assert process.returncode == 0, seen
-    assert "serving 1 8306" in seen and "closed" in seen and "watching 1 clusters, 1 members" in seen
+    assert "serving 1 8306" in seen and "closed" in seen and "monitoring 1 clusters, 1 members" in seen
     assert "canary" not in seen
