@@ -433,7 +433,7 @@ def test_new_member_is_seeded_from_newest_backup(pitr_cluster: Cluster) -> None:
     assert not after["changed"], "a replicating member needs no backup any more"
     s3.sql("STOP REPLICA")
     cluster.s1.sql("INSERT INTO app.written (v) VALUES ('not for s3')")
-    with pytest.raises(AssertionError, match="s3 stands at"):
+    with pytest.raises(AssertionError, match="s3 is stalled at"):
         s3.catches_up(cluster.s1, stall=1)
     s3.sql("RESET REPLICA ALL")
 
