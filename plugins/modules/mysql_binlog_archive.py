@@ -8,74 +8,74 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: mysql_binlog_archive
-short_description: Keep named transactions of a binary log as evidence
+short_description: Archive selected binlog transactions by GTID
 version_added: 0.1.0
 description:
   - >-
-    After a failover the old primary may hold transactions that no other server has. Before anything is done to it, this
-    module takes their raw events out of its binary log and keeps them: as a binary log file that C(mysqlbinlog) reads,
-    with a manifest that says what was asked, what was found where, what it touched, and what was not found and why; and
-    decoded, as C(rows.jsonl), one JSON object for each row change or statement.
-  - Runs on the database host and reads files only; mysqld may be running or not. The binary log is not changed.
-  - An archive appears whole or not at all, is read back before it counts, and is never written over.
+    After a failover the old primary may have transactions that no other server has. Before that server is changed,
+    this module extracts their raw events from its binlog. The archive contains a binlog file that C(mysqlbinlog) can
+    read; a manifest with the requested GTIDs, where each was found, which tables it changed, and which were not found
+    and why; and C(rows.jsonl), with one decoded JSON object for each row change or statement.
+  - Runs on the database host and works on files, so mysqld may be running or stopped. The binlog is not changed.
+  - An archive is created atomically, is verified by reading it back, and is never overwritten.
   - >-
-    Only files whose PREVIOUS_GTIDS event says that they may hold the transactions are searched. A file torn by a crash
-    is read as far as its transactions are whole. GTIDs with tags (MySQL 8.3 and later) are understood; compressed
-    transactions are kept as they are, and looked into with the C(libzstd.so.1) that every supported system has.
+    Only files that may contain the transactions, according to their PREVIOUS_GTIDS events, are searched. A file torn by
+    a crash is read up to its last complete transaction. Tagged GTIDs (MySQL 8.3 and later) are supported. Compressed
+    transactions are archived unchanged and inspected with C(libzstd.so.1), which every supported system has.
   - >-
-    Rows that cannot be decoded (a compressed transaction where nothing decompresses it, JSON logged as a difference,
-    column types of before MySQL 5.6), or that the disk has no room for, keep no archive from being made: RV(rows)
-    and the manifest name the transaction and the reason, and a warning says so. See the page on archives in the
-    collection's documentation for the form of C(rows.jsonl).
+    The archive is still created if rows cannot be decoded (a compressed transaction without a decompressor, a partial
+    JSON update, column types from before MySQL 5.6) or if there is no disk space for the decoded rows. RV(rows) and the
+    manifest then list the transaction and the reason, and the module issues a warning. The page on archives in the
+    collection's documentation describes the format of C(rows.jsonl).
 options:
   gtids:
     description:
-      - The transactions to archive, as a GTID set. With the empty set nothing is done.
+      - The transactions to archive, as a GTID set. An empty set does nothing.
     type: str
     required: true
   log_bin_index:
     description:
       - >-
-        The index file of the binary log, as C(SELECT @@log_bin_index) shows it. The server may be down, so it is not
-        asked; the default is right for a server with default paths.
+        The binlog index file, as shown by C(SELECT @@log_bin_index). The server is not queried, because it may be down.
+        The default matches a server with default paths.
     type: path
     default: /var/lib/mysql/binlog.index
   datadir:
     description:
       - >-
-        The data directory: relative names in the index are relative to it, and C(auto.cnf) in it names the server.
-        By default the directory of O(log_bin_index).
+        The data directory. It is the base for relative names in the index, and its C(auto.cnf) identifies the server.
+        Defaults to the directory of O(log_bin_index).
     type: path
   directory:
     description:
-      - Each archive is a subdirectory of this directory. It is made, with mode 0700, if it is not there.
-      - Must not be writable by others than its owner.
+      - Each archive is a subdirectory of this directory, which is created with mode 0700 if it does not exist.
+      - Must be writable only by its owner.
     type: path
     default: /var/lib/lossless-mysql-ha/archive
   cluster:
     description:
-      - The cluster's name; it stands in the manifest and in the default O(name).
+      - The cluster name, used in the manifest and in the default O(name).
     type: str
     default: mysql
   name:
     description:
       - >-
-        The archive's name. By default it is made from O(cluster), the server's UUID and O(gtids), so that the same
-        request has the same name.
+        The archive name. By default it is derived from O(cluster), the server UUID and O(gtids), so the same request
+        always gets the same name.
     type: str
   allow_missing:
     description:
-      - Archive what there is, even if some of O(gtids) are not whole in the binary log.
+      - Archive the available transactions even if some of O(gtids) are missing or incomplete in the binlog.
     type: bool
     default: false
 extends_documentation_fragment:
   - lossless.mysql_ha.attributes
 notes:
-  - "Needs no grant and no connection: it reads and writes files as root."
+  - "Needs no database privileges or connection: it reads and writes files as root."
   - >-
-    The archive holds rows of the business (directory 0700, files 0600). The module's result and the diff hold GTIDs,
-    table names and numbers only. In C(rows.jsonl) statements that may say a password or its hash, and rows of tables
-    like C(mysql.user), stand without their contents; the raw events have them.
+    The archive contains business data (directory 0700, files 0600). The module's result and diff contain only GTIDs,
+    table names and counts. C(rows.jsonl) omits the text of statements that may contain a password or its hash, and the
+    values of rows in tables such as C(mysql.user); the raw events still contain them.
   - >-
     Fails with the code C(gtids_not_in_binlog) and writes nothing when transactions are missing and O(allow_missing) is
     off. Other codes: C(archive_exists), C(archive_damaged), C(archive_busy), C(archive_directory_unsafe),
@@ -90,18 +90,18 @@ author:
 """
 
 EXAMPLES = r"""
-- name: Keep what only the old primary has
+- name: Archive the transactions that only the old primary has
   lossless.mysql_ha.mysql_binlog_archive:
     cluster: ledger
     gtids: "{{ topology.errant.db1 }}"
-  register: evidence
+  register: archive
   become: true
 
-- name: Name the tables that the business has to look at
+- name: Show the tables to review
   ansible.builtin.debug:
-    msg: "{{ evidence.tables }}"
+    msg: "{{ archive.tables }}"
 
-- name: Keep what is left of them, under a name of its own
+- name: Archive the available transactions under a custom name
   lossless.mysql_ha.mysql_binlog_archive:
     cluster: ledger
     gtids: 3e11fa47-71ca-11e1-9e33-c80aa9429562:101-103
@@ -119,21 +119,21 @@ path:
   type: str
   sample: /var/lib/lossless-mysql-ha/archive/ledger-3e11fa47-0c6f7e1f5b0b7a11
 manifest:
-  description: The path of the manifest, a JSON file that has everything.
+  description: The path of the manifest, a JSON file with the full details.
   returned: always
   type: str
   sample: /var/lib/lossless-mysql-ha/archive/ledger-3e11fa47-0c6f7e1f5b0b7a11/manifest.json
 found:
-  description: The GTID set that the archive holds.
+  description: The GTID set that the archive contains.
   returned: always
   type: str
   sample: 3e11fa47-71ca-11e1-9e33-c80aa9429562:101
 missing:
   description:
     - >-
-      What was asked and is not in the archive, with the reason, V(incomplete) (the file ends before the transaction
-      does, as after a crash), V(damaged), V(older_than_the_oldest_file), V(not_in_the_log) (executed, but not logged
-      here) or V(unknown_here).
+      The requested GTIDs that are not in the archive, each with a reason, V(incomplete) (the file ends within the
+      transaction, as after a crash), V(damaged), V(older_than_the_oldest_file), V(not_in_the_log) (executed, but not in
+      this server's binlog) or V(unknown_here).
   returned: always
   type: list
   elements: dict
@@ -141,15 +141,15 @@ missing:
     - gtids: 3e11fa47-71ca-11e1-9e33-c80aa9429562:102-103
       why: unknown_here
 missing_gtids:
-  description: The same as one GTID set.
+  description: The GTIDs of RV(missing) as one set.
   returned: always
   type: str
 transactions:
   description:
     - >-
-      The transactions, at most 500 of them (the manifest has all): GTID, times, tables with the number of row events,
-      statements by their first words, how it ended, source file and offsets, SHA-256 of the raw events, and its number
-      of lines in C(rows.jsonl) (-1 where they could not be decoded).
+      Up to 500 transactions (the manifest lists all). Each has its GTID, timestamps, tables with row event counts, the
+      first words of its statements, how it ended, the source file and offsets, the SHA-256 of its raw events, and its
+      number of lines in C(rows.jsonl) (-1 if it could not be decoded).
   returned: always
   type: list
   elements: dict
@@ -174,32 +174,32 @@ transactions:
       sha256: 9c1185a5c5e9fc54612808977ee8f548b2258d31b2e9b0ad2c8a0ffb8a1a0d3a
       lines: 1
 transaction_count:
-  description: How many transactions the archive holds.
+  description: The number of transactions in the archive.
   returned: always
   type: int
   sample: 1
 tables:
-  description: All tables touched, with the number of row events of each kind.
+  description: All changed tables, with the number of row events of each kind.
   returned: always
   type: list
   elements: dict
   sample:
     - {schema: bank, table: entry, write: 1, update: 0, delete: 0}
 size:
-  description: Bytes of the archived binary log file; 0 in check mode when it is not there yet.
+  description: The size of the archived binlog file in bytes; 0 in check mode if it does not exist yet.
   returned: always
   type: int
   sample: 442
 sha256:
-  description: SHA-256 of the archived binary log file; empty in check mode when it is not there yet.
+  description: The SHA-256 of the archived binlog file; empty in check mode if it does not exist yet.
   returned: always
   type: str
 rows:
   description:
     - >-
-      What C(rows.jsonl) holds: its name (empty in check mode, and for an archive of before there were decoded rows),
-      size and SHA-256, the number of row changes and of statements, and under C(undecoded) at most 500 of the
-      transactions that have no line there, each with C(gtid), C(code) and C(why).
+      A summary of C(rows.jsonl). It has the file name (empty in check mode, and for a format 1 archive, which has no
+      decoded rows), size, SHA-256, and the numbers of row changes and statements. C(undecoded) lists up to 500
+      transactions that have no lines in the file, each with C(gtid), C(code) and C(why).
   returned: always
   type: dict
   sample:
@@ -210,7 +210,7 @@ rows:
     statements: 0
     undecoded: []
 server_uuid:
-  description: The server whose binary log it is, as C(auto.cnf) says; empty when that is not there.
+  description: The UUID of the server that owns the binlog, from C(auto.cnf); empty if that file is missing.
   returned: always
   type: str
   sample: 3e11fa47-71ca-11e1-9e33-c80aa9429562
@@ -234,8 +234,8 @@ SPEC = {
 }
 
 
-def keep(params, check_mode, warn):
-    """Archive them; in check mode do all but write."""
+def archive_transactions(params, check_mode, warn):
+    """Archive the transactions. In check mode, do everything except write."""
     request = Request(
         wanted=GtidSet.parse(params["gtids"]),
         index=params["log_bin_index"],
@@ -245,15 +245,15 @@ def keep(params, check_mode, warn):
         data_directory=params["datadir"] or "",
         allow_missing=params["allow_missing"],
     )
-    done = archive(request, apply=not check_mode, now=time.time(), host=socket.gethostname())
-    undecoded = done.values["rows"]["undecoded"]
+    result = archive(request, apply=not check_mode, now=time.time(), host=socket.gethostname())
+    undecoded = result.values["rows"]["undecoded"]
     if undecoded:
-        warn(f"rows.jsonl lacks {len(undecoded)} transactions, the first because {undecoded[0]['why']}")
-    return glue.Outcome(done.changed, done.values, done.before, done.after)
+        warn(f"{len(undecoded)} transactions are missing from rows.jsonl; first reason: {undecoded[0]['why']}")
+    return glue.Outcome(result.changed, result.values, result.before, result.after)
 
 
 def main():
-    glue.run(SPEC, keep)
+    glue.run(SPEC, archive_transactions)
 
 
 if __name__ == "__main__":

@@ -1,20 +1,19 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Evidence: the raw events of named transactions, taken out of the binary log and kept.
+"""Extract the raw events of selected transactions from the binlog and store them as an archive.
 
-An archive is a directory of its own (0700) with three files (0600):
+An archive is a directory (0700) with three files (0600):
 
-* ``transactions.binlog``: a binary log file that ``mysqlbinlog`` reads: the FORMAT_DESCRIPTION event of the source
-  (marked as closed), then the transactions, byte for byte. Where the source's format changes, the description of the
-  next source file stands before its transactions.
-* ``rows.jsonl``: their row changes and statements, decoded (``rows_json``).
-* ``manifest.json``: what was asked and what was not found and why, where each transaction lay, its SHA-256, what it
-  touched, and the SHA-256 of the whole; of the rows their number, the SHA-256, and which transactions could not be
-  decoded.
+* ``transactions.binlog``: a binlog file that ``mysqlbinlog`` can read: the source file's FORMAT_DESCRIPTION event
+  (marked as closed), then the transactions, byte for byte. Where the format changes between source files, the next
+  file's FORMAT_DESCRIPTION event precedes its transactions.
+* ``rows.jsonl``: their decoded row changes and statements (``rows_json``).
+* ``manifest.json``: the requested GTIDs; the missing ones and why; each transaction's location, SHA-256 and tables; the
+  SHA-256 of the whole file; and for the rows their count, SHA-256 and the transactions that could not be decoded.
 
-Archives of format 1 had no ``rows.jsonl``; they stay good.
+Format 1 archives have no ``rows.jsonl`` and remain valid.
 
-It appears at once or not at all: built beside its place, read back with the same reader, synced, renamed. It is never
-written over. Nothing in the binary log or the data directory is changed.
+An archive is created atomically: it is built in a temporary directory, read back with the same reader, synced and
+renamed. It is never overwritten. The binlog and the data directory are not modified.
 """
 
 from __future__ import annotations
@@ -39,7 +38,7 @@ from . import archive_rows, events
 from .archive_rows import ROWS_NAME
 from .archive_rows import digest as _digest
 from .files import BinlogFile, Ending, membership
-from .index import Candidate, Choice, choose_files, read_index
+from .index import Candidate, FileSelection, choose_files, read_index
 from .transactions import Transaction
 
 FORMAT = 2
@@ -47,27 +46,27 @@ _READABLE = (1, FORMAT)
 LOG_NAME = "transactions.binlog"
 MANIFEST_NAME = "manifest.json"
 RESERVE = 64 << 20
-"""Free space that is left alone: the archive often shares the disk with the data it is about."""
-MOST_RETURNED = 500
-"""How many transactions a result names; the manifest has all."""
+"""Bytes to leave free: the archive often shares its disk with the data directory."""
+MAX_RETURNED = 500
+"""Maximum number of transactions in a result; the manifest lists all."""
 
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,127}")
 _PARTIAL = ".partial-"
-_MANIFEST_AT_MOST = 1 << 16
-"""Bytes of a manifest, without its transactions."""
+_MAX_MANIFEST_SIZE = 1 << 16
+"""Upper bound on the size of a manifest without its transactions, in bytes."""
 _LOCK = ".lock"
 
 
 @dataclasses.dataclass(frozen=True)
 class Request:
-    """What to archive, from where, to where.
+    """What to archive, from where, and to where.
 
-    :param wanted: the transactions to look for.
-    :param index: the index file of the binary log.
-    :param directory: archives are its subdirectories.
-    :param name: the archive's name; empty: made from cluster, server and set, so that the same request has the same.
-    :param data_directory: what relative names in the index are relative to, and where ``auto.cnf`` lies; by default
-        the directory of the index.
+    :param wanted: the GTIDs to archive.
+    :param index: the binlog index file.
+    :param directory: the parent directory of the archives.
+    :param name: the archive name. If empty, it is derived from cluster, server and GTID set, so it is reproducible.
+    :param data_directory: the base for relative names in the index, and the location of ``auto.cnf``. Defaults to the
+        directory of the index.
     """
 
     wanted: GtidSet
@@ -81,7 +80,7 @@ class Request:
 
 @dataclasses.dataclass(frozen=True)
 class Found:
-    """One wanted transaction, and the file it lies in."""
+    """A requested transaction and the file that contains it."""
 
     path: str
     transaction: Transaction
@@ -89,11 +88,11 @@ class Found:
 
 @dataclasses.dataclass(frozen=True)
 class Missing:
-    """Wanted GTIDs that are not whole in the binary log.
+    """Requested GTIDs that are missing or incomplete in the binlog.
 
-    :param why: ``incomplete`` (it begins, and the file ends before it does, as after a crash), ``damaged`` (the
-        file that should hold it is damaged at it or before it), ``older_than_the_oldest_file``, ``not_in_the_log``
-        (the server counts it as executed, but did not log it here) or ``unknown_here``.
+    :param why: ``incomplete`` (the file ends within the transaction, as after a crash), ``damaged`` (the file that
+        should contain it is damaged at or before it), ``older_than_the_oldest_file``, ``not_in_the_log`` (executed
+        according to the server, but not in this binlog) or ``unknown_here``.
     """
 
     gtids: GtidSet
@@ -102,9 +101,9 @@ class Missing:
 
 @dataclasses.dataclass(frozen=True)
 class Search:
-    """What the binary log has of the wanted transactions."""
+    """Result of searching the binlog for the requested transactions."""
 
-    choice: Choice
+    choice: FileSelection
     found: tuple[Found, ...]
     missing: tuple[Missing, ...]
     endings: Mapping[str, Ending]
@@ -123,7 +122,7 @@ class Search:
 
 @dataclasses.dataclass(frozen=True)
 class Archived:
-    """What was done, or in check mode would be."""
+    """What was done, or would be done in check mode."""
 
     changed: bool
     path: str
@@ -140,13 +139,13 @@ def _as_set(transactions: Any) -> GtidSet:
     return GtidSet(origins)
 
 
-# Looking
+# Searching
 
 
 def search(paths: list[str], wanted: GtidSet) -> Search:
-    """Find the wanted transactions, reading only files that may hold them.
+    """Find the requested transactions, reading only the files that may contain them.
 
-    :raises HaError: what ``choose_files`` and ``BinlogFile`` raise.
+    :raises HaError: as ``choose_files`` and ``BinlogFile``.
     """
     choice = choose_files(paths, wanted)
     found: list[Found] = []
@@ -159,24 +158,24 @@ def search(paths: list[str], wanted: GtidSet) -> Search:
         if not left & candidate.may_hold:
             continue
         is_new = membership(left)
-        here: dict[str, Found] = {}
+        in_file: dict[str, Found] = {}
         with BinlogFile.open(candidate.path) as file:
             for transaction in file.transactions(left):
                 if not transaction.complete:
                     if transaction.gtid is not None and is_new(transaction.gtid):
                         unfinished = unfinished | transaction.gtid.as_set()
-                elif str(transaction.gtid) not in here:
-                    here[str(transaction.gtid)] = Found(candidate.path, transaction)
+                elif str(transaction.gtid) not in in_file:
+                    in_file[str(transaction.gtid)] = Found(candidate.path, transaction)
             endings[candidate.path] = file.ending
-        found.extend(here.values())
-        of_this = _as_set(each.transaction for each in here.values())
-        seen = seen | of_this
+        found.extend(in_file.values())
+        file_gtids = _as_set(each.transaction for each in in_file.values())
+        seen = seen | file_gtids
         if file.ending.how == "damaged":
-            damaged = damaged | (candidate.may_hold - of_this)
+            damaged = damaged | (candidate.may_hold - file_gtids)
     return Search(choice, tuple(found), _missing(choice, wanted - seen, unfinished, damaged), endings)
 
 
-def _missing(choice: Choice, lost: GtidSet, unfinished: GtidSet, damaged: GtidSet) -> tuple[Missing, ...]:
+def _missing(choice: FileSelection, lost: GtidSet, unfinished: GtidSet, damaged: GtidSet) -> tuple[Missing, ...]:
     logged_later = EMPTY
     for candidate in choice.candidates:
         if not candidate.is_last:
@@ -198,7 +197,7 @@ def _missing(choice: Choice, lost: GtidSet, unfinished: GtidSet, damaged: GtidSe
 
 
 def server_uuid(data_directory: str) -> str:
-    """From ``auto.cnf``; empty when there is none."""
+    """Return the server UUID from ``auto.cnf``; empty if there is none."""
     parser = configparser.RawConfigParser(strict=False, allow_no_value=True)
     try:
         with open(os.path.join(data_directory, "auto.cnf"), encoding="utf-8", errors="replace") as stream:
@@ -212,33 +211,33 @@ def server_uuid(data_directory: str) -> str:
 
 
 def archive(request: Request, *, apply: bool, now: float, host: str) -> Archived:
-    """Archive the wanted transactions, unless they are archived already.
+    """Archive the requested transactions, unless they are already archived.
 
-    :param apply: False: do everything but write.
+    :param apply: False for check mode: do everything except write.
     :param now: seconds since the epoch, for the manifest.
     :param host: this host's name, for the manifest.
     :raises HaError: ``gtids_not_in_binlog``, ``archive_exists``, ``archive_damaged``, ``no_space``,
-        ``archive_directory_unsafe``, ``archive_name_invalid``, ``archive_busy``, ``archive_unwritable``, and what
-        reading the binary log raises.
+        ``archive_directory_unsafe``, ``archive_name_invalid``, ``archive_busy``, ``archive_unwritable``, or a binlog
+        read error.
     """
     if not request.wanted:
-        return Archived(False, "", _nothing(), "", "")
+        return Archived(False, "", _empty_result(), "", "")
     data_directory = request.data_directory or os.path.dirname(os.path.abspath(request.index))
     uuid = server_uuid(data_directory)
     name = request.name or _default_name(request, uuid)
     if not _NAME.fullmatch(name):
         raise HaError(
             "archive_name_invalid",
-            f"{name[:130]!r} cannot be the name of an archive",
+            f"invalid archive name {name[:130]!r}",
             evidence={"name": name[:200]},
-            next_step="Use letters, digits, dot, dash and underscore; begin with a letter or digit; at most 128.",
+            next_step="Use at most 128 letters, digits, dots, dashes and underscores, starting with a letter or digit.",
         )
     target = os.path.join(os.path.abspath(request.directory), name)
-    existing = _existing(target)
+    existing = _load_existing(target)
     if existing is not None:
-        _kept_or_error(request, target, existing, uuid)
-        text = _text(target, existing)
-        return Archived(False, target, _values(target, existing), text, text)
+        _check_matches_request(request, target, existing, uuid)
+        text = _diff_text(target, existing)
+        return Archived(False, target, _result_values(target, existing), text, text)
     result = search(read_index(request.index, request.data_directory), request.wanted)
     if result.missing and not request.allow_missing:
         raise _not_found(request, result)
@@ -247,14 +246,14 @@ def archive(request: Request, *, apply: bool, now: float, host: str) -> Archived
     _check_space(request.directory, result)
     if apply:
         with _locked(request.directory):
-            meanwhile = _existing(target)
-            if meanwhile is not None:
-                # Another run was faster: its archive is as good, if it is of the same.
-                _kept_or_error(request, target, meanwhile, uuid)
-                text = _text(target, meanwhile)
-                return Archived(False, target, _values(target, meanwhile), text, text)
+            concurrent = _load_existing(target)
+            if concurrent is not None:
+                # A concurrent run finished first. Its archive is equivalent if it is for the same request.
+                _check_matches_request(request, target, concurrent, uuid)
+                text = _diff_text(target, concurrent)
+                return Archived(False, target, _result_values(target, concurrent), text, text)
             manifest = _write(target, manifest, result)
-    return Archived(True, target, _values(target, manifest), "", _text(target, manifest))
+    return Archived(True, target, _result_values(target, manifest), "", _diff_text(target, manifest))
 
 
 def _default_name(request: Request, uuid: str) -> str:
@@ -267,7 +266,7 @@ def _not_found(request: Request, result: Search) -> HaError:
     missing = result.missing_gtids
     return HaError(
         "gtids_not_in_binlog",
-        f"{len(missing)} of {len(request.wanted)} transactions are not whole in the binary log",
+        f"cannot archive: {len(missing)} of {len(request.wanted)} transactions are missing or incomplete in the binlog",
         evidence={
             "missing": [{"gtids": str(each.gtids), "why": each.why} for each in result.missing],
             "found": str(result.found_gtids),
@@ -276,13 +275,13 @@ def _not_found(request: Request, result: Search) -> HaError:
             "files_read": {path: ending.as_result() for path, ending in result.endings.items()},
         },
         next_step=(
-            "Look for them on other servers and in backups of the binary log; then run again with allow_missing to"
-            " archive what there is."
+            "Search other servers and binlog backups for them. To archive the available transactions, run"
+            " mysql_binlog_archive with allow_missing=true."
         ),
     )
 
 
-def _nothing() -> dict[str, Any]:
+def _empty_result() -> dict[str, Any]:
     return {
         "path": "",
         "manifest": "",
@@ -299,8 +298,8 @@ def _nothing() -> dict[str, Any]:
     }
 
 
-def _values(target: str, manifest: Mapping[str, Any]) -> dict[str, Any]:
-    """The module's result, from a manifest."""
+def _result_values(target: str, manifest: Mapping[str, Any]) -> dict[str, Any]:
+    """Build the module's result from a manifest."""
     rows = manifest.get("rows") or archive_rows.NOTHING
     return {
         "path": target,
@@ -308,18 +307,18 @@ def _values(target: str, manifest: Mapping[str, Any]) -> dict[str, Any]:
         "found": manifest["found"],
         "missing": manifest["missing"],
         "missing_gtids": manifest["missing_gtids"],
-        "transactions": manifest["transactions"][:MOST_RETURNED],
+        "transactions": manifest["transactions"][:MAX_RETURNED],
         "transaction_count": len(manifest["transactions"]),
         "tables": manifest["tables"],
         "size": manifest["archive"]["size"],
         "sha256": manifest["archive"]["sha256"],
-        "rows": {**rows, "undecoded": rows["undecoded"][:MOST_RETURNED]},
+        "rows": {**rows, "undecoded": rows["undecoded"][:MAX_RETURNED]},
         "server_uuid": manifest["server_uuid"],
     }
 
 
-def _text(target: str, manifest: Mapping[str, Any]) -> str:
-    """For diffs: the archive in a few lines."""
+def _diff_text(target: str, manifest: Mapping[str, Any]) -> str:
+    """Summarize the archive in a few lines for the diff."""
     lines = [f"archive: {target}", f"found: {manifest['found']}", f"missing: {manifest['missing_gtids']}"]
     lines += [
         f"{each['schema']}.{each['table']}: write {each['write']}, update {each['update']}, delete {each['delete']}"
@@ -375,77 +374,77 @@ def _manifest(request: Request, result: Search, uuid: str, now: float, host: str
     }
 
 
-# What is there already
+# Existing archives
 
 
-def _unusable(target: str, why: str) -> HaError:
+def _damaged_error(target: str, why: str) -> HaError:
     return HaError(
         "archive_damaged",
-        f"{target} is there and is not a whole archive: {why}",
+        f"{target} is not a valid archive: {why}",
         evidence={"path": target, "why": why},
-        next_step="Find out what changed it, keep it aside as evidence, and archive again under another name.",
+        next_step="Find out what modified it, keep it as evidence, and archive again with a different name.",
     )
 
 
-def _exists(target: str, why: str) -> HaError:
+def _exists_error(target: str, why: str) -> HaError:
     return HaError(
         "archive_exists",
-        f"{target} is there and holds something else: {why}",
+        f"cannot create the archive: {target} exists with different contents: {why}",
         evidence={"path": target, "why": why},
-        next_step="Give another name; an archive is never written over.",
+        next_step="Set a different name; an archive is never overwritten.",
     )
 
 
 def load(target: str) -> dict[str, Any]:
-    """The manifest of an archive whose bytes are those it was made with.
+    """Verify an archive's checksums and return its manifest.
 
-    :raises HaError: ``archive_damaged``: it is none, or not there.
+    :raises HaError: ``archive_damaged``: the archive is invalid or missing.
     """
-    manifest = _existing(target)
+    manifest = _load_existing(target)
     if manifest is None:
-        raise _unusable(target, "it is not there")
+        raise _damaged_error(target, "it does not exist")
     return manifest
 
 
 def objects(target: str, manifest: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
-    """What ``rows.jsonl`` of an archive holds, one object after the other; see ``rows_json`` for their form.
+    """Yield the objects in an archive's ``rows.jsonl``; ``rows_json`` describes their format.
 
-    :raises HaError: ``rows_unreadable``; for an archive of format 1, which is decoded now, what decoding raises.
+    :raises HaError: ``rows_unreadable``, or a decoding error for a format 1 archive, which is decoded on demand.
     """
     return archive_rows.objects(target, manifest, LOG_NAME)
 
 
-def _existing(target: str) -> Optional[dict[str, Any]]:
-    """The manifest of an archive that is there, whose bytes are those it was made with; None when nothing is there."""
+def _load_existing(target: str) -> Optional[dict[str, Any]]:
+    """Verify an existing archive's checksums and return its manifest; None if it does not exist."""
     if not os.path.lexists(target):
         return None
     if os.path.islink(target) or not os.path.isdir(target):
-        raise _unusable(target, "it is not a directory")
+        raise _damaged_error(target, "it is not a directory")
     try:
         with open(os.path.join(target, MANIFEST_NAME), encoding="utf-8") as stream:
             manifest = json.load(stream)
         digest, size = _digest(os.path.join(target, LOG_NAME))
     except (OSError, ValueError) as error:
-        raise _unusable(target, f"{type(error).__name__}: {error}") from error
-    wanted_keys = set(_manifest_keys())
-    if not isinstance(manifest, dict) or manifest.get("format") not in _READABLE or not wanted_keys <= set(manifest):
-        raise _unusable(target, f"its manifest is not of format {' or '.join(map(str, _READABLE))}")
+        raise _damaged_error(target, f"{type(error).__name__}: {error}") from error
+    required_keys = set(_manifest_keys())
+    if not isinstance(manifest, dict) or manifest.get("format") not in _READABLE or not required_keys <= set(manifest):
+        raise _damaged_error(target, f"its manifest is not in format {' or '.join(map(str, _READABLE))}")
     if manifest["archive"] != {"file": LOG_NAME, "size": size, "sha256": digest}:
-        raise _unusable(target, f"{LOG_NAME} is not what the manifest says (SHA-256 {digest}, {size} bytes)")
+        raise _damaged_error(target, f"{LOG_NAME} does not match the manifest (SHA-256 {digest}, {size} bytes)")
     if manifest["format"] >= 2:
         _check_rows(target, manifest.get("rows"))
     return manifest
 
 
-def _check_rows(target: str, told: Any) -> None:
-    if not isinstance(told, dict) or set(told) != set(archive_rows.NOTHING) or told["file"] != ROWS_NAME:
-        raise _unusable(target, f"its manifest does not tell what {ROWS_NAME} is")
+def _check_rows(target: str, entry: Any) -> None:
+    if not isinstance(entry, dict) or set(entry) != set(archive_rows.NOTHING) or entry["file"] != ROWS_NAME:
+        raise _damaged_error(target, f"its manifest does not describe {ROWS_NAME}")
     try:
         digest, size = _digest(os.path.join(target, ROWS_NAME))
     except OSError as error:
-        raise _unusable(target, f"{type(error).__name__}: {error}") from error
-    if (told["sha256"], told["size"]) != (digest, size):
-        raise _unusable(target, f"{ROWS_NAME} is not what the manifest says (SHA-256 {digest}, {size} bytes)")
+        raise _damaged_error(target, f"{type(error).__name__}: {error}") from error
+    if (entry["sha256"], entry["size"]) != (digest, size):
+        raise _damaged_error(target, f"{ROWS_NAME} does not match the manifest (SHA-256 {digest}, {size} bytes)")
 
 
 def _manifest_keys() -> tuple[str, ...]:
@@ -462,15 +461,15 @@ def _manifest_keys() -> tuple[str, ...]:
     )
 
 
-def _kept_or_error(request: Request, target: str, existing: Mapping[str, Any], uuid: str) -> None:
-    """Whether the archive that is there is what was asked for.
+def _check_matches_request(request: Request, target: str, existing: Mapping[str, Any], uuid: str) -> None:
+    """Raise unless the existing archive satisfies the request.
 
-    One that lacks nothing is, whatever the binary log holds by now: it may have been cut or purged since. One that
-    lacked something is, unless more can be found now, or the same GTIDs have other contents.
+    A complete archive does, whatever the binlog contains now: it may have been truncated or purged since. An incomplete
+    archive does unless more transactions can be found now, or the same GTIDs have different contents.
     """
     for key, value in (("cluster", request.cluster), ("server_uuid", uuid), ("asked", str(request.wanted))):
         if existing[key] != value:
-            raise _exists(target, f"its {key} is {existing[key]!r}, not {value!r}")
+            raise _exists_error(target, f"its {key} is {existing[key]!r}, not {value!r}")
     if not existing["missing"]:
         return
     result = search(read_index(request.index, request.data_directory), request.wanted)
@@ -479,10 +478,10 @@ def _kept_or_error(request: Request, target: str, existing: Mapping[str, Any], u
     kept = {each["gtid"]: each["sha256"] for each in existing["transactions"]}
     more = result.found_gtids - GtidSet.parse(existing["found"])
     if more:
-        raise _exists(target, f"more can be found now: {more}")
+        raise _exists_error(target, f"more transactions are available now: {more}")
     for found, digest in _digests(result):
         if kept[str(found.transaction.gtid)] != digest:
-            raise _exists(target, f"{found.transaction.gtid} has other contents now")
+            raise _exists_error(target, f"the contents of {found.transaction.gtid} have changed")
 
 
 def _digests(result: Search) -> Iterator[tuple[Found, str]]:
@@ -505,8 +504,8 @@ def _by_file(result: Search) -> list[tuple[str, list[Found]]]:
 # Writing
 
 
-def _nearest(directory: str) -> str:
-    """The directory, or the nearest above it that exists."""
+def _nearest_existing(directory: str) -> str:
+    """Return the directory, or its nearest existing ancestor."""
     path = os.path.abspath(directory)
     while not os.path.exists(path):
         path = os.path.dirname(path)
@@ -514,7 +513,7 @@ def _nearest(directory: str) -> str:
 
 
 def _check_directory(directory: str) -> None:
-    """Whoever may write in the directory could put another archive in the place of this one."""
+    """Refuse a directory that other users can write to: they could replace the archive."""
     path = os.path.abspath(directory)
     try:
         found = os.stat(path)
@@ -525,35 +524,35 @@ def _check_directory(directory: str) -> None:
     if not stat.S_ISDIR(found.st_mode) or found.st_mode & (stat.S_IWGRP | stat.S_IWOTH):
         raise HaError(
             "archive_directory_unsafe",
-            f"{path} is not a directory that only its owner can write in",
+            f"refusing to archive in {path}: it is not a directory writable only by its owner",
             evidence={"path": path, "mode": oct(found.st_mode)},
-            next_step=f"chmod go-w {path}, or give another directory.",
+            next_step=f"Run chmod go-w {path}, or choose another directory.",
         )
 
 
 def _check_space(directory: str, result: Search) -> None:
-    needed = RESERVE + _MANIFEST_AT_MOST
+    needed = RESERVE + _MAX_MANIFEST_SIZE
     needed += sum(each.transaction.length + 4096 for each in result.found)
-    place = _nearest(directory)
-    free = _free(place)
+    path = _nearest_existing(directory)
+    free = _free_bytes(path)
     if free < needed:
-        raise _no_space(place, needed, free)
+        raise _no_space(path, needed, free)
 
 
-def _free(place: str) -> int:
+def _free_bytes(path: str) -> int:
     try:
-        state = os.statvfs(place)
+        state = os.statvfs(path)
     except OSError as error:
-        raise _unwritable(place, error) from error
+        raise _unwritable(path, error) from error
     return state.f_bavail * state.f_frsize
 
 
-def _no_space(place: str, needed: int, free: int) -> HaError:
+def _no_space(path: str, needed: int, free: int) -> HaError:
     return HaError(
         "no_space",
-        f"{place} has {free} bytes free; the archive and a reserve of {RESERVE} need {needed}",
-        evidence={"path": place, "needed": needed, "free": free, "reserve": RESERVE},
-        next_step="Make room (never by deleting binary logs by hand), or give a directory on another disk.",
+        f"not enough disk space: {path} has {free} bytes free; the archive and a reserve of {RESERVE} need {needed}",
+        evidence={"path": path, "needed": needed, "free": free, "reserve": RESERVE},
+        next_step="Free disk space (never by deleting binlogs manually), or choose a directory on another disk.",
     )
 
 
@@ -563,7 +562,7 @@ def _unwritable(path: str, error: OSError) -> HaError:
             "no_space",
             f"no space left while writing {path}",
             evidence={"path": path, "errno": error.errno},
-            next_step="Make room (never by deleting binary logs by hand), or give a directory on another disk.",
+            next_step="Free disk space (never by deleting binlogs manually), or choose a directory on another disk.",
         )
     return HaError(
         "archive_unwritable",
@@ -582,7 +581,7 @@ def _sync_directory(path: str) -> None:
 
 
 def _make_directories(path: str) -> None:
-    """Make it and what is missing above it, 0700, each synced into its parent."""
+    """Create the directory and its missing parents with mode 0700, syncing each parent."""
     if os.path.isdir(path):
         return
     parent = os.path.dirname(path)
@@ -596,7 +595,7 @@ def _make_directories(path: str) -> None:
 
 @contextmanager
 def _locked(directory: str) -> Iterator[None]:
-    """One writer at a time; what a killed one left half done is removed."""
+    """Hold the single-writer lock, and remove partial archives left by a killed run."""
     path = os.path.abspath(directory)
     try:
         _make_directories(path)
@@ -609,9 +608,9 @@ def _locked(directory: str) -> Iterator[None]:
         except BlockingIOError as error:
             raise HaError(
                 "archive_busy",
-                f"another run writes an archive in {path}",
+                f"another run is writing an archive in {path}",
                 evidence={"path": path},
-                next_step="Wait until it has ended, and run again.",
+                next_step="Wait until it has finished, then run again.",
             ) from error
         for name in os.listdir(path):
             if name.startswith(".") and _PARTIAL in name:
@@ -637,7 +636,7 @@ def _write(target: str, manifest: dict[str, Any], result: Search) -> dict[str, A
         _sync_directory(parent)
     except OSError as error:
         if error.errno in (errno.EEXIST, errno.ENOTEMPTY):
-            raise _exists(target, "another run made it meanwhile") from error
+            raise _exists_error(target, "another run created it in the meantime") from error
         raise _unwritable(target, error) from error
     finally:
         if partial:
@@ -658,15 +657,15 @@ def _description(candidate: Candidate) -> bytes:
     if candidate.prelude.format is None:
         raise HaError(
             "binlog_unreadable",
-            f"{candidate.path} does not describe its format",
+            f"cannot read {candidate.path}: it has no FORMAT_DESCRIPTION event",
             evidence={"path": candidate.path},
-            next_step="Look at the file; it is torn or damaged at its beginning.",
+            next_step="Check the file with mysqlbinlog; its beginning is torn or damaged.",
         )
     return events.format_not_in_use(candidate.prelude.format_event)
 
 
 def _write_log(directory: str, manifest: dict[str, Any], result: Search) -> dict[str, Any]:
-    """Write the binary log file; the manifest with offsets and digests filled in."""
+    """Write the binlog file, and return the manifest with offsets and digests filled in."""
     candidates = {candidate.path: candidate for candidate in result.choice.candidates}
     whole = hashlib.sha256()
     position = 0
@@ -702,43 +701,43 @@ def _write_log(directory: str, manifest: dict[str, Any], result: Search) -> dict
 
 
 def _read_back(path: str, manifest: Mapping[str, Any]) -> None:
-    """Read what was written as a stranger would: checksums, and the GTIDs at their offsets."""
+    """Verify the written file with a fresh reader: the checksums, and the GTID at each offset."""
     with BinlogFile.open(path) as file:
-        there = [(str(each.gtid), each.start, each.length) for each in file.transactions() if each.complete]
+        actual = [(str(each.gtid), each.start, each.length) for each in file.transactions() if each.complete]
         ending = file.ending
-    asked = [(each["gtid"], each["archive_start"], each["end"] - each["start"]) for each in manifest["transactions"]]
-    if there != asked or ending.how != "open" or ending.whole != manifest["archive"]["size"]:
+    expected = [(each["gtid"], each["archive_start"], each["end"] - each["start"]) for each in manifest["transactions"]]
+    if actual != expected or ending.how != "open" or ending.whole != manifest["archive"]["size"]:
         raise HaError(
             "archive_damaged",
-            f"{path} does not read back as it was written",
-            evidence={"path": path, "ending": ending.as_result(), "written": len(asked), "read": len(there)},
-            next_step="The source changed while it was read, or the disk is faulty: check both, and run again.",
+            f"verification failed: {path} differs from what was written",
+            evidence={"path": path, "ending": ending.as_result(), "written": len(expected), "read": len(actual)},
+            next_step="The source file changed during the copy, or the disk is faulty. Check both, then run again.",
         )
     if _digest(path) != (manifest["archive"]["sha256"], manifest["archive"]["size"]):
         raise HaError(
             "archive_damaged",
-            f"{path} does not have the SHA-256 that was written",
+            f"verification failed: {path} has an unexpected SHA-256",
             evidence={"path": path},
             next_step="Check the disk, and run again.",
         )
 
 
 def _write_rows(directory: str, manifest: dict[str, Any]) -> dict[str, Any]:
-    """Decode what was archived, out of the archive itself; the manifest with what came of it.
+    """Decode the rows from the archived binlog file, and return the manifest with the outcome.
 
-    The rows get what space is left: the raw events are the evidence, and the reserve is not theirs.
+    The rows may use only the remaining disk space, not the reserve: the raw events are the authoritative copy.
     """
     transactions = manifest["transactions"]
     path = os.path.join(directory, ROWS_NAME)
-    limit = _free(directory) - RESERVE - _MANIFEST_AT_MOST - 4096 * len(transactions)
+    limit = _free_bytes(directory) - RESERVE - _MAX_MANIFEST_SIZE - 4096 * len(transactions)
     with BinlogFile.open(os.path.join(directory, LOG_NAME)) as log, _new_file(path) as stream:
         written, lines = archive_rows.write(stream, log, transactions, limit=limit)
-    wrong = archive_rows.reads_back(path, written)
-    if wrong:
+    mismatch = archive_rows.verify(path, written)
+    if mismatch:
         raise HaError(
             "archive_damaged",
-            f"{path} does not read back as it was written: {wrong}",
-            evidence={"path": path, "why": wrong},
+            f"verification failed: {path} differs from what was written: {mismatch}",
+            evidence={"path": path, "why": mismatch},
             next_step="Check the disk, and run again.",
         )
     filled = [{**each, "lines": count} for each, count in zip(transactions, lines)]

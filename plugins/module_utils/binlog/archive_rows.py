@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""``rows.jsonl`` of an archive: its transactions' row changes and statements (``rows_json`` says in what form).
+"""An archive's ``rows.jsonl``: the row changes and statements of its transactions, in the format of ``rows_json``.
 
-The raw events are the evidence; the rows are that evidence made readable. So rows that cannot be decoded, or that the
-disk has no room for, never keep an archive from being made: the transaction is named with the reason, and has no line.
+The raw events are the authoritative copy; the rows only make them readable. So the archive is still created if rows
+cannot be decoded or do not fit on the disk: the transaction is listed with the reason and has no lines.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from ..errors import HaError
 from . import events
 from .changes import all_changes, changes
 from .files import BinlogFile
-from .rows import Decoder, Logged
+from .rows import Decoder, LoggedStatement
 from .rows_json import ROW, line_of
 
 ROWS_NAME = "rows.jsonl"
@@ -25,10 +25,10 @@ ROWS_NAME = "rows.jsonl"
 
 @dataclasses.dataclass(frozen=True)
 class Written:
-    """What stands in the file.
+    """Summary of the written file.
 
-    :param rows: row changes; ``statements``: statements.
-    :param undecoded: transactions without a line, ``{"gtid", "code", "why"}``.
+    :param rows: number of row changes; ``statements``: number of statements.
+    :param undecoded: transactions without lines, each as ``{"gtid", "code", "why"}``.
     """
 
     size: int
@@ -42,11 +42,11 @@ class Written:
 
 
 NOTHING: Mapping[str, Any] = {"file": "", "size": 0, "sha256": "", "rows": 0, "statements": 0, "undecoded": []}
-"""Of an archive that has no such file: one of format 1, or one that is not there yet."""
+"""The summary for an archive without this file: a format 1 archive, or one that does not exist yet."""
 
 
 class _Writer:
-    """Lines that can be taken back as far as the last mark."""
+    """Line writer that can roll back to a mark."""
 
     def __init__(self, stream: BinaryIO, limit: int) -> None:
         self._stream = stream
@@ -59,9 +59,9 @@ class _Writer:
         if self._size + len(line) > self._limit:
             raise HaError(
                 "no_space",
-                "the disk has no room for the decoded rows",
+                "not enough disk space for the decoded rows",
                 evidence={"limit": self._limit},
-                next_step="The raw events are archived; make room and read them with mysqlbinlog --verbose.",
+                next_step="The raw events are archived. Free disk space, and read them with mysqlbinlog --verbose.",
             )
         self._stream.write(line)
         self._digest.update(line)
@@ -71,7 +71,7 @@ class _Writer:
     def mark(self) -> tuple[Any, int, dict[bool, int]]:
         return self._digest.copy(), self._size, dict(self._counts)
 
-    def back_to(self, mark: tuple[Any, int, dict[bool, int]]) -> None:
+    def roll_back_to(self, mark: tuple[Any, int, dict[bool, int]]) -> None:
         self._digest, self._size, self._counts = mark
         self._stream.seek(self._size)
         self._stream.truncate()
@@ -84,11 +84,12 @@ class _Writer:
 def write(
     stream: BinaryIO, log: BinlogFile, transactions: Sequence[Mapping[str, Any]], *, limit: int
 ) -> tuple[Written, tuple[int, ...]]:
-    """Decode the transactions of an archive's log and write their lines.
+    """Decode the transactions in an archive's binlog file and write their lines.
 
-    :param transactions: of the manifest: ``gtid``, ``archive_start``, and ``start`` and ``end`` in the source.
-    :param limit: how many bytes may be written.
-    :returns: what was written, and how many lines each transaction has (-1: could not be decoded).
+    :param transactions: manifest entries with ``gtid``, ``archive_start``, and ``start`` and ``end`` in the source
+        file.
+    :param limit: the maximum number of bytes to write.
+    :returns: the summary, and the number of lines for each transaction (-1 if it could not be decoded).
     """
     writer = _Writer(stream, limit)
     decoder = Decoder()
@@ -105,12 +106,12 @@ def write(
         count = 0
         try:
             for item in changes(log, start, end, decoder):
-                writer.put(line_of(each["gtid"], item), is_row=not isinstance(item, Logged))
+                writer.put(line_of(each["gtid"], item), is_row=not isinstance(item, LoggedStatement))
                 count += 1
         except HaError as error:
             if error.code == "binlog_unreadable":
                 raise
-            writer.back_to(mark)
+            writer.roll_back_to(mark)
             decoder = Decoder()
             undecoded.append({"gtid": each["gtid"], "code": error.code, "why": error.message})
             count = -1
@@ -119,7 +120,7 @@ def write(
 
 
 def digest(path: str) -> tuple[str, int]:
-    """SHA-256 and size."""
+    """Return a file's SHA-256 and size."""
     found = hashlib.sha256()
     size = 0
     with open(path, "rb") as stream:
@@ -131,26 +132,26 @@ def digest(path: str) -> tuple[str, int]:
             size += len(piece)
 
 
-def reads_back(path: str, written: Written) -> str:
-    """Read what was written as a stranger would; what is wrong, empty when nothing is."""
+def verify(path: str, written: Written) -> str:
+    """Verify the written file by reading it back. Return the mismatch, or an empty string if there is none."""
     counts = {True: 0, False: 0}
     try:
         with open(path, "rb") as stream:
             for line in stream:
                 counts[json.loads(line)["kind"] == ROW] += 1
     except (ValueError, KeyError, TypeError) as error:
-        return f"a line that is no object of its kind: {error}"
+        return f"a line is not a valid row or statement object: {error}"
     if (counts[True], counts[False]) != (written.rows, written.statements):
         return f"{counts[True]} rows and {counts[False]} statements, not {written.rows} and {written.statements}"
     if digest(path) != (written.sha256, written.size):
-        return "its SHA-256 is not that of what was written"
+        return "SHA-256 mismatch"
     return ""
 
 
 def objects(directory: str, manifest: Mapping[str, Any], log_name: str) -> Iterator[Mapping[str, Any]]:
-    """The objects of an archive's ``rows.jsonl``, one after the other; of an archive without one, decoded now.
+    """Yield the objects in an archive's ``rows.jsonl``. If it has no such file, decode its binlog instead.
 
-    :raises HaError: ``rows_unreadable``; for an archive of format 1 also what decoding raises.
+    :raises HaError: ``rows_unreadable``; for a format 1 archive, also decoding errors.
     """
     if "rows" not in manifest:
         with BinlogFile.open(os.path.join(directory, log_name)) as log:
@@ -165,14 +166,14 @@ def objects(directory: str, manifest: Mapping[str, Any], log_name: str) -> Itera
     except (OSError, ValueError) as error:
         raise HaError(
             "rows_unreadable",
-            f"{path} cannot be read: {error}",
+            f"cannot read {path}: {error}",
             evidence={"path": path},
-            next_step="Check the archive's checksums; archive again from the binary log.",
+            next_step="Verify the archive's checksums, and archive again from the binlog.",
         ) from error
 
 
 def _object(line: bytes) -> Mapping[str, Any]:
     found = json.loads(line)
     if not isinstance(found, dict):
-        raise ValueError("a line that is no object")
+        raise ValueError("a line is not a JSON object")
     return found

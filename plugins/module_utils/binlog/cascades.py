@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Rows that foreign keys changed and no log tells of: which tables these may be in. Pure.
+"""Determine which tables may contain rows changed by foreign key cascades that are not in the binlog. Pure.
 
-Where the storage engine carries out ON DELETE and ON UPDATE (before MySQL 9.6, and later with
-``innodb_native_foreign_keys``), the binary log has the parent's row and none of its children's. Each row event says
-whether that was so when it was written, whatever the server does today. An insert changes no children, nor does what
-ran without checks of foreign keys, nor an update that left the referenced columns as they were.
+When the storage engine executes ON DELETE and ON UPDATE actions (before MySQL 9.6, and later with
+``innodb_native_foreign_keys``), the binlog contains the parent row but no child rows. Each row event records whether
+that applied when it was written, regardless of the current setting. Child rows are not changed by an insert, by a
+statement run without foreign key checks, or by an update that leaves the referenced columns unchanged.
 """
 
 from __future__ import annotations
@@ -34,19 +34,20 @@ _ALTERED = (
     " WHERE TABLE_TYPE = 'BASE TABLE' AND CREATE_TIME >= {moment}"
     " AND TABLE_SCHEMA NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema', 'lossless_ha')"
 )
-"""Tables that were made or altered since a moment: their foreign keys may have been others before. (Each ALTER
-TABLE sets CREATE_TIME, also one that drops a foreign key; seen on 9.7.)"""
+"""Query for tables created or altered since a given time, whose foreign keys may have been different before. (Every
+ALTER TABLE sets CREATE_TIME, including one that drops a foreign key; observed on 9.7.)
+"""
 
 ALTERED_WITHIN = _ALTERED.format(moment="NOW() - INTERVAL %s SECOND")
 ALTERED_SINCE = _ALTERED.format(moment="FROM_UNIXTIME(%s)")
 
 _ACTIONS = frozenset({"CASCADE", "SET NULL", "SET DEFAULT"})
 DELETED = ""
-"""Instead of a column: the row is gone."""
+"""Placeholder for the column in an ``Effect``: the row was deleted."""
 
 
 class ForeignKey(NamedTuple):
-    """``on_delete``, ``on_update``: what happens to the child; empty where the parent's change is refused instead."""
+    """A foreign key. ``on_delete``, ``on_update``: the action on the child; empty if the parent change is rejected."""
 
     child: Named
     columns: tuple[str, ...]
@@ -57,14 +58,14 @@ class ForeignKey(NamedTuple):
 
 
 class Effect(NamedTuple):
-    """Rows of a table were deleted, or this column of them was changed. Both are folded: names differ in their case."""
+    """A delete from a table, or an update of one of its columns. Names are case-folded, because their case varies."""
 
     table: Named
     column: str
 
 
 def foreign_keys(rows: Iterable[Mapping[str, Any]]) -> tuple[ForeignKey, ...]:
-    """From the answer to ``FOREIGN_KEYS``."""
+    """Build the foreign keys from the result of ``FOREIGN_KEYS``."""
     found: dict[tuple[str, ...], list[Mapping[str, Any]]] = {}
     for row in rows:
         found.setdefault((str(row["schema"]), str(row["table"]), str(row["name"])), []).append(row)
@@ -85,7 +86,7 @@ def folded(named: Named) -> Named:
 
 
 class Cascades:
-    """Foreign keys that change their children."""
+    """The foreign keys that modify child rows."""
 
     def __init__(self, keys: Sequence[ForeignKey]) -> None:
         self._by_parent: dict[Named, list[ForeignKey]] = {}
@@ -93,19 +94,19 @@ class Cascades:
             self._by_parent.setdefault(folded(key.parent), []).append(key)
 
     def of(self, parent: Named) -> Sequence[ForeignKey]:
-        """Those that reference this table."""
+        """Return the foreign keys that reference this table."""
         return self._by_parent.get(folded(parent), ())
 
     def any_of(self, named: Named) -> Iterator[Effect]:
-        """Whatever may have happened to a table; without its name, to every one of the schema."""
-        wanted = folded(named)
+        """Yield every possible effect on a table, or on all tables of the schema if the table name is empty."""
+        target = folded(named)
         for parent, keys in self._by_parent.items():
-            if parent == wanted or (not wanted.table and parent.schema == wanted.schema):
+            if parent == target or (not target.table and parent.schema == target.schema):
                 yield Effect(parent, DELETED)
                 yield from (Effect(parent, name.casefold()) for key in keys for name in key.referenced)
 
     def next(self, effect: Effect) -> Iterator[tuple[ForeignKey, tuple[Effect, ...]]]:
-        """The foreign keys that carry it on, and what that does to their children."""
+        """Yield the foreign keys that propagate an effect, each with its effects on the child table."""
         for key in self._by_parent.get(effect.table, ()):
             child = folded(key.child)
             changed = tuple(Effect(child, name.casefold()) for name in key.columns)
@@ -116,23 +117,23 @@ class Cascades:
                 yield key, changed
 
     def reached(self, effects: Iterable[Effect]) -> dict[Named, Effect]:
-        """Every table in which rows may have changed by these, over all levels, and the first effect that led there."""
-        waiting = [(effect, effect) for effect in effects]
-        seen = {effect for effect, _first in waiting}
+        """Return every table that these effects may cascade to, at any depth, with the first effect that reaches it."""
+        queue = [(effect, effect) for effect in effects]
+        seen = {effect for effect, _first in queue}
         found: dict[Named, Effect] = {}
-        while waiting:
-            effect, first = waiting.pop()
+        while queue:
+            effect, first = queue.pop()
             for key, following in self.next(effect):
                 found.setdefault(key.child, first)
-                waiting += [(each, first) for each in following if each not in seen]
+                queue += [(each, first) for each in following if each not in seen]
                 seen.update(following)
         return found
 
 
 class Parent:
-    """A table that others reference, as a TABLE_MAP event describes it: what its row events do to them.
+    """A referenced table, as described by a TABLE_MAP event; derives cascade effects from its row events.
 
-    :param table: None where the event cannot be decoded; then whatever may have changed has.
+    :param table: None if the event cannot be decoded; every referenced column is then assumed to have changed.
     """
 
     def __init__(self, named: Named, cascades: Cascades, table: Optional[Table]) -> None:
@@ -143,16 +144,16 @@ class Parent:
         self._columns = {name: _column(table, name) for name in sorted(watched)}
 
     def replaced(self) -> Iterator[Effect]:
-        """What a replica does where a statement both deletes and writes rows, as REPLACE does.
+        """Yield the effect on a replica of a statement that both deletes and writes rows, as REPLACE does.
 
-        From MySQL 9.6 on the source leaves the children of a row alone whose referenced columns stay as they were. But
-        it logs a delete and a write, and a replica that applies the delete carries out ON DELETE (seen on 9.7.4).
+        Since MySQL 9.6 the source leaves child rows alone if the referenced columns are unchanged. But it logs a delete
+        and a write, and a replica that applies the delete executes ON DELETE (observed on 9.7.4).
         """
         if self._deletes:
             yield Effect(self._table, DELETED)
 
     def effects(self, kind: int, header: RowsHeader, data: bytes, known: Container[Effect] = ()) -> Iterator[Effect]:
-        """What an event did, but for what is known already.
+        """Yield the effects of a row event, skipping updates that are already in ``known``.
 
         :raises HaError: ``binlog_event_malformed``.
         """
@@ -167,14 +168,14 @@ class Parent:
 
 
 def _column(table: Optional[Table], name: str) -> Optional[KeyPlan]:
-    """Reads one column as if it were the key."""
+    """Return a plan that extracts one column as if it were the key."""
     if table is None:
         return None
-    place = next((place for place, column in enumerate(table.columns) if column.name.casefold() == name), None)
-    if place is None:
+    index = next((index for index, column in enumerate(table.columns) if column.name.casefold() == name), None)
+    if index is None:
         return None
     try:
-        return KeyPlan(dataclasses.replace(table, key=(KeyPart(place),)), nullable=True)
+        return KeyPlan(dataclasses.replace(table, key=(KeyPart(index),)), nullable=True)
     except HaError:
         return None
 
@@ -185,4 +186,4 @@ def _changed(plan: KeyPlan, kind: int, header: RowsHeader, data: bytes) -> bool:
     try:
         return any(len(found) > rows for rows, found in plan.keys(kind, header, data))
     except KeyNotLogged:
-        return True  # what it was before is not in the log
+        return True  # the old value is not in the binlog

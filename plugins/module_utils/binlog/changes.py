@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Row changes and statements of whole transactions, read out of a file."""
+"""Read the row changes and statements of complete transactions from a binlog file."""
 
 from __future__ import annotations
 
@@ -13,25 +13,25 @@ from .rows_json import Item
 
 
 def changes(file: BinlogFile, start: int, end: int, decoder: Optional[Decoder] = None) -> Iterator[Item]:
-    """The row changes and statements of the transaction at these offsets (``Transaction.start`` and ``end``).
+    """Yield the row changes and statements of the transaction at these offsets (``Transaction.start``, ``end``).
 
-    :param decoder: one that has read other transactions, which saves making the plans of the same tables again.
-    :raises HaError: what ``BinlogFile.contents`` and ``Decoder.feed`` raise.
+    :param decoder: a decoder to reuse, which avoids rebuilding the plans for the same tables.
+    :raises HaError: as ``BinlogFile.contents`` and ``Decoder.feed``.
     """
     decoder = decoder or Decoder()
     for kind, body, form in file.contents(start, end):
         yield from decoder.feed(kind, body, form)
 
 
-class Located(NamedTuple):
-    """A change or statement, and the transaction it is of; empty for an anonymous one."""
+class GtidChange(NamedTuple):
+    """A row change or statement with the GTID of its transaction; empty for an anonymous transaction."""
 
     gtid: str
     item: Item
 
 
-def all_changes(file: BinlogFile) -> Iterator[Located]:
-    """Those of every transaction of a file that ends whole, as an archive does."""
+def all_changes(file: BinlogFile) -> Iterator[GtidChange]:
+    """Yield the changes of all transactions in a file that ends with a complete transaction, as an archive does."""
     decoder = Decoder()
     gtid = ""
     for kind, body, form in file.contents(len(events.MAGIC), file.size):
@@ -39,4 +39,4 @@ def all_changes(file: BinlogFile) -> Iterator[Located]:
             begin = events.decode_gtid_tagged(body) if kind == Kind.GTID_TAGGED else events.decode_gtid(body, kind)
             gtid = str(begin.gtid or "")
         for item in decoder.feed(kind, body, form):
-            yield Located(gtid, item)
+            yield GtidChange(gtid, item)

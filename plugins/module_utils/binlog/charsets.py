@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""MySQL's collation numbers and the Python codecs that read their texts as the server does. Pure.
+"""Map MySQL collation IDs to Python codecs that decode text exactly as the server does. Pure.
 
-Only character sets whose texts come out the same as from the server are here (an integration test asks it for every
-byte). A text of another one stays bytes: nothing is lost, and nothing is guessed.
+Only character sets that decode identically are listed (an integration test checks every byte against the server). Text
+in any other character set stays bytes, so nothing is lost or guessed.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ _UTF16, _UTF16LE, _UTF32 = "utf-16-be", "utf-16-le", "utf-32-be"
 _LATIN1_MAP = "".join(
     bytes([byte]).decode("cp1252") if byte not in (0x81, 0x8D, 0x8F, 0x90, 0x9D) else chr(byte) for byte in range(256)
 )
-"""cp1252, with the five bytes that it leaves undefined meaning themselves."""
+"""cp1252, with its five undefined bytes mapped to the code points of the same value."""
 
 _RANGES: tuple[tuple[int, int, str], ...] = (
     (33, 33, UTF8),
@@ -65,17 +65,17 @@ _WIDE = frozenset({_UTF16, _UTF16LE, _UTF32})
 
 
 def codec_of(collation: Optional[int]) -> Optional[str]:
-    """What ``decoder`` takes; None for binary strings and for character sets that stay bytes."""
+    """Return the codec for ``decoder``; None for binary strings and for character sets that are not decoded."""
     return None if collation is None else _CODECS.get(collation)
 
 
 def codec_named(charset: str) -> Optional[str]:
-    """The same by the name of a character set."""
+    """Return the codec for a character set name, like ``codec_of``."""
     return _BY_NAME.get(charset)
 
 
 def decoder(codec: str) -> Callable[[bytes], Union[str, bytes]]:
-    """Makes text of bytes; leaves them as they are when they are none."""
+    """Return a function that decodes bytes to text, and returns invalid bytes unchanged."""
     if codec == LATIN1:
         return _latin1
 
@@ -93,7 +93,7 @@ def _latin1(data: bytes) -> str:
 
 
 def text(data: bytes, codec: Optional[str]) -> Optional[str]:
-    """A label; None: its bytes are no text of that character set, or it is none of those above."""
+    """Decode an ENUM or SET label. Return None if the bytes are invalid or the character set is not supported."""
     if data.isascii() and codec not in _WIDE:
         return data.decode("ascii")
     decoded = decoder(codec)(data) if codec else data

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""DECIMAL as MySQL stores it, in rows and inside JSON. Pure."""
+"""Decode MySQL's binary DECIMAL format, used in rows and inside JSON. Pure."""
 
 from __future__ import annotations
 
@@ -8,19 +8,19 @@ import decimal
 from .events import malformed
 
 DIGIT_BYTES = (0, 1, 1, 2, 2, 3, 3, 4, 4, 4)
-"""Bytes of a group of that many digits."""
+"""Size in bytes of a digit group, indexed by its number of digits."""
 
 
 def decimal_size(digits: int, scale: int) -> int:
-    """Bytes of a DECIMAL(digits, scale)."""
+    """Return the size of a DECIMAL(digits, scale) in bytes."""
     whole = digits - scale
     return whole // 9 * 4 + DIGIT_BYTES[whole % 9] + scale // 9 * 4 + DIGIT_BYTES[scale % 9]
 
 
 def decode_decimal(data: bytes, digits: int, scale: int) -> decimal.Decimal:
-    """Groups of nine digits, the odd ones outermost, big-endian; the first bit is set when not negative.
+    """Decode a DECIMAL: big-endian groups of nine digits, with the partial groups outermost.
 
-    All bits of a negative number are inverted.
+    The first bit is set for a non-negative number. All bits of a negative number are inverted.
     """
     whole = digits - scale
     groups = [whole % 9, *[9] * (whole // 9), *[9] * (scale // 9), scale % 9]

@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What the bytes of binary log events say. Pure: bytes in, values out.
+"""Decode binlog events. Pure: bytes in, values out.
 
-An event is a header of 19 bytes, a post-header whose length the file's FORMAT_DESCRIPTION event names for each type,
-a body, and, when the file says so, a CRC32 of all that. Decoders take the *body*: what follows the header, without the
-checksum. Most of them need only its beginning, so that a reader need not hold a large event in memory.
+An event consists of a 19-byte header, a post-header whose length for each type is in the file's FORMAT_DESCRIPTION
+event, a body, and, if enabled in the file, a CRC32 of all that. The decoders take the *body*: everything after the
+header, without the checksum. Most need only its beginning, so a reader need not hold a large event in memory.
 
-Sources: MySQL internals documentation of ``libs/mysql/binlog/event`` and ``libs/mysql/serialization`` (readme), and
-what mysqld 9.7.4 wrote (``tests/unit/binlog/fixtures``).
+Sources: the MySQL internals documentation of ``libs/mysql/binlog/event`` and ``libs/mysql/serialization`` (readme), and
+files written by mysqld 9.7.4 (``tests/unit/binlog/fixtures``).
 """
 
 from __future__ import annotations
@@ -30,11 +30,11 @@ CHECKSUM_LENGTH = 4
 
 
 START_V3 = 1
-"""The first event of a log of before MySQL 5.0."""
+"""Type of the first event in a binlog from before MySQL 5.0."""
 
 
 class Kind(enum.IntEnum):
-    """Event types. A number not in this list is a type of another version; its flags say whether it may be ignored."""
+    """Event types. An unlisted type belongs to another MySQL version; its flags show whether it can be ignored."""
 
     QUERY = 2
     STOP = 3
@@ -71,7 +71,7 @@ class Kind(enum.IntEnum):
 
 
 GTID_KINDS = frozenset({Kind.GTID, Kind.ANONYMOUS_GTID, Kind.GTID_TAGGED})
-"""An event of these begins a transaction."""
+"""Event types that start a transaction."""
 
 CONTROL_KINDS = frozenset(
     {
@@ -83,7 +83,7 @@ CONTROL_KINDS = frozenset(
         Kind.HEARTBEAT_V2,
     }
 )
-"""Events about the file or the connection; they belong to no transaction."""
+"""Event types that describe the file or the connection and belong to no transaction."""
 
 ROWS_KINDS = {
     Kind.WRITE_ROWS: "write",
@@ -98,39 +98,40 @@ ROWS_KINDS = {
 
 NO_FOREIGN_KEY_CHECKS = 0x2
 NO_HIDDEN_CASCADES = NO_FOREIGN_KEY_CHECKS | 0x10
-"""Flags of a row event: foreign keys were not checked, and so changed no other rows; or the server itself, and not the
-storage engine, carried out what they do, and all of it is in the log (MySQL 9.6 and later)."""
+"""Row event flags that rule out unlogged cascades: foreign key checks were off, or the SQL layer rather than the
+storage engine executed the cascades and logged them (MySQL 9.6 and later).
+"""
 
 
 class Flag(enum.IntFlag):
-    """Header flags this package looks at."""
+    """The header flags that this package uses."""
 
     IN_USE = 0x1
-    """On the FORMAT_DESCRIPTION event of a file that is open, or was when the server died."""
+    """Set on the FORMAT_DESCRIPTION event of a file that is open, or was open when the server crashed."""
     ARTIFICIAL = 0x20
     RELAY_LOG = 0x40
     IGNORABLE = 0x80
 
 
 class ChecksumAlgorithm(enum.IntEnum):
-    """``binlog_checksum`` as the file has it."""
+    """The file's ``binlog_checksum`` setting."""
 
     OFF = 0
     CRC32 = 1
 
 
 def malformed(what: str, why: str) -> HaError:
-    """The error of every decoder here."""
+    """Build the error that all decoders raise."""
     return HaError(
         "binlog_event_malformed",
-        f"a {what} that cannot be decoded: {why}",
+        f"cannot decode {what}: {why}",
         evidence={"what": what, "why": why},
-        next_step="Look at the file with mysqlbinlog: it is damaged, or of a version that is not known here.",
+        next_step="Check the file with mysqlbinlog: it is damaged, or from an unsupported MySQL version.",
     )
 
 
 class Cursor:
-    """Reads little-endian fields one after the other; running out of bytes is ``binlog_event_malformed``."""
+    """Sequential reader of little-endian fields. Reading past the end raises ``binlog_event_malformed``."""
 
     __slots__ = ("_data", "_what", "position")
 
@@ -145,7 +146,7 @@ class Cursor:
 
     def take(self, length: int) -> bytes:
         if length < 0 or length > self.left:
-            raise malformed(self._what, f"{length} bytes wanted at {self.position}, {self.left} left")
+            raise malformed(self._what, f"{length} bytes needed at offset {self.position}, {self.left} left")
         taken = self._data[self.position : self.position + length]
         self.position += length
         return taken
@@ -157,16 +158,16 @@ class Cursor:
         return int.from_bytes(self.take(length), "little", signed=True)
 
     def packed(self) -> int:
-        """MySQL's length-encoded integer (one, three, four or nine bytes)."""
+        """Read a length-encoded integer (one, three, four or nine bytes)."""
         first = self.unsigned(1)
         if first <= 250:
             return first
         if first in (251, 255):
-            raise malformed(self._what, f"{first} is no length")
+            raise malformed(self._what, f"invalid length prefix {first}")
         return self.unsigned({252: 2, 253: 3, 254: 8}[first])
 
     def varlen_unsigned(self) -> int:
-        """``mysql::serialization``'s integer: as many trailing one bits as further bytes, then the value."""
+        """Read a ``mysql::serialization`` integer: one trailing 1 bit for each further byte, then the value."""
         first = self.unsigned(1)
         more = 0
         while more < 8 and first >> more & 1:
@@ -177,14 +178,14 @@ class Cursor:
         return (first >> (more + 1)) | rest << (7 - more)
 
     def varlen_signed(self) -> int:
-        """The sign is the lowest bit; a negative number n is stored as -(n + 1)."""
+        """Read a signed integer: the lowest bit is the sign, and a negative number n is stored as -(n + 1)."""
         raw = self.varlen_unsigned()
         return -(raw >> 1) - 1 if raw & 1 else raw >> 1
 
 
 @dataclasses.dataclass(frozen=True)
 class Header:
-    """The common header. ``end_log_pos`` counts in the file the event was first written to, modulo 2**32."""
+    """The common event header. ``end_log_pos`` refers to the file it was first written to, modulo 2**32."""
 
     timestamp: int
     kind: int
@@ -198,12 +199,15 @@ _HEADER = struct.Struct("<IBIIIH")
 
 
 def decode_header(data: bytes) -> Header:
-    """:raises HaError: ``binlog_event_malformed``: not 19 bytes, or a length that is shorter than a header."""
+    """Decode the common event header.
+
+    :raises HaError: ``binlog_event_malformed``: not 19 bytes, or an event length shorter than the header.
+    """
     if len(data) != HEADER_LENGTH:
-        raise malformed("event header", f"{len(data)} bytes of {HEADER_LENGTH}")
+        raise malformed("event header", f"only {len(data)} of {HEADER_LENGTH} bytes")
     header = Header(*_HEADER.unpack(data))
     if header.length < HEADER_LENGTH:
-        why = "nothing but zero bytes" if not any(data) else f"an event length of {header.length}"
+        why = "only zero bytes" if not any(data) else f"invalid event length {header.length}"
         raise malformed("event header", why)
     if header.kind == 0:
         raise malformed("event header", "event type 0")
@@ -211,7 +215,7 @@ def decode_header(data: bytes) -> Header:
 
 
 def kind_name(kind: int) -> str:
-    """``query``; ``type 99`` for one that has no name here."""
+    """Return an event type's name, such as ``query``; ``type 99`` for an unknown type."""
     return Kind(kind).name.lower() if kind in Kind._value2member_map_ else f"type {kind}"
 
 
@@ -220,7 +224,7 @@ def kind_name(kind: int) -> str:
 
 @dataclasses.dataclass(frozen=True)
 class FormatDescription:
-    """How this file is written."""
+    """The format of a binlog file, from its FORMAT_DESCRIPTION event."""
 
     server_version: str
     created: int
@@ -228,48 +232,49 @@ class FormatDescription:
     checksum: ChecksumAlgorithm
 
     def post_header_length(self, kind: int) -> int:
-        """0 for a type the file's server did not know."""
+        """Return the post-header length of an event type; 0 if the writing server did not know the type."""
         return self.post_header_lengths[kind - 1] if 0 < kind <= len(self.post_header_lengths) else 0
 
     @property
     def trailer(self) -> int:
-        """How many bytes of checksum end each event."""
+        """Return the number of checksum bytes at the end of each event."""
         return CHECKSUM_LENGTH if self.checksum is ChecksumAlgorithm.CRC32 else 0
 
     def same_format(self, other: FormatDescription) -> bool:
-        """Whether events of one file can follow the description of the other."""
+        """Return whether events of one file can follow the FORMAT_DESCRIPTION event of the other."""
         return dataclasses.replace(self, created=0) == dataclasses.replace(other, created=0)
 
 
 _OLD_WRITER = re.compile(rb"\x04\0((?:4|5\.[0-5])\.[0-9][ -~]{0,40}|5\.6\.0[ -~]{0,40})\0")
-"""Format 4 and a server of before 5.6.1, which knew no checksums."""
+"""Matches binlog format 4 from a server older than 5.6.1, which had no checksums."""
 
 
 def unreadable_format(version: int, server: str = "") -> HaError:
-    """A log of before MySQL 5.6, mostly."""
+    """Build the error for an unsupported binlog format, usually from before MySQL 5.6."""
     return HaError(
         "binlog_version_unsupported",
-        f"binary log format {version}{f' of MySQL {server}' if server else ''}; only format 4 can be read, of MySQL 5.6"
-        " and later",
+        f"cannot read binlog format {version}{f' of MySQL {server}' if server else ''}: only format 4 of MySQL 5.6"
+        " and later is supported",
         evidence={"binlog_version": version, "server_version": server},
-        next_step="Give a binary log of MySQL 8.0.26 or later.",
+        next_step="Use a binlog from MySQL 8.0.26 or later.",
     )
 
 
 def decode_format_description(event: bytes) -> FormatDescription:
-    """Takes the whole event, with its header: it always ends with the algorithm and four bytes of checksum.
+    """Decode a whole FORMAT_DESCRIPTION event, including its header.
 
-    The checksum of *this* event is there and right whatever the algorithm; it was computed with the in-use flag off.
+    It always ends with the checksum algorithm and four checksum bytes. Its own checksum is present and valid whatever
+    the algorithm, and was computed with the in-use flag cleared.
 
     :raises HaError: ``binlog_version_unsupported``, ``binlog_event_malformed``.
     """
     what = "FORMAT_DESCRIPTION event"
     body = Cursor(event[: -CHECKSUM_LENGTH - 1], what, HEADER_LENGTH)
-    if not format_checksum_right(event):
+    if not format_checksum_valid(event):
         writer = _OLD_WRITER.match(event, HEADER_LENGTH)
         if writer:
             raise unreadable_format(4, writer[1].decode("ascii"))
-        raise malformed(what, "its checksum is wrong")
+        raise malformed(what, "checksum mismatch")
     version = body.unsigned(2)
     server = body.take(50).split(b"\0", 1)[0].decode("ascii", "backslashreplace")
     if version != 4:
@@ -277,7 +282,7 @@ def decode_format_description(event: bytes) -> FormatDescription:
     created = body.unsigned(4)
     header_length = body.unsigned(1)
     if header_length != HEADER_LENGTH:
-        raise malformed(what, f"event headers of {header_length} bytes")
+        raise malformed(what, f"unsupported header length {header_length}")
     lengths = tuple(body.take(body.left))
     if len(lengths) < Kind.PREVIOUS_GTIDS:
         raise unreadable_format(version, server)
@@ -288,12 +293,12 @@ def decode_format_description(event: bytes) -> FormatDescription:
 
 
 def format_not_in_use(event: bytes) -> bytes:
-    """The FORMAT_DESCRIPTION event as the server leaves it when it closes the file; its checksum stays right."""
+    """Clear the in-use flag of a FORMAT_DESCRIPTION event, as mysqld does on close. The checksum stays valid."""
     flags = int.from_bytes(event[17:19], "little") & ~int(Flag.IN_USE)
     return event[:17] + flags.to_bytes(2, "little") + event[19:]
 
 
-def format_checksum_right(event: bytes) -> bool:
+def format_checksum_valid(event: bytes) -> bool:
     closed = format_not_in_use(event)
     return zlib.crc32(closed[:-CHECKSUM_LENGTH]) == int.from_bytes(closed[-CHECKSUM_LENGTH:], "little")
 
@@ -303,7 +308,7 @@ def format_checksum_right(event: bytes) -> bool:
 
 @dataclasses.dataclass(frozen=True)
 class Gtid:
-    """The name of one transaction."""
+    """The global identifier of one transaction."""
 
     uuid: str
     tag: str
@@ -317,10 +322,10 @@ class Gtid:
 
 
 class GtidEvent(NamedTuple):
-    """The event before each transaction. ``gtid`` is None when the transaction is anonymous.
+    """The first event of each transaction. ``gtid`` is None for an anonymous transaction.
 
-    Times are microseconds since the epoch, 0 where the writing server knew none. ``transaction_length`` counts the
-    bytes of all events of the transaction, this one included; 0 when not told.
+    Timestamps are microseconds since the epoch, 0 if unknown to the writing server. ``transaction_length`` is the size
+    in bytes of all events of the transaction, including this one; 0 if absent.
     """
 
     gtid: Optional[Gtid]
@@ -333,10 +338,11 @@ class GtidEvent(NamedTuple):
     original_server_version: int = 0
 
 
-_SEPARATE = 1 << 55
-_OF_ITS_OWN = {54: struct.Struct("<x16sqBqqQ0sI"), 56: struct.Struct("<x16sqBqqQ2sI")}
-"""By its size: the GTID event of a transaction of less than 64 KiB that the server made itself, as nearly all are. The
-time has seven bytes, and is read with the first byte of the transaction's length."""
+_HAS_ORIGINAL_TIMESTAMP = 1 << 55
+_FAST_GTID_LAYOUTS = {54: struct.Struct("<x16sqBqqQ0sI"), 56: struct.Struct("<x16sqBqqQ2sI")}
+"""Fast-path layouts by body size, for the usual GTID event: a transaction under 64 KiB that originated on the writing
+server. The seven-byte timestamp is read together with the first byte of the transaction length.
+"""
 
 
 @functools.lru_cache(maxsize=256)
@@ -345,24 +351,24 @@ def _uuid(raw: bytes) -> str:
 
 
 def decode_gtid(body: bytes, kind: int) -> GtidEvent:
-    """GTID and ANONYMOUS_GTID: fixed places, then what newer versions appended.
+    """Decode a GTID or ANONYMOUS_GTID event: fixed fields, then those appended by newer versions.
 
     :raises HaError: ``binlog_event_malformed``.
     """
-    form = _OF_ITS_OWN.get(len(body))
+    form = _FAST_GTID_LAYOUTS.get(len(body))
     if form is not None and kind == Kind.GTID:
         raw, number, clock, last_committed, sequence_number, both, wide, version = form.unpack(body)
-        first, moment = divmod(both, 1 << 56)
+        first, commit_time = divmod(both, 1 << 56)
         if (
             number > 0
             and clock == 2
-            and moment < _SEPARATE
+            and commit_time < _HAS_ORIGINAL_TIMESTAMP
             and version < 1 << 31
             and (first == 252 if wide else first < 251)
         ):
             length = int.from_bytes(wide, "little") if wide else first
             gtid = Gtid(_uuid(raw), "", number)
-            return GtidEvent(gtid, last_committed, sequence_number, moment, moment, length, version, version)
+            return GtidEvent(gtid, last_committed, sequence_number, commit_time, commit_time, length, version, version)
     return _gtid_by_fields(body, kind)
 
 
@@ -383,8 +389,8 @@ def _gtid_by_fields(body: bytes, kind: int) -> GtidEvent:
     immediate = original = length = immediate_version = original_version = 0
     if field.left >= 7:
         immediate = original = field.unsigned(7)
-        if immediate & _SEPARATE:
-            immediate ^= _SEPARATE
+        if immediate & _HAS_ORIGINAL_TIMESTAMP:
+            immediate ^= _HAS_ORIGINAL_TIMESTAMP
             original = field.unsigned(7)
     if field.left:
         length = field.packed()
@@ -399,10 +405,10 @@ def _gtid_by_fields(body: bytes, kind: int) -> GtidEvent:
 
 
 def decode_gtid_tagged(body: bytes) -> GtidEvent:
-    """GTID_TAGGED (8.3 and later): one ``mysql::serialization`` message.
+    """Decode a GTID_TAGGED event (8.3 and later), which is one ``mysql::serialization`` message.
 
-    Format version, size of the message, id of the last field that must be known, then fields, each after its id, in
-    ascending order. The sixteen bytes of the UUID are sixteen variable-length integers.
+    The message has the format version, its size, the ID of the last non-ignorable field, then the fields in ascending
+    order, each preceded by its ID. The UUID's sixteen bytes are sixteen variable-length integers.
 
     :raises HaError: ``binlog_event_malformed``.
     """
@@ -415,9 +421,9 @@ def decode_gtid_tagged(body: bytes) -> GtidEvent:
     if size > len(body):
         raise malformed(what, f"a message of {size} bytes in a body of {len(body)}")
     field = Cursor(body[:size], what, field.position)
-    must_know = field.varlen_unsigned()
-    if must_know > 12:
-        raise malformed(what, f"field {must_know} has to be understood and is unknown")
+    last_required = field.varlen_unsigned()
+    if last_required > 12:
+        raise malformed(what, f"unknown non-ignorable field {last_required}")
     uuid, tag, values = "", "", {}
     seen = -1
     while field.left:
@@ -428,7 +434,7 @@ def decode_gtid_tagged(body: bytes) -> GtidEvent:
         if number == 1:
             raw = [field.varlen_unsigned() for _number in range(16)]
             if max(raw) > 255:
-                raise malformed(what, "a byte of the UUID above 255")
+                raise malformed(what, "a UUID byte is greater than 255")
             uuid = str(UUID(bytes=bytes(raw)))
         elif number == 3:
             tag = _tag(field, what)
@@ -437,9 +443,9 @@ def decode_gtid_tagged(body: bytes) -> GtidEvent:
         elif number <= 11:
             values[number] = field.varlen_unsigned()
         else:
-            break  # of a newer version, and it may be ignored; nothing after it is needed here
+            break  # an ignorable field of a newer version; no later field is needed
     if not uuid or values.get(2, 0) < 1:
-        raise malformed(what, "no UUID, or no transaction number")
+        raise malformed(what, "the UUID or the transaction number is missing")
     immediate = values.get(6, 0)
     immediate_version = values.get(9, 0)
     return GtidEvent(
@@ -461,15 +467,15 @@ def _tag(field: Cursor, what: str) -> str:
     try:
         return field.take(length).decode("ascii").lower()
     except UnicodeDecodeError:
-        raise malformed(what, "a tag that is not ASCII") from None
+        raise malformed(what, "the tag is not ASCII") from None
 
 
 def decode_gtid_set(data: bytes) -> GtidSet:
-    """The encoding of PREVIOUS_GTIDS.
+    """Decode the GTID set of a PREVIOUS_GTIDS event.
 
-    The first eight bytes hold the number of origins and, in the top byte, the format: 0, origins are UUIDs; 1 (as soon
-    as the set holds a tag), each UUID is followed by a tag, empty for the plain origin, and the number of origins
-    stands one byte higher, the format repeated below it. Intervals are half open.
+    The first eight bytes hold the number of origins and, in the top byte, the format. In format 0 each origin is a
+    UUID. In format 1 (used once the set contains a tag) each UUID is followed by a tag, empty for untagged GTIDs, and
+    the number of origins is shifted up by one byte, with the format repeated below it. Intervals are half-open.
 
     :raises HaError: ``binlog_event_malformed``.
     """
@@ -488,26 +494,26 @@ def decode_gtid_set(data: bytes) -> GtidSet:
         for _number in range(field.unsigned(8)):
             begin, end = field.signed(8), field.signed(8)
             if not 1 <= begin < end:
-                raise malformed(what, f"an interval from {begin} up to {end}")
+                raise malformed(what, f"invalid interval from {begin} to {end}")
             intervals.append((begin, end - 1))
     if field.left:
-        raise malformed(what, f"{field.left} bytes too many")
+        raise malformed(what, f"{field.left} trailing bytes")
     return GtidSet(origins)
 
 
-# What is inside a transaction
+# Events inside a transaction
 
 
 @dataclasses.dataclass(frozen=True)
 class Query:
-    """A statement. ``text`` may be cut off when the body was.
+    """A QUERY event. ``text`` is truncated if the body was.
 
-    :param xid: the number under which the storage engine prepared an atomic DDL statement; None when it did not.
-    :param databases: the schemas of every table that the statement used, also by triggers, views and functions; None
-        when the event does not tell (there were more than 16, or the server does not say). An empty one among them:
-        others too, which a foreign key or a temporary table leads to.
-    :param client: MySQL's number of a collation of the client's character set, in which the text is; it was read as
-        UTF-8 all the same, which is right for its ASCII letters.
+    :param xid: the XID under which the storage engine prepared an atomic DDL statement; None if it did not.
+    :param databases: the schemas of all tables that the statement used, including through triggers, views and
+        functions; None if the event does not list them (more than 16, or the server omits them). An empty name means
+        that further schemas may be involved, through a foreign key or a temporary table.
+    :param client: a collation ID of the client character set, in which the text is encoded. The text is decoded as
+        UTF-8 regardless, which is correct for its ASCII characters.
     """
 
     thread_id: int
@@ -520,7 +526,7 @@ class Query:
 
 
 def decode_query(body: bytes, format_: FormatDescription, kind: int = Kind.QUERY) -> Query:
-    """QUERY, and EXECUTE_LOAD_QUERY, which has more before the same.
+    """Decode a QUERY event, or an EXECUTE_LOAD_QUERY event, which only has a longer post-header.
 
     :raises HaError: ``binlog_event_malformed``.
     """
@@ -538,7 +544,7 @@ def decode_query(body: bytes, format_: FormatDescription, kind: int = Kind.QUERY
     return Query(thread_id, error_code, schema, text, *status)
 
 
-# What follows the code of each status variable: a number of bytes. (MySQL source, statement_events.h)
+# Length in bytes of each fixed-size status variable, by code (MySQL source, statement_events.h).
 _STATUS_LENGTHS: Mapping[int, int] = dict(
     zip((0, 1, 3, 7, 8, 9, 10, 13, 14, 15, 16, 18, 19, 20), (4, 8, 4, 2, 2, 8, 4, 3, 8, 8, 1, 2, 1, 1))
 )
@@ -548,9 +554,9 @@ _TOO_MANY_DATABASES = 254
 
 
 def _status(field: Cursor) -> tuple[Optional[int], Optional[tuple[str, ...]], Optional[int]]:
-    """The number of an atomic DDL statement, the schemas that were used, and the client's character set.
+    """Return the XID of an atomic DDL statement, the schemas used, and the client character set.
 
-    Variables stand in no fixed order, and only their code tells their length: an unknown one ends the reading.
+    Status variables have no fixed order, and only the code determines the length, so parsing stops at an unknown code.
     """
     xid: Optional[int] = None
     databases: Optional[tuple[str, ...]] = None
@@ -574,13 +580,13 @@ def _status(field: Cursor) -> tuple[Optional[int], Optional[tuple[str, ...]], Op
         elif code == _STATUS_DATABASES:
             count = field.unsigned(1)
             if count != _TOO_MANY_DATABASES:
-                databases = tuple(_until_zero(field) for _number in range(count))
+                databases = tuple(_read_c_string(field) for _number in range(count))
         else:
             break
     return xid, databases, client
 
 
-def _until_zero(field: Cursor) -> str:
+def _read_c_string(field: Cursor) -> str:
     found = bytearray()
     while (letter := field.take(1)) != b"\0":
         found += letter
@@ -588,9 +594,9 @@ def _until_zero(field: Cursor) -> str:
 
 
 def statement_verb(text: str) -> str:
-    """The first two words of a statement, without what follows: safe to show, for it holds no value and no secret.
+    """Return the first two words of a statement. They contain no values or secrets, so they are safe to show.
 
-    ``CREATE TABLE``, ``DROP USER``, ``INSERT INTO``, ``XA COMMIT``.
+    Examples: ``CREATE TABLE``, ``DROP USER``, ``INSERT INTO``, ``XA COMMIT``.
     """
     words = []
     for word in text[:200].split()[:2]:
@@ -603,7 +609,7 @@ def statement_verb(text: str) -> str:
 
 @dataclasses.dataclass(frozen=True)
 class TableMap:
-    """Which table the following row events mean by ``table_id``."""
+    """The table that ``table_id`` refers to in the following row events."""
 
     table_id: int
     schema: str
@@ -623,7 +629,7 @@ def decode_table_map(body: bytes, format_: FormatDescription) -> TableMap:
 
 @dataclasses.dataclass(frozen=True)
 class Rows:
-    """A row event: what it does, to which table. The rows themselves are not decoded."""
+    """The operation and table of a row event. The rows themselves are not decoded."""
 
     operation: str
     table_id: int
@@ -645,13 +651,13 @@ def _table_id(field: Cursor, post_header_length: int) -> int:
 
 
 def decode_xid(body: bytes) -> int:
-    """The number that InnoDB's prepared transaction carries: crash recovery commits it when the log has this event."""
+    """Return the XID of InnoDB's prepared transaction. Crash recovery commits it if the binlog has this event."""
     return Cursor(body, "XID event").unsigned(8)
 
 
 @dataclasses.dataclass(frozen=True)
 class XaPrepare:
-    """The end of the first phase of an XA transaction; with ``one_phase`` also of the second."""
+    """The end of an XA transaction's first phase; with ``one_phase``, also of its second."""
 
     one_phase: bool
     xid: str
@@ -667,7 +673,7 @@ def decode_xa_prepare(body: bytes) -> XaPrepare:
 
 @dataclasses.dataclass(frozen=True)
 class Payload:
-    """A compressed transaction: where in the body its compressed events lie."""
+    """A compressed transaction: the location of its compressed events in the body."""
 
     compression: str
     offset: int
@@ -676,7 +682,7 @@ class Payload:
 
 
 def decode_payload(body: bytes) -> Payload:
-    """TRANSACTION_PAYLOAD: fields of (type, length, value), then the events.
+    """Decode a TRANSACTION_PAYLOAD event: (type, length, value) fields, then the events.
 
     :raises HaError: ``binlog_event_malformed``.
     """
@@ -691,10 +697,10 @@ def decode_payload(body: bytes) -> Payload:
         end += field.position
         values[number] = field.packed()
         if end < field.position:
-            raise malformed(what, f"field {number} is longer than it says")
+            raise malformed(what, f"field {number} exceeds its declared length")
         field.take(end - field.position)
     if 1 not in values:
-        raise malformed(what, "it does not say its size")
+        raise malformed(what, "the payload size is missing")
     kind = values.get(2, 255)
     compression = {0: "zstd", 255: "none"}.get(kind, f"type {kind}")
     return Payload(compression, field.position, values[1], values.get(3, values[1]))
@@ -702,7 +708,7 @@ def decode_payload(body: bytes) -> Payload:
 
 @dataclasses.dataclass(frozen=True)
 class Rotate:
-    """Where the log goes on."""
+    """The file and position at which the binlog continues."""
 
     position: int
     file: str
@@ -718,7 +724,7 @@ Decoded = Union[GtidEvent, GtidSet, Query, TableMap, Rows, XaPrepare, Payload, R
 
 
 def decode(kind: int, body: bytes, format_: FormatDescription) -> Decoded:
-    """The event's facts, by its type; None for one that has none here (STOP, HEARTBEAT, unknown types).
+    """Decode an event by type. Return None for types with nothing to decode (STOP, HEARTBEAT, unknown types).
 
     :raises HaError: ``binlog_event_malformed``.
     """

@@ -1,16 +1,17 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Reading one binary log file as a stream.
+"""Streaming reader for one binlog file.
 
-The reader never holds more than the beginning of an event; checksums are computed in pieces. What it says of the end
-of a file decides later what may be cut, so it says it exactly:
+The reader holds only the beginning of each event in memory, and computes checksums in chunks. Its classification of the
+file's end later decides what may be truncated, so it is exact:
 
-* ``closed``: the server closed it (the last event is ROTATE or STOP).
-* ``open``: it ends with a whole transaction, but was not closed: in use, or its server was killed.
-* ``torn``: after ``whole`` there is an unfinished event or transaction and nothing readable behind it. That is what a
-  crash leaves. The server cuts such a file at ``whole`` when it starts.
-* ``damaged``: an event is broken and *good events follow it*. No crash does that. Nothing may be cut here.
+* ``closed``: the server closed the file (the last event is ROTATE or STOP).
+* ``open``: it ends with a complete transaction but was not closed: it is in use, or the server was killed.
+* ``torn``: an incomplete event or transaction follows offset ``whole``, with nothing readable after it. A crash leaves
+  this. The server truncates such a file at ``whole`` when it starts.
+* ``damaged``: an event is corrupt and *valid events follow it*. A crash cannot cause that. The file must not be
+  truncated.
 
-A relay log has the same format and is read by the same code.
+Relay logs have the same format and use the same reader.
 """
 
 from __future__ import annotations
@@ -42,13 +43,13 @@ from .events import (
     Payload,
     malformed,
 )
-from .transactions import Building, Transaction
+from .transactions import Transaction, TransactionBuilder
 from .zstd import zstd as _zstd
 
 _PAYLOAD = "TRANSACTION_PAYLOAD event"
-_PIECE = 1 << 18
+_CHUNK = 1 << 18
 _HEAD = 1 << 17
-"""How much of a body is kept for decoding: status variables (64 KiB at most) and the beginning of a statement."""
+"""Bytes of a body kept for decoding: the status variables (at most 64 KiB) and the beginning of the statement."""
 _LARGEST_GTID_EVENT = 4096
 _LARGEST_PREVIOUS_GTIDS = 1 << 28
 
@@ -57,12 +58,13 @@ _HEADER_AFTER = re.compile(
     rb"[\x21\x22\x2a](?=.{4}.[\x00-\x0f]\x00\x00)|\x04(?=.{4}.[\x00-\x02]\x00\x00)|\x03(?=.{4}[\x13\x17]\x00\x00\x00)",
     re.DOTALL,
 )
-"""The type byte of a GTID, ROTATE or STOP event; its length, mostly zero bytes, follows after the server id."""
+"""Matches the type byte of a GTID, ROTATE or STOP event, followed by the server ID and a length of mostly zero bytes.
+"""
 
 
 @dataclasses.dataclass(frozen=True)
 class Event:
-    """One event of a file; ``body`` is only the beginning of a large one."""
+    """One event of a file. For a large event, ``body`` is only the beginning."""
 
     offset: int
     end: int
@@ -77,13 +79,13 @@ class Event:
 
 @dataclasses.dataclass(frozen=True)
 class Ending:
-    """How a file ends; see the module's docstring.
+    """How a file ends; see the module docstring.
 
-    :param whole: where whole transactions end. In a torn file everything before it is good.
-    :param stopped_at: where reading stopped.
-    :param size: the file's size when it was opened.
-    :param why: what is wrong at ``stopped_at``, empty when nothing is.
-    :param unfinished: the transaction that is not complete, if one had begun.
+    :param whole: the offset at which the complete transactions end. In a torn file everything before it is valid.
+    :param stopped_at: the offset at which reading stopped.
+    :param size: the file size when it was opened.
+    :param why: the problem at ``stopped_at``; empty if there is none.
+    :param unfinished: the incomplete transaction, if one had started.
     """
 
     how: str
@@ -105,11 +107,11 @@ class Ending:
 
 @dataclasses.dataclass(frozen=True)
 class Prelude:
-    """The beginning of a file. ``format`` is None when the file is torn before its first event is whole.
+    """The header events of a file. ``format`` is None if the file is torn within its first event.
 
-    :param format_event: the FORMAT_DESCRIPTION event as it stands in the file.
-    :param previous_gtids: what the earlier files held; None when the file does not say.
-    :param end: where these events end.
+    :param format_event: the raw FORMAT_DESCRIPTION event.
+    :param previous_gtids: the GTIDs of all earlier files; None if the file does not record them.
+    :param end: the offset at which these events end.
     """
 
     format: Optional[FormatDescription]
@@ -119,7 +121,7 @@ class Prelude:
 
 
 class Content(NamedTuple):
-    """An event with its whole body, and the format that it is in."""
+    """An event with its full body and its format."""
 
     kind: int
     body: bytes
@@ -127,7 +129,7 @@ class Content(NamedTuple):
 
 
 class _Stop(Exception):
-    """Reading cannot go on at this offset."""
+    """Reading cannot continue at this offset."""
 
     def __init__(self, offset: int, why: str) -> None:
         super().__init__(why)
@@ -145,9 +147,9 @@ def unreadable(path: str, error: OSError) -> HaError:
 
 
 class BinlogFile:
-    """One file, open for reading.
+    """A binlog file that is open for reading.
 
-    :param path: a binary log or relay log file; only for messages.
+    :param path: the path of the binlog or relay log file, used only in messages.
     :param stream: the open file, buffered and seekable.
     :raises HaError: ``binlog_unreadable``, ``binlog_encrypted``, ``binlog_not_a_binlog``,
         ``binlog_version_unsupported``.
@@ -165,10 +167,10 @@ class BinlogFile:
     @classmethod
     @contextmanager
     def open(cls, path: str) -> Iterator[BinlogFile]:
-        """The file, closed afterwards. Errors of the disk come out as ``binlog_unreadable``."""
+        """Open the file as a context manager. I/O errors are raised as ``binlog_unreadable``."""
         with ExitStack() as stack:
             try:
-                stream = stack.enter_context(open(path, "rb", buffering=_PIECE))
+                stream = stack.enter_context(open(path, "rb", buffering=_CHUNK))
             except OSError as error:
                 raise unreadable(path, error) from error
             yield cls(path, stream)
@@ -181,12 +183,12 @@ class BinlogFile:
 
     @property
     def size(self) -> int:
-        """When it was opened. What a running server appends later is not read."""
+        """Return the size at the time of opening. Data that a running server appends later is not read."""
         return self._size
 
     @property
     def ending(self) -> Ending:
-        """Known once ``transactions`` has been read to its end."""
+        """Return how the file ends. Available once ``transactions`` has been exhausted."""
         if self._ending is None:
             raise HaError("binlog_not_read", f"{self.path} has not been read to its end")
         return self._ending
@@ -196,41 +198,42 @@ class BinlogFile:
         if magic == ENCRYPTED_MAGIC:
             raise HaError(
                 "binlog_encrypted",
-                f"{self.path} is encrypted (binlog_encryption=ON)",
+                f"cannot read {self.path}: it is encrypted (binlog_encryption=ON)",
                 evidence={"path": self.path},
                 next_step="Read it through its server: mysqlbinlog --read-from-remote-server, with mysqld running.",
             )
         if magic != MAGIC[: len(magic)] or (len(magic) < len(MAGIC) and len(magic) < self._size):
             raise HaError(
                 "binlog_not_a_binlog",
-                f"{self.path} does not begin as a binary log file does",
+                f"{self.path} is not a binlog file: wrong magic number",
                 evidence={"path": self.path, "first_bytes": magic.hex()},
-                next_step="Check the path; the index file, for one, is not a binary log.",
+                next_step="Check the path. Note that the index file is not itself a binlog file.",
             )
 
     # Events
 
     def _event_at(self, offset: int) -> Event:
-        """The whole, checked event at ``offset``, where the stream stands.
+        """Read and verify the event at ``offset``, which must be the current stream position.
 
-        :raises _Stop: there is none.
+        :raises _Stop: there is no complete, valid event.
         """
         size = self._size
         raw = self._read(HEADER_LENGTH)
         if len(raw) < HEADER_LENGTH:
-            raise _Stop(offset, f"{len(raw)} bytes of an event header")
+            raise _Stop(offset, f"incomplete event header ({len(raw)} bytes)")
         try:
             header = events.decode_header(raw)
         except HaError as error:
             raise _Stop(offset, error.evidence["why"]) from error
         end = offset + header.length
         if end > size:
-            raise _Stop(offset, f"{size - offset} bytes of a {events.kind_name(header.kind)} event of {header.length}")
+            kind = events.kind_name(header.kind)
+            raise _Stop(offset, f"incomplete {kind} event ({size - offset} of {header.length} bytes)")
         description = header.kind == Kind.FORMAT_DESCRIPTION
         if header.kind == events.START_V3 and offset == len(MAGIC):
             raise events.unreadable_format(3)
         if not description and self._format is None:
-            raise _Stop(offset, "no FORMAT_DESCRIPTION event before it")
+            raise _Stop(offset, "no preceding FORMAT_DESCRIPTION event")
         trailer = CHECKSUM_LENGTH if description or self._format is None else self._format.trailer
         body_length = header.length - HEADER_LENGTH - trailer
         if body_length < 0:
@@ -241,13 +244,13 @@ class BinlogFile:
         if trailer and not description:
             checksum = zlib.crc32(body, zlib.crc32(raw))
             while got < body_length:
-                piece = self._read(min(_PIECE, body_length - got))
-                if not piece:
+                chunk = self._read(min(_CHUNK, body_length - got))
+                if not chunk:
                     break
-                got += len(piece)
-                checksum = zlib.crc32(piece, checksum)
+                got += len(chunk)
+                checksum = zlib.crc32(chunk, checksum)
             if self._read(trailer) != checksum.to_bytes(trailer, "little"):
-                raise _Stop(offset, f"the checksum of a {events.kind_name(header.kind)} event is wrong")
+                raise _Stop(offset, f"checksum mismatch in a {events.kind_name(header.kind)} event")
         elif description:
             event = raw + body + self._read(trailer)
             try:
@@ -261,28 +264,28 @@ class BinlogFile:
         return Event(offset, end, header, body, body_length)
 
     def _walk(self, begin: int = 0) -> Generator[Event, Optional[int], None]:
-        """Every event from the first, until the file ends; an offset that is sent in is where to go on.
+        """Yield every event until the file ends. Send an offset to the generator to continue there.
 
-        :param begin: of the first event; 0 for the file's first one. Elsewhere the format must be known.
-        :raises _Stop: it does not end at the end of an event.
+        :param begin: the offset of the first event; 0 for the start of the file. Otherwise the format must be known.
+        :raises _Stop: the file does not end at an event boundary.
         """
         offset = begin or len(MAGIC)
         if not begin:
             self._format = None
         if self._size < offset:
-            raise _Stop(0, f"{self._size} bytes of the file's first four")
+            raise _Stop(0, f"incomplete magic number ({self._size} of 4 bytes)")
         while offset < self._size or self._format is None:
-            # The caller may have read elsewhere meanwhile; within the buffer this costs nothing.
+            # The caller may have moved the stream position. A seek within the buffer is free.
             self._stream.seek(offset)
             event = self._event_at(offset)
             skip = yield event
             offset = skip or event.end
 
     def events(self) -> Iterator[Event]:
-        """Every whole event. Ends quietly where they end; ``transactions`` says how and why.
+        """Yield every complete event, then stop without an error; ``transactions`` reports how the file ends.
 
-        The body of a FORMAT_DESCRIPTION event is the whole event. Bodies longer than 128 KiB are cut off, except those
-        of GTID events and PREVIOUS_GTIDS.
+        The body of a FORMAT_DESCRIPTION event is the whole event. Bodies longer than 128 KiB are truncated, except
+        those of GTID and PREVIOUS_GTIDS events.
         """
         try:
             yield from self._walk()
@@ -290,9 +293,9 @@ class BinlogFile:
             return
 
     def prelude(self) -> Prelude:
-        """The file's description and what was before it; reads no further.
+        """Read only the file's FORMAT_DESCRIPTION and PREVIOUS_GTIDS events.
 
-        In a relay log these are those of the file's own server.
+        In a relay log these are the replica's own events.
         """
         description: Optional[Event] = None
         form: Optional[FormatDescription] = None
@@ -314,10 +317,10 @@ class BinlogFile:
     # Transactions
 
     def transaction_after(self, offset: int) -> Optional[tuple[int, Optional[Gtid]]]:
-        """The first transaction that begins at ``offset`` or after it, wherever that lies, and its GTID.
+        """Return the offset and GTID of the first transaction at or after ``offset``, which may be any byte.
 
-        Its GTID event is whole, its checksum is right, and it says itself where it lies; bytes of a row that look like
-        one do not. Only in a binary log, where the prelude has been read: in a relay log events name other places.
+        Its GTID event must be complete, have a valid checksum, and record its own position, which row data that looks
+        like an event does not. Works only in a binlog, after ``prelude``: relay log events record other positions.
         """
         for event in self._good_events_from(offset):
             if event.kind in GTID_KINDS and event.header.end_log_pos == event.end & 0xFFFFFFFF:
@@ -325,15 +328,14 @@ class BinlogFile:
         return None
 
     def transactions(self, wanted: Optional[GtidSet] = None, *, begin: int = 0) -> Iterator[Transaction]:
-        """The file's transactions in order, incomplete ones too (``complete`` is False).
+        """Yield the file's transactions in order, including incomplete ones (``complete`` is False).
 
-        :param begin: where to begin, at an event that begins a transaction; the prelude must have been read.
-
-        :param wanted: skip the others by the length that their GTID event tells, without reading them (and so without
-            checking their checksums). Much faster on a large file.
+        :param wanted: skip all other transactions by the length in their GTID events, without reading them or verifying
+            their checksums. Much faster on a large file.
+        :param begin: the offset of a transaction's first event to start at; call ``prelude`` first.
         """
         self._ending = None
-        building: Optional[Building] = None
+        builder: Optional[TransactionBuilder] = None
         whole = begin or len(MAGIC)
         if self._size < whole:
             whole = 0
@@ -355,13 +357,13 @@ class BinlogFile:
             closed = _closes(event.header)
             offset = event.end
             if event.kind in CONTROL_KINDS:
-                if building is None:
+                if builder is None:
                     whole = event.end
                 continue
             if event.kind in GTID_KINDS:
-                if building is not None:
-                    yield building.done(complete=False)
-                    building = None
+                if builder is not None:
+                    yield builder.done(complete=False)
+                    builder = None
                 try:
                     announced = _decode_begin(event)
                 except HaError as error:
@@ -372,47 +374,47 @@ class BinlogFile:
                     if skip is not None:
                         whole = offset = skip
                         continue
-                building = Building(event.offset, event.header, announced)
-                building.reach(event.end)
+                builder = TransactionBuilder(event.offset, event.header, announced)
+                builder.reach(event.end)
                 continue
-            if building is None:
-                if event.kind not in _BELONGING:
+            if builder is None:
+                if event.kind not in _TRANSACTION_KINDS:
                     whole = event.end
                     continue
-                building = Building(event.offset, event.header, None)
-            building.reach(event.end)
+                builder = TransactionBuilder(event.offset, event.header, None)
+            builder.reach(event.end)
             try:
-                self._feed(building, event)
+                self._feed(builder, event)
             except HaError as error:
                 stop = _Stop(event.offset, error.message)
                 break
-            if building.ended:
-                done = building.done(complete=True)
-                building = None
+            if builder.ended:
+                done = builder.done(complete=True)
+                builder = None
                 whole = event.end
                 if is_wanted is None or is_wanted(done.gtid):
                     yield done
-        unfinished = building.done(complete=False) if building else None
-        self._ending = self._conclude(stop, offset, whole, closed, unfinished)
+        unfinished = builder.done(complete=False) if builder else None
+        self._ending = self._classify_ending(stop, offset, whole, closed, unfinished)
         if unfinished is not None:
             yield unfinished
 
-    def _conclude(
+    def _classify_ending(
         self, stop: Optional[_Stop], offset: int, whole: int, closed: bool, unfinished: Optional[Transaction]
     ) -> Ending:
         if stop is None and unfinished is None:
             return Ending("closed" if closed else "open", whole, offset, self._size)
         if stop is None:
-            # Whole events, but not their transaction: cut between two events.
+            # The events are complete but the transaction is not: the file ends between two events.
             return Ending("torn", whole, offset, self._size, "the last transaction is not complete", unfinished)
         follows = self._first_good_after(stop.offset)
         if follows is None:
             return Ending("torn", whole, stop.offset, self._size, stop.why, unfinished)
-        why = f"{stop.why}; but good events follow at {follows}"
+        why = f"{stop.why}; valid events follow at offset {follows}"
         return Ending("damaged", whole, stop.offset, self._size, why, unfinished)
 
     def _skip_to(self, event: Event, begin: GtidEvent) -> Optional[int]:
-        """Where the next transaction begins, if the announced length leads to something that looks like it."""
+        """Return the offset of the next transaction, if the declared length leads to a plausible event."""
         target = event.offset + begin.transaction_length
         if target <= event.end or target > self._size:
             return None
@@ -428,23 +430,23 @@ class BinlogFile:
         return target if fits and target + header.length <= self._size else None
 
     def _first_good_after(self, offset: int) -> Optional[int]:
-        """Where, after a broken event, there is a whole GTID, ROTATE or STOP event: then this is no torn tail."""
+        """Return the offset of a valid GTID, ROTATE or STOP event after a corrupt one, which rules out a torn tail."""
         return next((event.offset for event in self._good_events_from(offset + 1)), None)
 
     def _good_events_from(self, offset: int) -> Iterator[Event]:
-        """Whole GTID, ROTATE and STOP events at ``offset`` or after it, wherever they lie; some of them twice."""
+        """Scan for valid GTID, ROTATE and STOP events at or after ``offset``. Some may be yielded twice."""
         base = offset
         self._stream.seek(base)
         buffer = b""
         while True:
-            piece = self._read(_PIECE)
-            buffer += piece
+            chunk = self._read(_CHUNK)
+            buffer += chunk
             for match in _HEADER_AFTER.finditer(buffer):
                 start = match.start() - 4
                 event = self._good_event_in(buffer, start, base + start) if start >= 0 else None
                 if event is not None:
                     yield event
-            if not piece:
+            if not chunk:
                 return
             kept = min(len(buffer), _LARGEST_GTID_EVENT + HEADER_LENGTH)
             base += len(buffer) - kept
@@ -458,7 +460,7 @@ class BinlogFile:
         whole = buffer[start : start + header.length]
         if not HEADER_LENGTH < header.length <= _LARGEST_GTID_EVENT or len(whole) < header.length:
             return None
-        # If it is the file's description that is broken, checksums may be on or off.
+        # If the FORMAT_DESCRIPTION event itself is corrupt, checksums may be on or off.
         for trailer in (self._format.trailer,) if self._format else (CHECKSUM_LENGTH, 0):
             if trailer:
                 good = zlib.crc32(whole[:-trailer]).to_bytes(trailer, "little") == whole[-trailer:]
@@ -466,32 +468,32 @@ class BinlogFile:
                 good = header.end_log_pos == (offset + header.length) & 0xFFFFFFFF
             body = whole[HEADER_LENGTH : len(whole) - trailer]
             event = Event(offset, offset + header.length, header, body, len(body))
-            if good and _is_sound(event):
+            if good and _is_decodable(event):
                 return event
         return None
 
-    def _feed(self, building: Building, event: Event) -> None:
+    def _feed(self, builder: TransactionBuilder, event: Event) -> None:
         form = self._format
         if form is None:
             raise malformed("file", "no FORMAT_DESCRIPTION event")
         if event.kind != Kind.TRANSACTION_PAYLOAD:
-            building.feed(event.kind, event.body, form)
+            builder.feed(event.kind, event.body, form)
             return
         payload = _payload_of(event)
         known = _can_unpack(payload)
         if known:
             read = _unpacked(payload, self._reader(event.offset + HEADER_LENGTH + payload.offset))
-            _feed_contents(building, read, form)
-        building.payload(payload.compression, known)
+            _feed_contents(builder, read, form)
+        builder.payload(payload.compression, known)
 
     def contents(self, start: int, end: int) -> Iterator[Content]:
-        """Every event from ``start`` up to ``end``, with its whole body; instead of a payload, the events inside it.
+        """Yield every event from ``start`` up to ``end`` with its full body. A payload yields the events inside it.
 
-        One event at a time is held in memory. Checksums are checked. The format is that of the last description read,
-        here or by ``transactions``; of a file of which nothing was read yet, its first.
+        One event at a time is held in memory, and checksums are verified. The format is that of the last
+        FORMAT_DESCRIPTION event read, here or by ``transactions``; if nothing has been read yet, the file's first.
 
-        :raises HaError: ``binlog_unreadable``: there is no whole, unbroken event where one should be;
-            ``binlog_compressed``: a payload that cannot be decompressed here; ``binlog_event_malformed``.
+        :raises HaError: ``binlog_unreadable``: an event is incomplete or corrupt; ``binlog_compressed``: a payload
+            cannot be decompressed on this host; ``binlog_event_malformed``.
         """
         if self._format is None:
             self._format = self.prelude().format
@@ -508,7 +510,7 @@ class BinlogFile:
             if self._format is None:
                 raise malformed("file", "no FORMAT_DESCRIPTION event")
             if event.kind == Kind.TRANSACTION_PAYLOAD:
-                yield from self._inside(event, self._format)
+                yield from self._payload_contents(event, self._format)
             elif event.kind != Kind.FORMAT_DESCRIPTION:
                 body = event.body
                 if len(body) < event.body_length:
@@ -520,17 +522,17 @@ class BinlogFile:
     def _no_event(self, offset: int, why: str) -> HaError:
         return HaError(
             "binlog_unreadable",
-            f"{self.path} has no whole, unbroken event at {offset}: {why}",
+            f"cannot read {self.path}: no complete, valid event at offset {offset}: {why}",
             evidence={"path": self.path, "offset": offset, "why": why},
-            next_step="Find out what changed the file; then run again.",
+            next_step="Find out what modified the file, then run again.",
         )
 
-    def _inside(self, event: Event, form: FormatDescription) -> Iterator[Content]:
+    def _payload_contents(self, event: Event, form: FormatDescription) -> Iterator[Content]:
         payload = _payload_of(event)
         return contents_of(payload, self._reader(event.offset + HEADER_LENGTH + payload.offset), form)
 
     def _reader(self, position: int) -> Callable[[int], bytes]:
-        """Reads from there on, wherever others read meanwhile."""
+        """Return a read function that starts at ``position`` and is unaffected by other reads of the stream."""
 
         def read(length: int) -> bytes:
             nonlocal position
@@ -542,27 +544,27 @@ class BinlogFile:
         return read
 
     def raw(self, start: int, end: int) -> Iterator[bytes]:
-        """The bytes from ``start`` up to ``end``, in pieces.
+        """Yield the bytes from ``start`` up to ``end`` in chunks.
 
-        :raises HaError: ``binlog_unreadable``: the file has become shorter.
+        :raises HaError: ``binlog_unreadable``: the file has shrunk.
         """
         self._stream.seek(start)
         left = end - start
         while left:
-            piece = self._read(min(_PIECE, left))
-            if not piece:
+            chunk = self._read(min(_CHUNK, left))
+            if not chunk:
                 raise HaError(
                     "binlog_unreadable",
-                    f"{self.path} ended at {end - left} while it was read",
+                    f"cannot read {self.path}: unexpected end of file at offset {end - left}",
                     evidence={"path": self.path, "start": start, "end": end},
-                    next_step="Find out what shortens the file; then run again.",
+                    next_step="Find out what truncated the file, then run again.",
                 )
-            left -= len(piece)
-            yield piece
+            left -= len(chunk)
+            yield chunk
 
 
 def membership(wanted: GtidSet) -> Callable[[Optional[events.Gtid]], bool]:
-    """Whether a GTID is in the set, in logarithmic time: asked once for each transaction of a file."""
+    """Return a logarithmic-time membership test for a GTID set; it is called for every transaction of a file."""
     firsts: dict[tuple[str, str], list[int]] = {}
     lasts: dict[tuple[str, str], list[int]] = {}
     for origin, (first, last) in wanted:
@@ -579,7 +581,7 @@ def membership(wanted: GtidSet) -> Callable[[Optional[events.Gtid]], bool]:
     return contains
 
 
-_BELONGING = frozenset(
+_TRANSACTION_KINDS = frozenset(
     {
         Kind.QUERY,
         Kind.INTVAR,
@@ -596,7 +598,7 @@ _BELONGING = frozenset(
         *events.ROWS_KINDS,
     }
 )
-"""Events that are part of a transaction even if its GTID event was not seen."""
+"""Event types that belong to a transaction even if its GTID event was not seen."""
 
 
 def _decode_begin(event: Event) -> GtidEvent:
@@ -606,13 +608,13 @@ def _decode_begin(event: Event) -> GtidEvent:
 
 
 def _closes(header: Header) -> bool:
-    """Whether this event says that the file is finished. (A relay log also keeps the source's artificial ROTATE.)"""
+    """Return whether this event closes the file. (A relay log also contains the source's artificial ROTATE.)"""
     if header.kind == Kind.ROTATE:
         return not header.flags & events.Flag.ARTIFICIAL and header.end_log_pos != 0
     return header.kind == Kind.STOP
 
 
-def _is_sound(event: Event) -> bool:
+def _is_decodable(event: Event) -> bool:
     try:
         if event.kind in GTID_KINDS:
             _decode_begin(event)
@@ -624,7 +626,7 @@ def _is_sound(event: Event) -> bool:
 
 
 class _Section:
-    """``read`` within the next ``length`` bytes of a stream."""
+    """Reader limited to the next ``length`` bytes of a stream."""
 
     def __init__(self, read: Callable[[int], bytes], length: int) -> None:
         self._read = read
@@ -637,9 +639,9 @@ class _Section:
 
 
 class _Unpacked(io.RawIOBase):
-    """The decompressed bytes of zstd frames, piece by piece; never more than were announced.
+    """Streaming zstd decompression, limited to the declared size.
 
-    mysqld writes one frame, and reads several.
+    mysqld writes one frame but accepts several.
     """
 
     def __init__(self, packed: _Section, size: int) -> None:
@@ -653,33 +655,33 @@ class _Unpacked(io.RawIOBase):
         return True
 
     def readinto(self, target: Any) -> int:
-        data = self.some(len(target))
+        data = self.read_some(len(target))
         target[: len(data)] = data
         return len(data)
 
-    def some(self, most: int) -> bytes:
-        """The next bytes; none at the end."""
-        room = min(most, self._left)
-        while room:
+    def read_some(self, max_length: int) -> bytes:
+        """Return the next bytes; empty at the end."""
+        limit = min(max_length, self._left)
+        while limit:
             more = b""
             if self._decompressor.eof:
-                more = self._decompressor.unused_data or self._packed.read(_PIECE)
+                more = self._decompressor.unused_data or self._packed.read(_CHUNK)
                 if not more:
                     break
                 self._decompressor = self._zstd.ZstdDecompressor()
             elif self._decompressor.needs_input:
-                more = self._packed.read(_PIECE)
+                more = self._packed.read(_CHUNK)
                 if not more:
                     break
             try:
-                data: bytes = self._decompressor.decompress(more, room)
+                data: bytes = self._decompressor.decompress(more, limit)
             except self._zstd.ZstdError as error:
                 raise malformed(_PAYLOAD, f"zstd: {error}") from error
             if data:
                 self._left -= len(data)
                 return data
-        if self._left and most:
-            raise malformed(_PAYLOAD, f"its contents lack {self._left} bytes")
+        if self._left and max_length:
+            raise malformed(_PAYLOAD, f"the contents are {self._left} bytes too short")
         return b""
 
 
@@ -688,34 +690,34 @@ def _can_unpack(payload: Payload) -> bool:
 
 
 def _unpacked(payload: Payload, read: Callable[[int], bytes]) -> Callable[[int], bytes]:
-    """Reads the plain bytes of a payload whose packed ones ``read`` gives."""
+    """Return a function that reads a payload's decompressed bytes; ``read`` supplies the compressed ones."""
     raw = _Section(read, payload.size)
     if payload.compression == "none":
         return raw.read
     unpacked = _Unpacked(raw, payload.uncompressed_size)
-    if payload.uncompressed_size > _PIECE:
-        return io.BufferedReader(unpacked, _PIECE).read
-    # Most transactions are small, and a buffered reader would cost more than all the rest.
-    return io.BytesIO(b"".join(iter(lambda: unpacked.some(_PIECE), b""))).read
+    if payload.uncompressed_size > _CHUNK:
+        return io.BufferedReader(unpacked, _CHUNK).read
+    # Most transactions are small, and creating a buffered reader would dominate their cost.
+    return io.BytesIO(b"".join(iter(lambda: unpacked.read_some(_CHUNK), b""))).read
 
 
 def _payload_of(event: Event) -> Payload:
     payload = events.decode_payload(event.body)
     if payload.offset + payload.size > event.body_length:
-        raise malformed(_PAYLOAD, "its contents are longer than it")
+        raise malformed(_PAYLOAD, "the contents are longer than the event")
     return payload
 
 
 def contents_of(payload: Payload, read: Callable[[int], bytes], form: FormatDescription) -> Iterator[Content]:
-    """The events inside a payload; they carry no checksum. It is decompressed piece by piece.
+    """Yield the events inside a payload, decompressing it in chunks. These events have no checksums.
 
-    :param read: gives the packed bytes.
-    :raises HaError: ``binlog_compressed``: it cannot be decompressed here; ``binlog_event_malformed``.
+    :param read: supplies the compressed bytes.
+    :raises HaError: ``binlog_compressed``: it cannot be decompressed on this host; ``binlog_event_malformed``.
     """
     if not _can_unpack(payload):
         raise HaError(
             "binlog_compressed",
-            f"a transaction is compressed ({payload.compression}) and cannot be decompressed here",
+            f"cannot decompress a transaction ({payload.compression}) on this host",
             evidence={"compression": payload.compression},
             next_step="Install the distribution's libzstd (libzstd.so.1), or read it with mysqlbinlog.",
         )
@@ -727,12 +729,12 @@ def contents_of(payload: Payload, read: Callable[[int], bytes], form: FormatDesc
         header = events.decode_header(raw)
         body = plain(header.length - HEADER_LENGTH)
         if len(body) < header.length - HEADER_LENGTH:
-            raise malformed(_PAYLOAD, "its contents end within an event")
+            raise malformed(_PAYLOAD, "the contents end within an event")
         yield Content(header.kind, body, form)
 
 
-def _feed_contents(building: Building, read: Callable[[int], bytes], form: FormatDescription) -> None:
-    """The events inside a payload; they carry no checksum."""
+def _feed_contents(builder: TransactionBuilder, read: Callable[[int], bytes], form: FormatDescription) -> None:
+    """Feed the events inside a payload to the builder. These events have no checksums."""
     while True:
         raw = read(HEADER_LENGTH)
         if not raw:
@@ -742,8 +744,8 @@ def _feed_contents(building: Building, read: Callable[[int], bytes], form: Forma
         body = read(min(left, _HEAD))
         left -= len(body)
         while left:
-            piece = read(min(left, _PIECE))
-            if not piece:
-                raise malformed(_PAYLOAD, "its contents end within an event")
-            left -= len(piece)
-        building.feed(header.kind, body, form)
+            chunk = read(min(left, _CHUNK))
+            if not chunk:
+                raise malformed(_PAYLOAD, "the contents end within an event")
+            left -= len(chunk)
+        builder.feed(header.kind, body, form)

@@ -1,9 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The first event of each transaction of a binary log, and nothing else unless it is a statement: as fast as can be.
-Pure.
+"""Fast scan of a binlog that reads only each transaction's GTID event, unless it may contain statements. Pure.
 
-A transaction's first event says how long it is, so the next one is found without looking at what is between. Checksums
-are not looked at.
+The GTID event gives the transaction's length, so the scan jumps straight to the next one. Checksums are not verified.
 """
 
 from __future__ import annotations
@@ -15,20 +13,24 @@ from . import events
 from .events import GTID_KINDS, HEADER_LENGTH, MAGIC, FormatDescription, GtidEvent, Kind
 
 _KIND_AND_LENGTH = struct.Struct("<4xB4xI6x")
-_MOMENT = HEADER_LENGTH + 42
-"""Where a GTID event has the time of its commit: behind flags, UUID, number and the two of the logical clock."""
-_SEPARATE = 1 << 55
-"""In that time: the one of the original commit follows."""
+_TIMESTAMP_OFFSET = HEADER_LENGTH + 42
+"""Offset of the commit timestamp in a GTID event: after the flags, UUID, number and two logical clock fields."""
+_HAS_ORIGINAL_TIMESTAMP = 1 << 55
+"""Flag in that timestamp: the original commit timestamp follows."""
 _MAY_HAVE_STATEMENTS = 1
-_LARGEST_HEAD = 512
-"""Bytes of a GTID event, however long its tag."""
+_LARGEST_GTID_EVENT = 512
+"""Upper bound on the size of a GTID event in bytes, with any tag."""
 MOST = 1 << 20
-"""Bytes of a transaction with statements that are kept."""
+"""Maximum number of bytes kept of a transaction that may contain statements."""
 
 
 class Head(NamedTuple):
-    """A transaction: where it begins, how many bytes it has, when it was committed here (microseconds), whether it may
-    hold statements, and its bytes: all of them up to ``MOST`` if it may, otherwise only its first event."""
+    """A scanned transaction.
+
+    :param moment: its commit time on this server, in microseconds.
+    :param statements: whether it may contain statements.
+    :param data: its bytes, up to ``MAX_KEPT_BYTES``, if it may; otherwise only its GTID event.
+    """
 
     offset: int
     length: int
@@ -38,67 +40,73 @@ class Head(NamedTuple):
 
 
 class Heads:
-    """The transactions of one file. ``form`` is known once the first one is there."""
+    """Scanner for the transactions of one file. ``form`` is set once the first transaction has been yielded."""
 
     def __init__(self) -> None:
         self.form: Optional[FormatDescription] = None
         self.form_event = b""
 
     def read(self, pieces: Iterable[bytes]) -> Iterator[Head]:
-        """Of the file, from its beginning; up to the last transaction whose first event is whole.
+        """Yield the transactions from the start of the file, up to the last one whose GTID event is complete.
 
         :raises HaError: ``binlog_event_malformed``, ``binlog_version_unsupported``.
         """
-        held, base, following = b"", 0, len(MAGIC)
+        remainder, base, following = b"", 0, len(MAGIC)
         for piece in pieces:
-            buffer = held + piece if held else piece
+            buffer = remainder + piece if remainder else piece
             size = len(buffer)
             at = following - base
-            while at + _LARGEST_HEAD <= size:
+            while at + _LARGEST_GTID_EVENT <= size:
                 kind, length = _KIND_AND_LENGTH.unpack_from(buffer, at)
                 if kind == Kind.GTID or kind == Kind.ANONYMOUS_GTID:
-                    moment = int.from_bytes(buffer[at + _MOMENT : at + _MOMENT + 7], "little")
-                    place = at + _MOMENT + (14 if moment & _SEPARATE else 7)
-                    whole = buffer[place]
-                    if whole >= 252:
-                        width = (2, 3, 8)[whole - 252]
-                        whole = int.from_bytes(buffer[place + 1 : place + 1 + width], "little")
+                    moment = int.from_bytes(buffer[at + _TIMESTAMP_OFFSET : at + _TIMESTAMP_OFFSET + 7], "little")
+                    length_offset = at + _TIMESTAMP_OFFSET + (14 if moment & _HAS_ORIGINAL_TIMESTAMP else 7)
+                    total_length = buffer[length_offset]
+                    if total_length >= 252:
+                        width = (2, 3, 8)[total_length - 252]
+                        total_length = int.from_bytes(buffer[length_offset + 1 : length_offset + 1 + width], "little")
                     statements = bool(buffer[at + HEADER_LENGTH] & _MAY_HAVE_STATEMENTS)
                 elif kind == Kind.GTID_TAGGED:
                     event = self.event(buffer[at : at + length])
-                    moment, whole, statements = event.immediate_commit_timestamp, event.transaction_length, True
+                    moment, total_length, statements = event.immediate_commit_timestamp, event.transaction_length, True
                 else:
                     if kind == Kind.FORMAT_DESCRIPTION:
                         self.form_event = buffer[at : at + length]
                         self.form = events.decode_format_description(self.form_event)
                     at += max(length, HEADER_LENGTH)
                     continue
-                shown = min(whole, MOST) if statements else length
-                if at + shown > size:
+                kept_length = min(total_length, MOST) if statements else length
+                if at + kept_length > size:
                     break
-                yield Head(base + at, whole, moment & ~_SEPARATE, statements, buffer[at : at + shown])
-                at += max(whole, length)
+                yield Head(
+                    base + at,
+                    total_length,
+                    moment & ~_HAS_ORIGINAL_TIMESTAMP,
+                    statements,
+                    buffer[at : at + kept_length],
+                )
+                at += max(total_length, length)
             following = base + at
-            held = buffer[at:] if at < size else b""
-            base = following if held else base + size
-        # What is left is shorter than a head may be.
-        while held:
-            if len(held) < HEADER_LENGTH:
+            remainder = buffer[at:] if at < size else b""
+            base = following if remainder else base + size
+        # The remainder is shorter than the largest possible GTID event.
+        while remainder:
+            if len(remainder) < HEADER_LENGTH:
                 return
-            kind, length = _KIND_AND_LENGTH.unpack_from(held)
-            if len(held) < length or length < HEADER_LENGTH:
+            kind, length = _KIND_AND_LENGTH.unpack_from(remainder)
+            if len(remainder) < length or length < HEADER_LENGTH:
                 return
             if kind in GTID_KINDS:
-                event = self.event(held[:length])
-                whole = event.transaction_length
-                if whole > len(held):
+                event = self.event(remainder[:length])
+                total_length = event.transaction_length
+                if total_length > len(remainder):
                     return
-                yield Head(base, whole, event.immediate_commit_timestamp, True, held[:whole])
-                length = max(whole, length)
-            base, held = base + length, held[length:]
+                yield Head(base, total_length, event.immediate_commit_timestamp, True, remainder[:total_length])
+                length = max(total_length, length)
+            base, remainder = base + length, remainder[length:]
 
     def event(self, data: bytes) -> GtidEvent:
-        """What the first event of a transaction says. ``data``: begins with it."""
+        """Decode the GTID event at the start of ``data``."""
         kind, length = _KIND_AND_LENGTH.unpack_from(data)
         trailer = events.CHECKSUM_LENGTH if self.form is None or self.form.trailer else 0
         body = data[HEADER_LENGTH : length - trailer]

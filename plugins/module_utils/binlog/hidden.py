@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Tables of a log whose deletes and updates may have changed rows of others that are not in it (``key_rows``)."""
+"""Find the tables in a binlog whose deletes and updates may have caused unlogged cascades (``key_rows``)."""
 
 from __future__ import annotations
 
@@ -14,7 +14,9 @@ from .statement_names import Named
 
 
 def hidden_cascades(path: str) -> Optional[frozenset[Named]]:
-    """Of a log that ends whole, as an archive does; None: it cannot be read through, so it may be any table.
+    """Return these tables for a file that ends with a complete transaction, as an archive does.
+
+    Return None if the file cannot be fully decoded: any table may then be affected.
 
     :raises HaError: ``binlog_unreadable``.
     """

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The files of a binary log: which there are, and which of them may hold some transactions."""
+"""List the binlog files, and select those that may contain given transactions."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ from .files import BinlogFile, Prelude
 
 
 def read_index(path: str, data_directory: str = "") -> list[str]:
-    """The files that an index file (``binlog.index``) names, oldest first.
+    """Return the files listed in an index file (``binlog.index``), oldest first.
 
-    :param data_directory: what relative names are relative to, as mysqld's working directory is; by default the
-        directory of the index.
+    :param data_directory: the base for relative names, like mysqld's working directory. Defaults to the directory of
+        the index.
     :raises HaError: ``binlog_index_unreadable``, ``binlog_index_empty``.
     """
     try:
@@ -27,15 +27,15 @@ def read_index(path: str, data_directory: str = "") -> list[str]:
             "binlog_index_unreadable",
             f"cannot read the index {path}: {error.strerror or error}",
             evidence={"path": path, "errno": error.errno},
-            next_step="Run on the database host as root and give log_bin_index as SELECT @@log_bin_index shows it.",
+            next_step="Run on the database host as root, and set log_bin_index to the value of @@log_bin_index.",
         ) from error
     names = [os.fsdecode(line) for line in content.split(b"\n") if line]
     if not names or any("\0" in name for name in names):
         raise HaError(
             "binlog_index_empty",
-            f"the index {path} names no binary log file",
+            f"the index {path} lists no binlog files",
             evidence={"path": path, "bytes": len(content)},
-            next_step="Check that it is the index of the binary log (SELECT @@log_bin_index).",
+            next_step="Check that this is the binlog index file (SELECT @@log_bin_index).",
         )
     base = data_directory or os.path.dirname(os.path.abspath(path))
     return [os.path.normpath(os.path.join(base, name)) for name in names]
@@ -43,10 +43,10 @@ def read_index(path: str, data_directory: str = "") -> list[str]:
 
 @dataclasses.dataclass(frozen=True)
 class Candidate:
-    """A file that may hold some of the wanted GTIDs, judged by PREVIOUS_GTIDS alone.
+    """A file that may contain some of the requested GTIDs, judging by PREVIOUS_GTIDS alone.
 
-    :param may_hold: which of them. Exact for GTIDs that were logged; what was only *purged into* the set
-        (``SET GLOBAL gtid_purged``) counts too, and is then not found.
+    :param may_hold: those GTIDs. Exact for logged GTIDs; GTIDs added with ``SET GLOBAL gtid_purged`` are included too,
+        and are then not found.
     """
 
     path: str
@@ -56,8 +56,8 @@ class Candidate:
 
 
 @dataclasses.dataclass(frozen=True)
-class Choice:
-    """The candidates, oldest first, and the wanted GTIDs that are older than the oldest file."""
+class FileSelection:
+    """The candidate files, oldest first, and the requested GTIDs that precede the oldest file."""
 
     candidates: tuple[Candidate, ...]
     older: GtidSet
@@ -65,10 +65,10 @@ class Choice:
     newest: Candidate
 
 
-def choose_files(paths: Sequence[str], wanted: GtidSet) -> Choice:
-    """Which files to search: each file's transactions are what its successor's PREVIOUS_GTIDS adds to its own.
+def choose_files(paths: Sequence[str], wanted: GtidSet) -> FileSelection:
+    """Select the files to search. A file contains the next file's PREVIOUS_GTIDS minus its own.
 
-    Reads only the beginning of each file. A file that does not say (it is torn there) is a candidate for everything.
+    Only the beginning of each file is read. A file that is torn before its PREVIOUS_GTIDS event may contain anything.
 
     :raises HaError: ``binlog_unreadable``, ``binlog_encrypted``, ``binlog_not_a_binlog``.
     """
@@ -88,6 +88,6 @@ def choose_files(paths: Sequence[str], wanted: GtidSet) -> Choice:
         if may_hold:
             candidates.append(newest)
     if newest is None:
-        raise HaError("binlog_index_empty", "no binary log file was given")
+        raise HaError("binlog_index_empty", "no binlog file was given")
     older = wanted & (preludes[0].previous_gtids or EMPTY)
-    return Choice(tuple(candidates), older, paths[0], newest)
+    return FileSelection(tuple(candidates), older, paths[0], newest)

@@ -1,15 +1,15 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""MySQL's binary JSON, as a JSON column holds it, to JSON text. Pure.
+"""Convert MySQL's binary JSON, as stored in a JSON column, to JSON text. Pure.
 
-A document is a byte of type and a value. Objects and arrays are a count, their size, a table of entries that name
-offsets from their own beginning (small numbers and literals stand in the entry itself), then keys and values; with two
-bytes for each number in the small form and four in the large one.
+A document is a type byte and a value. An object or array has a count, its size, a table of entries with offsets from
+its own start (small numbers and literals are inlined in the entry), then the keys and values. Counts, sizes and offsets
+take two bytes in the small format and four in the large one.
 
-The text says what the value is, as the server's own does: DECIMAL as a number with all its digits, dates and times as
-text, other opaque values as ``base64:type252:...``. It is the same JSON as the server's, though not always letter by
-letter: of doubles it writes the shortest form that reads back the same.
+Values are rendered as the server renders them: DECIMAL as a number with all its digits, dates and times as strings,
+other opaque values as ``base64:type252:...``. The JSON is equivalent to the server's but not always identical text:
+doubles use the shortest form that round-trips.
 
-Source: ``sql-common/json_binary.h`` of MySQL.
+Source: ``sql-common/json_binary.h`` in MySQL.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from ..errors import HaError
 from .decimals import decimal_size, decode_decimal
 from .events import Cursor, malformed
 
-_DEEPEST = 101
+_MAX_DEPTH = 101
 """The server refuses documents deeper than 100."""
 
 _SMALL_OBJECT, _LARGE_OBJECT, _LARGE_ARRAY, _LITERAL = 0, 1, 3, 4
@@ -42,7 +42,7 @@ _DECIMAL, _DATE, _TIME, _DATETIME, _TIMESTAMP = 246, 10, 11, 12, 7
 
 
 def text_of(data: bytes) -> str:
-    """The document as JSON text. No bytes at all are ``null``, as the server reads them.
+    """Return the document as JSON text. Empty input is ``null``, as on the server.
 
     :raises HaError: ``binlog_event_malformed``.
     """
@@ -51,29 +51,30 @@ def text_of(data: bytes) -> str:
     try:
         return _Document(data).value(data[0], 1, len(data), 1)
     except (IndexError, struct.error, ValueError) as error:
-        raise _broken(str(error)) from error
+        raise _malformed(str(error)) from error
 
 
-def _broken(why: str) -> HaError:
+def _malformed(why: str) -> HaError:
     return malformed("JSON value", why)
 
 
 class _Document:
     def __init__(self, data: bytes) -> None:
         self._data = data
-        # Broken offsets could let every array hold itself several times; no document has more values than bytes.
+        # Corrupt offsets could make an array contain itself several times. A valid document has no more values than
+        # bytes.
         self._left = len(data)
 
     def value(self, kind: int, start: int, end: int, depth: int) -> str:
-        """The value of that type in ``data[start:end]``."""
+        """Render the value of the given type in ``data[start:end]``."""
         data = self._data
         self._left -= 1
-        if self._left < 0 or depth > _DEEPEST:
-            raise _broken("more values than it can hold")
+        if self._left < 0 or depth > _MAX_DEPTH:
+            raise _malformed("too many values for its size, or nested too deeply")
         number = _NUMBERS.get(kind)
         if number is not None:
             if start + number.size > end:
-                raise _broken("a number beyond its end")
+                raise _malformed("a number extends past the end")
             value = number.unpack_from(data, start)[0]
             return repr(value).replace("e+", "e") if kind == 0x0B else str(value)
         if kind == _LITERAL:
@@ -87,22 +88,22 @@ class _Document:
             return _opaque(of_type, self._bytes(start, length, end))
         if kind <= _LARGE_ARRAY:
             return self._container(kind, start, end, depth)
-        raise _broken(f"type {kind}")
+        raise _malformed(f"type {kind}")
 
     def _bytes(self, start: int, length: int, end: int) -> bytes:
         if start + length > end:
-            raise _broken(f"{length} bytes at {start}, and {end} is the end")
+            raise _malformed(f"{length} bytes at offset {start} extend past the end at {end}")
         return self._data[start : start + length]
 
     def _length(self, position: int) -> tuple[int, int]:
-        """Seven bits a byte, the lowest first."""
+        """Read a variable-length integer: seven bits per byte, least significant first."""
         length = 0
         for number in range(5):
             byte = self._data[position + number]
             length |= (byte & 0x7F) << 7 * number
             if not byte & 0x80:
                 return length, position + number + 1
-        raise _broken("a length of more than five bytes")
+        raise _malformed("a length of more than five bytes")
 
     def _container(self, kind: int, start: int, end: int, depth: int) -> str:
         large = kind in (_LARGE_OBJECT, _LARGE_ARRAY)
@@ -111,7 +112,7 @@ class _Document:
         field = Cursor(self._data, "JSON value", start)
         count, size = field.unsigned(width), field.unsigned(width)
         if start + size > end or count * (1 + width) > size:
-            raise _broken(f"{count} values in {size} bytes at {start}, and {end} is the end")
+            raise _malformed(f"{count} values in {size} bytes at offset {start} do not fit; the end is at {end}")
         end = start + size
         names = []
         if is_object:
@@ -123,10 +124,10 @@ class _Document:
         for _number in range(count):
             of_type = field.unsigned(1)
             inlined = _INLINED.get(of_type)
-            place = field.position
+            entry_offset = field.position
             offset = field.unsigned(width)
             if inlined is not None and inlined <= width:
-                values.append(self.value(of_type, place, place + width, depth + 1))
+                values.append(self.value(of_type, entry_offset, entry_offset + width, depth + 1))
             else:
                 values.append(self.value(of_type, start + offset, end, depth + 1))
         if is_object:
@@ -135,12 +136,12 @@ class _Document:
 
 
 _INLINED = {_LITERAL: 1, 0x05: 2, 0x06: 2, 0x07: 4, 0x08: 4}
-"""Bytes of the values that stand in the entry, if the entry is wide enough."""
+"""Size in bytes of the value types that are inlined if the entry is wide enough."""
 
 
 def _literal(byte: int) -> str:
     if byte not in _LITERALS:
-        raise _broken(f"literal {byte}")
+        raise _malformed(f"literal {byte}")
     return _LITERALS[byte]
 
 
@@ -154,13 +155,13 @@ def _opaque(of_type: int, data: bytes) -> str:
 def _decimal(data: bytes) -> str:
     digits, scale = data[0], data[1]
     if not 1 <= digits <= 65 or scale > digits or len(data) != 2 + decimal_size(digits, scale):
-        raise _broken(f"DECIMAL({digits},{scale}) of {len(data)} bytes")
+        raise _malformed(f"DECIMAL({digits},{scale}) of {len(data)} bytes")
     return format(decode_decimal(data[2:], digits, scale), "f")
 
 
 def _packed(data: bytes) -> int:
     if len(data) != 8:
-        raise _broken(f"a time of {len(data)} bytes")
+        raise _malformed(f"a time of {len(data)} bytes")
     return int.from_bytes(data, "little", signed=True)
 
 

@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Sets of keys (bytes) of many tables in a bounded memory: what has no room goes to sorted files.
+"""Sets of keys (bytes) for many tables in bounded memory, spilling to sorted files.
 
-A set is what stands in memory and some *runs*, files of sorted keys; a key may stand in several of them. Reading merges
-them and hands out each key once, in the order of the bytes. The files lie in a directory of their own that only this
-user can enter (keys are data of customers), and are gone after ``KeyStore.close``; nothing needs them after a crash.
+A set consists of keys in memory and *runs* (files of sorted keys); a key may be in several of them. Reading merges them
+and yields each key once, in byte order. The files are in a private directory, because keys are customer data.
+``KeyStore.close`` removes them, and nothing needs them after a crash.
 
-Where the disk has no room a set *fails*: it is empty then and says why, and whoever asks must look at its whole table.
+If the disk is full, a set *fails*: it becomes empty and records the reason, and the caller must check the whole table.
 """
 
 from __future__ import annotations
@@ -18,18 +18,18 @@ from typing import BinaryIO, Iterable, Iterator, Optional
 from ..errors import HaError
 
 _OVERHEAD = 130
-"""Bytes of memory that a key takes besides its own: the object, and its place in a set that has just grown."""
+"""Memory overhead per key in bytes: the object, and its slot in a set that has just been resized."""
 _LENGTH = 4
-_PIECE = 1 << 18
-_MOST_RUNS = 16
-"""Runs of one set; more are merged into one, so that not too many files are open at once."""
+_CHUNK = 1 << 18
+_MAX_RUNS = 16
+"""Maximum number of runs per set. Beyond that they are merged, to limit the number of open files."""
 
 
 class KeyStore:
-    """The memory and the directory that sets share.
+    """The memory limit and spill directory shared by key sets.
 
-    :param directory: where the directory for the files is made, once it is needed; made itself where it is not there.
-    :param most_bytes: of all sets in memory together, about.
+    :param directory: the parent of the spill directory. Both are created when first needed.
+    :param most_bytes: the approximate memory limit for all sets together.
     """
 
     def __init__(self, directory: str, most_bytes: int) -> None:
@@ -37,7 +37,7 @@ class KeyStore:
         self._most_bytes = most_bytes
         self._sets: dict[KeySet, None] = {}
         self._weight = 0
-        self._place = ""
+        self._spill_directory = ""
         self._files = 0
 
     def __enter__(self) -> KeyStore:
@@ -47,23 +47,23 @@ class KeyStore:
         self.close()
 
     def new(self) -> KeySet:
-        made = KeySet(self)
-        self._sets[made] = None
-        return made
+        key_set = KeySet(self)
+        self._sets[key_set] = None
+        return key_set
 
     @property
     def in_memory(self) -> int:
-        """Bytes, about."""
+        """Return the approximate memory use in bytes."""
         return self._weight
 
     def weigh(self, more: int) -> None:
-        """A set has become heavier by so much, or lighter."""
+        """Account for a change in a set's memory use, which may be negative."""
         self._weight += more
         if more > 0 and self._weight > self._most_bytes:
-            self._relieve()
+            self._spill_largest()
 
-    def _relieve(self) -> None:
-        """Write the largest sets to files until there is half of the room again."""
+    def _spill_largest(self) -> None:
+        """Spill the largest sets until half of the memory limit is free."""
         for each in self._sets:
             each.weigh()
         if self._weight <= self._most_bytes:
@@ -74,37 +74,37 @@ class KeyStore:
             each.spill()
 
     def path(self) -> str:
-        """A new file's.
+        """Return the path for a new run.
 
-        :raises OSError: the directory cannot be made.
+        :raises OSError: the directory cannot be created.
         """
-        if not self._place:
+        if not self._spill_directory:
             os.makedirs(self._directory, mode=0o700, exist_ok=True)
-            self._place = tempfile.mkdtemp(prefix="touched-keys-", dir=self._directory)
+            self._spill_directory = tempfile.mkdtemp(prefix="touched-keys-", dir=self._directory)
         self._files += 1
-        return os.path.join(self._place, f"{self._files}.run")
+        return os.path.join(self._spill_directory, f"{self._files}.run")
 
-    def forget(self, gone: KeySet) -> None:
-        """A set that is not wanted any more."""
-        if gone in self._sets:
-            gone.drop()
-            del self._sets[gone]
+    def forget(self, key_set: KeySet) -> None:
+        """Discard a set that is no longer needed."""
+        if key_set in self._sets:
+            key_set.drop()
+            del self._sets[key_set]
 
     def close(self) -> None:
-        """Remove the files. The sets are empty then."""
+        """Remove the files and empty the sets."""
         for each in self._sets:
             each.drop()
         self._sets = {}
-        if self._place:
-            _remove(os.path.join(self._place, name) for name in os.listdir(self._place))
-            os.rmdir(self._place)
-            self._place = ""
+        if self._spill_directory:
+            _remove(os.path.join(self._spill_directory, name) for name in os.listdir(self._spill_directory))
+            os.rmdir(self._spill_directory)
+            self._spill_directory = ""
 
 
 class KeySet:
-    """The keys of one table. Made by ``KeyStore.new``.
+    """The keys of one table. Created by ``KeyStore.new``.
 
-    ``failed`` says why it is of no use any more; empty as long as it is.
+    ``failed`` is the reason why the set is unusable; empty while it is usable.
     """
 
     def __init__(self, store: KeyStore) -> None:
@@ -115,54 +115,54 @@ class KeySet:
         self.failed = ""
 
     def add(self, keys: list[bytes]) -> None:
-        """Some thousand at most at once, for the memory."""
+        """Add keys. Pass at most a few thousand at a time, to keep memory bounded."""
         if self.failed:
             return
-        held = self._keys
-        before = len(held)
-        held.update(keys)
-        more = len(held) - before
+        in_memory = self._keys
+        before = len(in_memory)
+        in_memory.update(keys)
+        more = len(in_memory) - before
         if more:
-            # More than it is where keys come again; weighed exactly before anything is decided by it.
-            self._weighs(self.weight + more * _OVERHEAD + sum(map(len, keys)))
+            # An overestimate if keys repeat. It is recomputed before any decision depends on it.
+            self._set_weight(self.weight + more * _OVERHEAD + sum(map(len, keys)))
 
     def weigh(self) -> None:
-        """Exactly, as far as this is exact at all."""
-        self._weighs(len(self._keys) * _OVERHEAD + sum(map(len, self._keys)))
+        """Recompute the memory estimate from the keys in the set."""
+        self._set_weight(len(self._keys) * _OVERHEAD + sum(map(len, self._keys)))
 
-    def _weighs(self, weight: int) -> None:
+    def _set_weight(self, weight: int) -> None:
         more, self.weight = weight - self.weight, weight
         self._store.weigh(more)
 
     @property
     def at_most(self) -> int:
-        """How many keys it has at most: one that stands in two places is counted twice."""
+        """Return an upper bound on the number of keys: a key stored in two places counts twice."""
         return len(self._keys) + sum(count for _path, count in self._runs)
 
     def spill(self) -> None:
-        """Write what is in memory to a new run."""
+        """Write the keys in memory to a new run."""
         if not self._keys:
             return
-        keys = self._taken()
+        keys = self._pop_all()
         keys.sort()
         self._write(keys)
-        if len(self._runs) > _MOST_RUNS:
+        if len(self._runs) > _MAX_RUNS:
             self.settle()
 
     def settle(self) -> int:
-        """How many keys it has, exactly; everything that is on disk is in one run after that."""
+        """Merge all runs into one and return the exact number of keys."""
         if self.failed or not self._runs:
             return len(self._keys)
         if self._keys or len(self._runs) > 1:
             runs, self._runs = self._runs, []
-            self._write(_distinct(runs, sorted(self._taken())))
+            self._write(_distinct(runs, sorted(self._pop_all())))
             _remove(path for path, _count in runs)
         return self.at_most
 
-    def _taken(self) -> list[bytes]:
-        """What is in memory, which is not there any more."""
+    def _pop_all(self) -> list[bytes]:
+        """Remove the keys from memory and return them."""
         keys, self._keys = list(self._keys), set()
-        self._weighs(0)
+        self._set_weight(0)
         return keys
 
     def _write(self, keys: Iterable[bytes]) -> None:
@@ -170,7 +170,7 @@ class KeySet:
         try:
             path = self._store.path()
             descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
-            with os.fdopen(descriptor, "wb", buffering=_PIECE) as stream:
+            with os.fdopen(descriptor, "wb", buffering=_CHUNK) as stream:
                 self._runs.append((path, _put(stream, keys)))
         except OSError as error:
             self._fail(error.strerror or str(error), path)
@@ -178,23 +178,23 @@ class KeySet:
             self._fail(error.message, path)
 
     def _fail(self, why: str, path: str) -> None:
-        """``path``: of the run that is not whole."""
+        """Mark the set as failed. ``path``: the incomplete run."""
         _remove([path] if path else [])
         self.drop()
         self.failed = why
 
     def __iter__(self) -> Iterator[bytes]:
-        """Each key once, in the order of the bytes.
+        """Yield each key once, in byte order.
 
         :raises HaError: ``keys_unreadable``.
         """
         return _distinct(list(self._runs), sorted(self._keys))
 
     def drop(self) -> None:
-        """Nothing is left of it, in memory or on disk."""
+        """Remove all keys, from memory and from disk."""
         _remove(path for path, _count in self._runs)
         self._runs = []
-        self._taken()
+        self._pop_all()
 
 
 def _remove(paths: Iterable[str]) -> None:
@@ -226,7 +226,7 @@ def _distinct(runs: list[tuple[str, int]], keys: list[bytes]) -> Iterator[bytes]
 
 def _read(path: str, count: int) -> Iterator[bytes]:
     try:
-        with open(path, "rb", buffering=_PIECE) as stream:
+        with open(path, "rb", buffering=_CHUNK) as stream:
             for number in range(count):
                 length = int.from_bytes(stream.read(_LENGTH), "little")
                 key = stream.read(length)
@@ -240,7 +240,7 @@ def _read(path: str, count: int) -> Iterator[bytes]:
 def _unreadable(path: str, why: str) -> HaError:
     return HaError(
         "keys_unreadable",
-        f"the keys that were written to {path} cannot be read: {why}",
+        f"cannot read the keys spilled to {path}: {why}",
         evidence={"path": path, "why": why},
-        next_step="Look at the disk; then run again.",
+        next_step="Check the disk, then run again.",
     )

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Feeds on the events of binary log files: which rows of which tables, which statements, and what is not understood.
-What is made of it, a subclass says (``touched``).
+"""Base class that consumes binlog events and reports changed rows, statements and anything it cannot interpret.
+
+A subclass decides what to do with them (``touched``).
 """
 
 from __future__ import annotations
@@ -18,24 +19,24 @@ from .files import membership
 from .key_rows import KeyNotLogged, KeyPlan, rows_header
 from .statement_names import Named
 from .statement_reach import DDL, reach_of
-from .sweep import Sweep, Swept
+from .sweep import EventScanner, ScannedEvent
 from .tables import decode_table
 
-_MOST_PLANS = 1000
-_MOST_INTERVALS = 4096
+_MAX_PLANS = 1000
+_MAX_INTERVALS = 4096
 
 NO_KEY, NO_METADATA, KEY_NOT_LOGGED = "no_key", "no_key_metadata", "key_not_logged"
 TOO_MANY_KEYS, NO_ROOM, KEY_CHANGED = "too_many_keys", "no_room", "key_changed"
 UNSUPPORTED, UNDECODABLE = "unsupported", "undecodable"
 XA_EARLIER, TOO_MANY_TABLES, COMPRESSED = "xa_prepared_earlier", "too_many_tables", "compressed"
 CASCADE = "foreign_key"
-"""Reasons why a table is handed over, beside ``statement`` and ``ddl``."""
+"""Reasons why a table needs a full scan, in addition to ``statement`` and ``ddl``."""
 INCIDENT, UNKNOWN_EVENT = "incident", "unknown_event"
 GAP, TORN, DAMAGED, MISSING = "gap", "torn", "damaged", "missing_transactions"
-"""Problems."""
+"""Reasons why a result is incomplete."""
 
 _APPEND_BLOCK, _DELETE_FILE = 9, 11
-"""Parts of a LOAD DATA that is logged as a statement; what it is about stands in its EXECUTE_LOAD_QUERY event."""
+"""Parts of a LOAD DATA logged as a statement; its EXECUTE_LOAD_QUERY event identifies the table."""
 _WITHOUT_ROWS = frozenset(
     {
         *CONTROL_KINDS,
@@ -56,13 +57,13 @@ _QUERY_HEADER = 13
 _BOUNDS = frozenset({b"BEGIN", b"COMMIT"})
 
 EVERYTHING = Named("", "")
-"""Each table of each schema."""
+"""All tables of all schemas."""
 
 
-class Mapped(NamedTuple):
-    """What a number in row events means: a plan, or none where the rows do not matter.
+class MappedTable(NamedTuple):
+    """The table behind a table ID in row events. ``plan`` is None if its rows are not needed.
 
-    :param parent: where foreign keys reference the table.
+    :param parent: set if foreign keys reference the table.
     """
 
     named: Named
@@ -71,7 +72,7 @@ class Mapped(NamedTuple):
 
 
 class _Origin:
-    """The transactions of one origin that were seen."""
+    """The transaction numbers seen from one GTID origin."""
 
     def __init__(self, origin: Origin) -> None:
         self.origin = origin
@@ -83,43 +84,45 @@ class _Origin:
             held[-1] = (held[-1][0], number)
             return
         held.append((number, number))
-        if len(held) > _MOST_INTERVALS:
+        if len(held) > _MAX_INTERVALS:
             self.intervals = [interval for _origin, interval in GtidSet({self.origin: held})]
 
 
-_UNLINKING = re.compile(r"\s*(?:DROP|RENAME)\b|.*\b(?:FOREIGN|CONSTRAINT|RENAME)\b", re.IGNORECASE | re.DOTALL)
+_MAY_DROP_FOREIGN_KEY = re.compile(
+    r"\s*(?:DROP|RENAME)\b|.*\b(?:FOREIGN|CONSTRAINT|RENAME)\b", re.IGNORECASE | re.DOTALL
+)
 
 
-def _unlinks(text: str) -> bool:
-    """Whether a definition may have taken a foreign key away, or given it to a table of another name."""
-    return _UNLINKING.match(text) is not None
+def _may_drop_foreign_key(text: str) -> bool:
+    """Return whether a DDL statement may have dropped a foreign key or moved it to a renamed table."""
+    return _MAY_DROP_FOREIGN_KEY.match(text) is not None
 
 
 def _touches_no_row(_kind: int, _data: bytes, _base: int, _form: FormatDescription) -> None:
-    """An event that is known, and left out."""
+    """Ignore a known event that changes no rows."""
 
 
 class Reader(ABC):
-    """Feeds on the events of files; a subclass says what happens with keys, statements and what is not understood."""
+    """Consumer of binlog events. A subclass handles the keys, the statements and what cannot be interpreted."""
 
     def __init__(self, wanted: Optional[GtidSet], cascades: Cascades) -> None:
         self.wanted = wanted
         self._cascades = cascades
         self._known: Container[Effect] = ()
-        """What need not be told again."""
+        """Effects that need not be reported again."""
         self._is_wanted = membership(wanted) if wanted is not None else None
         self._origins: dict[Union[bytes, Origin], _Origin] = {}
         self._pending: Optional[tuple[_Origin, int]] = None
         self._gtid: Optional[tuple[_Origin, int]] = None
         self._text: Optional[str] = None
         self._active = True
-        self._plans: dict[bytes, Mapped] = {}
-        self._maps: dict[int, Mapped] = {}
-        self._done: dict[Named, set[str]] = {}
-        """What a statement did to tables that others reference."""
+        self._plans: dict[bytes, MappedTable] = {}
+        self._maps: dict[int, MappedTable] = {}
+        self._operations: dict[Named, set[str]] = {}
+        """The current statement's operations on referenced tables."""
         self._prepared: set[str] = set()
         self.unlinked: set[Named] = set()
-        """Tables and schemas that may have had other foreign keys before."""
+        """Tables and schemas whose foreign keys may have been different earlier."""
         self.anonymous = False
         self.begun = 0
         self.previous: Optional[GtidSet] = None
@@ -134,31 +137,31 @@ class Reader(ABC):
             **dict.fromkeys(_WITHOUT_ROWS, _touches_no_row),
         }
 
-    # What a subclass does
+    # Subclass interface
 
     @abstractmethod
-    def of_interest(self, named: Named) -> bool:
-        """Whether the rows of a table have to be read."""
+    def is_relevant(self, named: Named) -> bool:
+        """Return whether the rows of a table must be read."""
 
     @abstractmethod
-    def put(self, table: Mapped, plan: KeyPlan, rows: int, keys: list[bytes]) -> None:
-        """These keys of so many rows were touched."""
+    def put(self, table: MappedTable, plan: KeyPlan, rows: int, keys: list[bytes]) -> None:
+        """Record the keys changed by ``rows`` rows."""
 
     @abstractmethod
     def cascaded(self, effects: Iterable[Effect]) -> None:
-        """This happened to a table, and what foreign keys made of it is not in the log."""
+        """Record effects on a table whose foreign key cascades are not in the binlog."""
 
     @abstractmethod
-    def hand_over(self, named: Named, reason: str, detail: str) -> None:
-        """``named`` may be a schema, or everything."""
+    def mark_for_full_scan(self, named: Named, reason: str, detail: str) -> None:
+        """Record that ``named`` needs a full scan. It may be a table, a schema, or everything."""
 
     @abstractmethod
     def problem(self, reason: str, detail: str, path: str = "") -> None:
-        """The result is not complete."""
+        """Record why the result is incomplete."""
 
     @abstractmethod
-    def mapped(self, table: Mapped) -> None:
-        """A TABLE_MAP event with a plan that is new to the reader."""
+    def mapped(self, table: MappedTable) -> None:
+        """Handle a TABLE_MAP event whose plan is new to the reader."""
 
     # Files
 
@@ -171,9 +174,9 @@ class Reader(ABC):
         self.rotated_to = ""
 
     def end_file(self, *, whole: bool) -> None:
-        """``whole``: it ends with a whole transaction."""
+        """Finish a file. ``whole``: it ends with a complete transaction."""
         if whole:
-            self._count()
+            self._finish_transaction()
         self._pending = None
 
     @property
@@ -185,46 +188,46 @@ class Reader(ABC):
 
     @property
     def gtid(self) -> str:
-        """Of the transaction that is read."""
+        """Return the GTID of the current transaction."""
         if self._text is None:
             self._text = "" if self._gtid is None else str(Gtid(*self._gtid[0].origin, self._gtid[1]))
         return self._text
 
-    def event(self, event: Swept, sweep: Sweep, form: FormatDescription) -> None:
+    def event(self, event: ScannedEvent, scanner: EventScanner, form: FormatDescription) -> None:
         kind = event.kind
         if kind in GTID_KINDS:
-            self._begin(event, sweep)
+            self._begin(event, scanner)
             return
         if kind == Kind.PREVIOUS_GTIDS or kind == Kind.ROTATE:
-            self._of_file(event)
+            self._file_event(event)
             return
         if not self._active and self.begun:
             return
-        # Before a file's first GTID event there may be the rest of a transaction that began in an earlier one.
+        # The remainder of a transaction from an earlier file may precede a file's first GTID event.
         if kind == Kind.TRANSACTION_PAYLOAD:
-            self._payload(event, sweep)
+            self._payload(event, scanner)
             return
         feed = self._feed.get(kind)
         if feed is not None:
-            self._guarded(feed, kind, event.data, event.base, form)
+            self._feed_guarded(feed, kind, event.data, event.base, form)
         elif not event.flags & Flag.IGNORABLE:
             self._unknown(kind)
 
-    def _payload(self, event: Swept, sweep: Sweep) -> None:
+    def _payload(self, event: ScannedEvent, scanner: EventScanner) -> None:
         try:
-            for kind, body, form in sweep.contents(event):
+            for kind, body, form in scanner.contents(event):
                 feed = self._feed.get(kind)
                 if feed is not None:
-                    self._guarded(feed, kind, body, 0, form)
+                    self._feed_guarded(feed, kind, body, 0, form)
                 else:
                     self._unknown(kind)
         except HaError as error:
             if error.code == "binlog_unreadable":
                 raise
             reason = COMPRESSED if error.code == "binlog_compressed" else UNDECODABLE
-            self.hand_over(EVERYTHING, reason, error.message)
+            self.mark_for_full_scan(EVERYTHING, reason, error.message)
 
-    def _guarded(
+    def _feed_guarded(
         self,
         feed: Callable[[int, bytes, int, FormatDescription], None],
         kind: int,
@@ -232,23 +235,23 @@ class Reader(ABC):
         base: int,
         form: FormatDescription,
     ) -> None:
-        """What an event does; if it cannot be decoded, everything is handed over."""
+        """Process an event. If it cannot be decoded, all tables need a full scan."""
         try:
             feed(kind, data, base, form)
         except HaError as error:
-            self.hand_over(EVERYTHING, UNDECODABLE, error.message)
+            self.mark_for_full_scan(EVERYTHING, UNDECODABLE, error.message)
 
     def _unknown(self, kind: int) -> None:
-        self.problem(UNKNOWN_EVENT, f"an event of {events.kind_name(kind)}")
+        self.problem(UNKNOWN_EVENT, f"unexpected event: {events.kind_name(kind)}")
 
     # Transactions
 
-    def _begin(self, event: Swept, sweep: Sweep) -> None:
-        self._count()
+    def _begin(self, event: ScannedEvent, scanner: EventScanner) -> None:
+        self._finish_transaction()
         self.begun = event.offset
         self._text = None
         self._maps.clear()
-        self._done.clear()
+        self._operations.clear()
         kind, data, base = event.kind, event.data, event.base
         if kind == Kind.GTID and len(data) >= base + 25:
             raw = data[base + 1 : base + 17]
@@ -266,10 +269,10 @@ class Reader(ABC):
             if tagged is None:
                 raise AssertionError("a GTID_TAGGED event without a GTID")
             number = tagged.number
-            where = (tagged.uuid, tagged.tag)
-            origin = self._origins.get(where)
+            origin_key = (tagged.uuid, tagged.tag)
+            origin = self._origins.get(origin_key)
             if origin is None:
-                origin = self._origins[where] = _Origin(where)
+                origin = self._origins[origin_key] = _Origin(origin_key)
         else:
             events.decode_gtid(data[base:], kind)
             self.anonymous = True
@@ -280,27 +283,27 @@ class Reader(ABC):
         if self._is_wanted is not None:
             self._active = self._is_wanted(Gtid(*origin.origin, number))
             if not self._active:
-                self._pass_over(event, sweep)
+                self._skip_transaction(event, scanner)
                 return
         self._pending = self._gtid
 
-    def _pass_over(self, event: Swept, sweep: Sweep) -> None:
+    def _skip_transaction(self, event: ScannedEvent, scanner: EventScanner) -> None:
         body = event.data[event.base :]
         if event.kind == Kind.GTID_TAGGED:
             length = events.decode_gtid_tagged(body).transaction_length
         else:
             length = events.decode_gtid(body, event.kind).transaction_length
         if length:
-            sweep.skip_to(event.offset + length)
+            scanner.skip_to(event.offset + length)
 
-    def _count(self) -> None:
-        """The transaction before is over."""
+    def _finish_transaction(self) -> None:
+        """Mark the previous transaction as seen."""
         if self._pending is not None:
             origin, number = self._pending
             origin.add(number)
             self._pending = None
 
-    def _of_file(self, event: Swept) -> None:
+    def _file_event(self, event: ScannedEvent) -> None:
         try:
             if event.kind == Kind.ROTATE:
                 if not event.flags & Flag.ARTIFICIAL:
@@ -308,40 +311,40 @@ class Reader(ABC):
             elif self.previous is None:
                 self.previous = events.decode_gtid_set(event.data[event.base :])
         except HaError as error:
-            self.problem(GAP, f"where the file stands among others is not known: {error.message}")
+            self.problem(GAP, f"cannot determine the file's position in the sequence: {error.message}")
 
     # Events
 
     def _incident(self, kind: int, data: bytes, base: int, form: FormatDescription) -> None:
-        self.problem(INCIDENT, "the server says that something is not in its log")
+        self.problem(INCIDENT, "INCIDENT event: the server reports that changes are missing from its binlog")
 
     def _map(self, kind: int, data: bytes, base: int, form: FormatDescription) -> None:
         middle = base + (4 if form.post_header_length(Kind.TABLE_MAP) == 6 else 6)
         described = data[middle:]
         table = self._plans.get(described)
         if table is None:
-            if len(self._plans) >= _MOST_PLANS:
+            if len(self._plans) >= _MAX_PLANS:
                 self._plans.clear()
             table = self._plans[described] = self._table(data[base:], form)
         self._maps[int.from_bytes(data[base:middle], "little")] = table
 
-    def _table(self, body: bytes, form: FormatDescription) -> Mapped:
+    def _table(self, body: bytes, form: FormatDescription) -> MappedTable:
         short = events.decode_table_map(body, form)
         named = Named(short.schema, short.table)
         parent = self._parent(named, body, form)
-        if not self.of_interest(named):
-            return Mapped(named, None, parent)
+        if not self.is_relevant(named):
+            return MappedTable(named, None, parent)
         try:
             table = decode_table(body, form)
             if table.key:
-                found = Mapped(named, KeyPlan(table), parent)
+                found = MappedTable(named, KeyPlan(table), parent)
                 self.mapped(found)
                 return found
-            self.hand_over(named, NO_METADATA if "names" in table.unknown else NO_KEY, "")
+            self.mark_for_full_scan(named, NO_METADATA if "names" in table.unknown else NO_KEY, "")
         except HaError as error:
             unsupported = error.code == "binlog_rows_unsupported"
-            self.hand_over(named, UNSUPPORTED if unsupported else UNDECODABLE, error.message)
-        return Mapped(named, None, parent)
+            self.mark_for_full_scan(named, UNSUPPORTED if unsupported else UNDECODABLE, error.message)
+        return MappedTable(named, None, parent)
 
     def _parent(self, named: Named, body: bytes, form: FormatDescription) -> Optional[Parent]:
         if not self._cascades.of(named):
@@ -356,33 +359,33 @@ class Reader(ABC):
         table = self._maps.get(header.table_id)
         if table is None:
             if header.position < len(data):
-                raise events.malformed("row event", "rows of a table that no TABLE_MAP event named")
+                raise events.malformed("row event", "rows for a table without a TABLE_MAP event")
             return  # the dummy event that ends a statement which changed nothing
         parent = table.parent
         if header.cascades:
             self.cascaded(parent.effects(kind, header, data, self._known) if parent is not None else ())
         elif parent is not None and header.checked:
-            done = self._done.setdefault(table.named, set())
-            done.add(events.ROWS_KINDS[Kind(kind)])
-            if {"delete", "write"} <= done:
+            operations = self._operations.setdefault(table.named, set())
+            operations.add(events.ROWS_KINDS[Kind(kind)])
+            if {"delete", "write"} <= operations:
                 self.cascaded(parent.replaced())
         plan = table.plan
-        if not self.of_interest(table.named):
+        if not self.is_relevant(table.named):
             pass
         elif plan is None:
-            self.hand_over(table.named, NO_KEY, "")
+            self.mark_for_full_scan(table.named, NO_KEY, "")
         else:
             try:
                 for rows, keys in plan.keys(kind, header, data):
                     self.put(table, plan, rows, keys)
             except KeyNotLogged:
-                self.hand_over(table.named, KEY_NOT_LOGGED, "")
+                self.mark_for_full_scan(table.named, KEY_NOT_LOGGED, "")
             except HaError as error:
                 unsupported = error.code == "binlog_rows_unsupported"
-                self.hand_over(table.named, UNSUPPORTED if unsupported else UNDECODABLE, error.message)
+                self.mark_for_full_scan(table.named, UNSUPPORTED if unsupported else UNDECODABLE, error.message)
         if header.statement_ends:
             self._maps.clear()
-            self._done.clear()
+            self._operations.clear()
 
     def _query(self, kind: int, data: bytes, base: int, form: FormatDescription) -> None:
         if kind == Kind.QUERY and form.post_header_length(kind) == _QUERY_HEADER and len(data) > base + _QUERY_HEADER:
@@ -395,18 +398,18 @@ class Reader(ABC):
             self._xa_commit(words[2].strip() if len(words) > 2 else "")
             return
         reach = reach_of(query)
-        if reach.why == DDL and _unlinks(query.text):
+        if reach.why == DDL and _may_drop_foreign_key(query.text):
             self.unlinked.update(reach.named)
         for named in reach.named:
-            self.hand_over(named, reach.why, reach.verb)
+            self.mark_for_full_scan(named, reach.why, reach.verb)
         if reach.everything:
-            self.hand_over(EVERYTHING, reach.why, reach.verb)
+            self.mark_for_full_scan(EVERYTHING, reach.why, reach.verb)
 
     def _xa_prepare(self, kind: int, data: bytes, base: int, form: FormatDescription) -> None:
         self._prepared.add(events.decode_xa_prepare(data[base:]).xid)
 
     def _xa_commit(self, xid: str) -> None:
-        """Its rows were logged when it was prepared: before these files, or in a transaction that is not wanted."""
+        """Handle XA COMMIT. Its rows were logged at XA PREPARE, which may precede these files or have been skipped."""
         if xid not in self._prepared:
-            self.hand_over(EVERYTHING, XA_EARLIER, "XA COMMIT")
+            self.mark_for_full_scan(EVERYTHING, XA_EARLIER, "XA COMMIT")
         self._prepared.discard(xid)

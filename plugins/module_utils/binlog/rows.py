@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Row events to row changes, and the statements between them. Pure: events in, changes out.
+"""Decode row events into row changes, along with the statements between them. Pure: events in, changes out.
 
-A TABLE_MAP event says what a table looks like and gives it a number; the row events behind it name that number and hold
-images: which columns, which of them are NULL, then the values one after the other. How a table's rows are read is made
-once for each different TABLE_MAP, for a log repeats the same ones for every statement.
+A TABLE_MAP event describes a table and assigns it an ID. The row events after it refer to that ID and contain row
+images: a column bitmap, a NULL bitmap, then the values. The decoding plan is built once for each distinct TABLE_MAP
+event, because the binlog repeats them for every statement.
 """
 
 from __future__ import annotations
@@ -19,19 +19,19 @@ from .values import Reader, reader
 
 _WHAT = "row event"
 _STATEMENT_ENDS = 1
-_MOST_PLANS = 1000
-"""Tables whose plan is kept; a schema with more makes some anew."""
+_MAX_PLANS = 1000
+"""Maximum number of cached table plans; with more tables, some plans are rebuilt."""
 
 Image = Mapping[str, Any]
-"""Values by column name; a column that the event does not hold (``binlog_row_image``) is not in it."""
+"""Values by column name. Columns that the event omits (``binlog_row_image``) are absent."""
 
 
 class Change(NamedTuple):
     """One row that was written, updated or deleted.
 
     :param operation: ``write``, ``update`` or ``delete``.
-    :param before: the row as it was; None for a write.
-    :param after: the row as it became; None for a delete.
+    :param before: the before image; None for a write.
+    :param after: the after image; None for a delete.
     """
 
     table: Table
@@ -41,9 +41,9 @@ class Change(NamedTuple):
 
     @property
     def key(self) -> Optional[dict[str, Any]]:
-        """The primary key's columns of the row as it was (as it became, for a write).
+        """Return the primary key columns of the before image (the after image, for a write).
 
-        None when the table has no primary key, or the log does not tell it or does not hold all of its columns.
+        Return None if the table has no primary key, or the binlog does not identify it or lacks one of its columns.
         """
         image = self.after if self.before is None else self.before
         names = [self.table.columns[part.column].name for part in self.table.key]
@@ -52,12 +52,12 @@ class Change(NamedTuple):
         return {name: image[name] for name in names}
 
 
-class Logged(NamedTuple):
-    """A statement that the log holds as text: DDL, or what ran with ``binlog_format=STATEMENT``.
+class LoggedStatement(NamedTuple):
+    """A statement logged as text: DDL, or DML run with ``binlog_format=STATEMENT``.
 
-    :param schema: the schema that names without one mean.
-    :param verb: its first two words; INCIDENT for the event that says that something is not in the log.
-    :param text: empty when it may hold a password's hash.
+    :param schema: the default schema for unqualified names.
+    :param verb: its first two words; INCIDENT for the event that reports changes missing from the binlog.
+    :param text: empty if it may contain a password hash.
     """
 
     schema: str
@@ -65,20 +65,20 @@ class Logged(NamedTuple):
     text: str
 
 
-# How rows of one table are read
+# Decoding the rows of one table
 
 _Columns = tuple[tuple[str, Reader], ...]
 
 
 class _Part(NamedTuple):
-    """The columns of an image, and how many bytes say which of them are NULL."""
+    """The columns of a row image, and the size of its NULL bitmap in bytes."""
 
     columns: _Columns
     null_bytes: int
 
 
 class _Plan:
-    """How the rows of one table are read."""
+    """Plan for decoding the rows of one table."""
 
     def __init__(self, table: Table) -> None:
         self.table = table
@@ -90,17 +90,17 @@ class _Plan:
         return len(self._columns)
 
     def part(self, bitmap: bytes) -> _Part:
-        """The columns whose bit is set: the same few bitmaps come again and again."""
+        """Return the columns selected by a bitmap. Cached, because the same few bitmaps recur."""
         part = self._parts.get(bitmap)
         if part is None:
             present = int.from_bytes(bitmap, "little")
-            held = tuple(column for number, column in enumerate(self._columns) if present >> number & 1)
-            part = self._parts[bitmap] = _Part(held, (len(held) + 7) // 8)
+            selected = tuple(column for number, column in enumerate(self._columns) if present >> number & 1)
+            part = self._parts[bitmap] = _Part(selected, (len(selected) + 7) // 8)
         return part
 
 
 def _image(data: bytes, position: int, part: _Part) -> tuple[Image, int]:
-    """One image at the position, and the position behind it, which may be beyond the end (see ``values``)."""
+    """Decode one row image. Return it and the next position, which may be past the end (see ``values``)."""
     columns, null_bytes = part
     start = position + null_bytes
     nulls = int.from_bytes(data[position:start], "little")
@@ -123,15 +123,15 @@ def _changes(table: Table, operation: str, data: bytes, position: int, parts: Se
     end = len(data)
     while position < end:
         images: list[Image] = []
-        begun = position
+        row_start = position
         try:
             for part in parts:
                 image, position = _image(data, position, part)
                 images.append(image)
         except (IndexError, struct.error, ValueError, OverflowError) as error:
-            raise malformed(_WHAT, f"a row at {begun}: {error}") from error
-        if position > end or position == begun:
-            raise malformed(_WHAT, f"a row at {begun} that ends at {position} of {end}")
+            raise malformed(_WHAT, f"a row at {row_start}: {error}") from error
+        if position > end or position == row_start:
+            raise malformed(_WHAT, f"a row at {row_start} that ends at {position} of {end}")
         if operation == "update":
             yield Change(table, operation, images[0], images[1])
         elif operation == "write":
@@ -143,40 +143,39 @@ def _changes(table: Table, operation: str, data: bytes, position: int, parts: Se
 # Events
 
 
-_WITHOUT_OBJECT = frozenset({"BEGIN", "COMMIT", "ROLLBACK", "SAVEPOINT", "XA START", "XA END"})
-"""Statements that say where transactions and parts of them begin and end."""
+_TRANSACTION_CONTROL = frozenset({"BEGIN", "COMMIT", "ROLLBACK", "SAVEPOINT", "XA START", "XA END"})
+"""Statements that only delimit transactions or parts of them."""
 
-_OF_ACCOUNTS = re.compile(
+_ACCOUNT_STATEMENT = re.compile(
     r"\s*(?:/\*.*?\*/\s*|(?:--\s|#)[^\n]*\n\s*)*(?:(?:CREATE|ALTER)\s+(?:USER|SERVER)|SET\s+PASSWORD|GRANT|REVOKE)\b",
     re.IGNORECASE | re.DOTALL,
 )
 _SECRET = re.compile(r"\b(?:IDENTIFIED|PASSWORD)\b", re.IGNORECASE)
-_ANYWHERE = re.compile(r"\bIDENTIFIED\s+(?:BY|WITH|VIA)\b", re.IGNORECASE)
+_IDENTIFIED_CLAUSE = re.compile(r"\bIDENTIFIED\s+(?:BY|WITH|VIA)\b", re.IGNORECASE)
 
 
 def without_secrets(text: str) -> str:
-    """The statement, or nothing if it may say a password or its hash."""
-    secret = _ANYWHERE.search(text) or (_OF_ACCOUNTS.match(text) and _SECRET.search(text))
+    """Return the statement, or an empty string if it may contain a password or its hash."""
+    secret = _IDENTIFIED_CLAUSE.search(text) or (_ACCOUNT_STATEMENT.match(text) and _SECRET.search(text))
     return "" if secret else text
 
 
 class Decoder:
-    """The row changes and statements of a log's events, which are fed in their order.
+    """Decoder of row changes and statements. Feed it the events in binlog order.
 
-    One for each transaction or for many: TABLE_MAP events stand in the same transaction as the rows they are about.
+    It can be used for one transaction or for many: a TABLE_MAP event is in the same transaction as its rows.
     """
 
     def __init__(self) -> None:
         self._plans: dict[bytes, _Plan] = {}
         self._maps: dict[int, _Plan] = {}
 
-    def feed(self, kind: int, body: bytes, format_: FormatDescription) -> Iterator[Union[Change, Logged]]:
-        """What one event says; mostly of a TABLE_MAP or a row event.
+    def feed(self, kind: int, body: bytes, format_: FormatDescription) -> Iterator[Union[Change, LoggedStatement]]:
+        """Decode one event, usually a TABLE_MAP or row event, and yield its changes or statement.
 
-        :param body: the whole body, without header and checksum.
-        :raises HaError: ``binlog_event_malformed``; ``binlog_rows_unsupported`` for rows in a form that is not
-            decoded: JSON as the difference to what was (``binlog_row_value_options=PARTIAL_JSON``), column types of
-            before MySQL 5.6 or that are not known.
+        :param body: the full body, without header and checksum.
+        :raises HaError: ``binlog_event_malformed``; ``binlog_rows_unsupported`` for partial JSON updates
+            (``binlog_row_value_options=PARTIAL_JSON``) and for column types that are unknown or from before MySQL 5.6.
         """
         if kind == Kind.TABLE_MAP:
             self._map(body, format_)
@@ -185,21 +184,21 @@ class Decoder:
         elif kind in (Kind.QUERY, Kind.EXECUTE_LOAD_QUERY):
             yield from _statement(kind, body, format_)
         elif kind == Kind.INCIDENT:
-            yield Logged("", "INCIDENT", "")
+            yield LoggedStatement("", "INCIDENT", "")
 
     def _map(self, body: bytes, format_: FormatDescription) -> None:
         width = 4 if format_.post_header_length(Kind.TABLE_MAP) == 6 else 6
         plan = self._plans.get(body[width:])
         table_id = int.from_bytes(body[:width], "little")
         if plan is None:
-            if len(self._plans) >= _MOST_PLANS:
+            if len(self._plans) >= _MAX_PLANS:
                 self._plans.clear()
             plan = self._plans[body[width:]] = _Plan(decode_table(body, format_))
         self._maps[table_id] = plan
 
     def _rows(self, kind: int, body: bytes, format_: FormatDescription) -> Iterator[Change]:
         if kind == Kind.PARTIAL_UPDATE_ROWS:
-            raise unsupported("PARTIAL_UPDATE_ROWS event", "JSON is logged as a difference")
+            raise unsupported("PARTIAL_UPDATE_ROWS event", "partial JSON updates are not supported")
         field = Cursor(body, _WHAT)
         header = format_.post_header_length(kind)
         table_id = field.unsigned(4 if header == 6 else 6)
@@ -207,7 +206,7 @@ class Decoder:
         if header == 10:
             extra = field.unsigned(2)
             if extra < 2:
-                raise malformed(_WHAT, f"{extra} bytes of extra data, with their length")
+                raise malformed(_WHAT, f"invalid extra data length {extra}")
             field.take(extra - 2)
         width = field.packed()
         size = (width + 7) // 8
@@ -218,18 +217,18 @@ class Decoder:
         plan = self._maps.get(table_id)
         if plan is None:
             if field.left:
-                raise malformed(_WHAT, f"rows of table number {table_id}, which no TABLE_MAP event named")
+                raise malformed(_WHAT, f"rows for table ID {table_id} without a TABLE_MAP event")
             return  # the dummy event that ends a statement which changed nothing
         if width != plan.width:
-            raise malformed(_WHAT, f"{width} columns, and {plan.width} in the TABLE_MAP event")
+            raise malformed(_WHAT, f"{width} columns, but {plan.width} in the TABLE_MAP event")
         yield from _changes(plan.table, operation, body, field.position, [plan.part(bitmap) for bitmap in bitmaps])
         if flags & _STATEMENT_ENDS:
             self._maps.clear()
 
 
-def _statement(kind: int, body: bytes, format_: FormatDescription) -> Iterator[Logged]:
+def _statement(kind: int, body: bytes, format_: FormatDescription) -> Iterator[LoggedStatement]:
     query = events.decode_query(body, format_, kind)
     verb = events.statement_verb(query.text)
-    if verb in _WITHOUT_OBJECT or verb.startswith("SAVEPOINT"):
+    if verb in _TRANSACTION_CONTROL or verb.startswith("SAVEPOINT"):
         return
-    yield Logged(query.schema, verb, without_secrets(query.text))
+    yield LoggedStatement(query.schema, verb, without_secrets(query.text))

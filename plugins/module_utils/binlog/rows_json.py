@@ -1,20 +1,20 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""How row changes and statements are written as JSON. Pure.
+"""The JSON format of row changes and statements. Pure.
 
-One object a line, in the order of the log:
+One object per line, in binlog order:
 
 * ``{"gtid", "kind": "row", "schema", "table", "operation", "key", "before", "after"}``. ``operation`` is ``write``,
-  ``update`` or ``delete``; ``before`` and ``after`` are values by column name, or null; ``key`` the primary key of the
-  row as it was (for a write, as it became), null where there is none or it is not known. Without
-  ``binlog_row_metadata=FULL`` columns are named ``@1``, ``@2``, as mysqlbinlog does.
-* ``{"gtid", "kind": "statement", "schema", "verb", "text"}``: DDL and whatever else is logged as text. ``text`` is
-  empty when it may hold a password or its hash.
+  ``update`` or ``delete``. ``before`` and ``after`` map column names to values, or are null. ``key`` is the primary key
+  of the before image (the after image for a write), null if there is none or it is unknown. Without
+  ``binlog_row_metadata=FULL`` the columns are named ``@1``, ``@2``, as in mysqlbinlog.
+* ``{"gtid", "kind": "statement", "schema", "verb", "text"}``: DDL and anything else logged as text. ``text`` is empty
+  if it may contain a password or its hash.
 
-Values: null; whole numbers, BIT and YEAR as numbers; FLOAT and DOUBLE as the shortest number that reads back the same;
-DECIMAL, dates and times (TIMESTAMP in UTC) and JSON as text; texts as text; bytes, and texts in a character set that is
-not decoded, as ``{"base64": "..."}``. ENUM and SET are text, or numbers where the log does not tell the members, or in
-such a character set. Rows of tables that hold passwords' hashes (``mysql.user`` and its like) have ``"masked": true``
-and no images.
+Values: NULL is null. Integers, BIT and YEAR are numbers; FLOAT and DOUBLE are the shortest number that round-trips.
+DECIMAL, dates and times (TIMESTAMP in UTC), JSON and text are strings. Binary data, and text in a character set that is
+not decoded, is ``{"base64": "..."}``. ENUM and SET are strings, or numbers if the binlog lacks the members or has them
+in such a character set. Rows of tables with password hashes (such as ``mysql.user``) have ``"masked": true`` and no
+images.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from typing import Any, Callable, Union
 
 from ..errors import HaError
 from .events import malformed
-from .rows import Change, Logged
+from .rows import Change, LoggedStatement
 
 ROW, STATEMENT = "row", "statement"
 _SECRET_TABLES = frozenset(
@@ -38,11 +38,11 @@ _SECRET_TABLES = frozenset(
     }
 )
 
-Item = Union[Change, Logged]
+Item = Union[Change, LoggedStatement]
 
 
 def _value(value: Any) -> Any:
-    """What JSON has no word for."""
+    """Encode the types that JSON lacks: DECIMAL and bytes."""
     if isinstance(value, decimal.Decimal):
         return format(value, "f")
     return {"base64": base64.b64encode(value).decode()}
@@ -52,15 +52,15 @@ _encode: Callable[[Any], str] = json.JSONEncoder(default=_value, ensure_ascii=Fa
 
 
 def line_of(gtid: str, item: Item) -> bytes:
-    """One line of ``rows.jsonl``.
+    """Return one line of ``rows.jsonl``.
 
-    :raises HaError: ``binlog_event_malformed``: a text that is none.
+    :raises HaError: ``binlog_event_malformed``: a string is not valid Unicode.
     """
-    if isinstance(item, Logged):
-        held: dict[str, Any] = {"gtid": gtid, "kind": STATEMENT, **item._asdict()}
+    if isinstance(item, LoggedStatement):
+        entry: dict[str, Any] = {"gtid": gtid, "kind": STATEMENT, **item._asdict()}
     else:
         table = item.table
-        held = {
+        entry = {
             "gtid": gtid,
             "kind": ROW,
             "schema": table.schema,
@@ -68,17 +68,17 @@ def line_of(gtid: str, item: Item) -> bytes:
             "operation": item.operation,
         }
         if (table.schema, table.table) in _SECRET_TABLES:
-            held.update(masked=True, key=None, before=None, after=None)
+            entry.update(masked=True, key=None, before=None, after=None)
         else:
-            held.update(key=item.key, before=item.before, after=item.after)
+            entry.update(key=item.key, before=item.before, after=item.after)
     try:
-        return _encode(held).encode() + b"\n"
+        return _encode(entry).encode() + b"\n"
     except UnicodeEncodeError as error:
-        raise malformed("row event", f"a text that is none: {error.reason}") from error
+        raise malformed("row event", f"invalid text: {error.reason}") from error
 
 
 def value_of(plain: Any) -> Any:
-    """A value of ``rows.jsonl`` as Python has it: bytes again where they were bytes.
+    """Convert a value from ``rows.jsonl`` to Python, turning base64 back into bytes.
 
     :raises HaError: ``rows_unreadable``.
     """
@@ -88,8 +88,8 @@ def value_of(plain: Any) -> Any:
         except (KeyError, ValueError, TypeError) as error:
             raise HaError(
                 "rows_unreadable",
-                "a value in the archived rows is neither plain nor bytes",
+                "cannot read the archived rows: a value is neither a scalar nor valid base64",
                 evidence={"why": str(error)},
-                next_step="Check the archive's checksums; archive again from the binary log.",
+                next_step="Verify the archive's checksums, and archive again from the binlog.",
             ) from error
     return plain

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Which tables, views and schemas a logged statement names. Pure.
+"""Find the tables, views and schemas that a logged statement names. Pure.
 
-No grammar: comments and texts are skipped, names are looked for where the statement's first words say that they stand.
-Whoever asks learns when that does not tell; nothing is guessed.
+There is no grammar: comments and strings are skipped, and the statement's first words determine where the names are. If
+that is not enough, the caller gets an exception; nothing is guessed.
 """
 
 from __future__ import annotations
@@ -13,17 +13,18 @@ from .statement_names import Named, name_at, names_at, part_at, tokens_of
 
 
 class Unfit(Exception):
-    """What was logged does not say what it concerns, or nothing that can be looked for; why, without values."""
+    """The statement does not identify an object that can be compared. The message contains no values."""
 
 
 _KIND_WITHIN = 20
-"""Words in which a statement has said what it is about: CREATE ALGORITHM ... DEFINER ... SQL SECURITY ... VIEW."""
+"""Number of leading words searched for the object type, as in CREATE ALGORITHM ... DEFINER ... SQL SECURITY ... VIEW.
+"""
 
 
 def objects_of(statement: Mapping[str, Any]) -> tuple[Named, ...]:
-    """The tables, views and schemas whose definition a logged statement concerns.
+    """Return the tables, views and schemas whose definitions a logged statement affects.
 
-    :raises Unfit: it concerns something else, or contents that it does not name.
+    :raises Unfit: it affects another kind of object, or data that it does not identify.
     """
     tokens = list(tokens_of(str(statement["text"])))
     words = [token.upper() for token in tokens]
@@ -34,7 +35,7 @@ def objects_of(statement: Mapping[str, Any]) -> tuple[Named, ...]:
     if words[:1] in (["CREATE"], ["ALTER"], ["DROP"], ["RENAME"]) and kind:
         found = _KINDS[kind](reader, words.index(kind) + 1)
     if not found:
-        raise Unfit(f"what {verb or 'a statement without text'} did is not compared")
+        raise Unfit(f"the effect of {verb or 'a statement without text'} is not compared")
     return found
 
 
@@ -42,49 +43,49 @@ class _Reader:
     def __init__(self, tokens: Sequence[str], words: Sequence[str], schema: str) -> None:
         self.tokens, self.words, self._schema = tokens, words, schema
 
-    def behind_condition(self, place: int) -> int:
-        """Of CREATE and DROP, the place behind IF NOT EXISTS."""
-        while self.words[0] in ("CREATE", "DROP") and self.words[place : place + 1] in (["IF"], ["NOT"], ["EXISTS"]):
-            place += 1
-        return place
+    def skip_if_exists(self, index: int) -> int:
+        """Return the index after IF [NOT] EXISTS in a CREATE or DROP statement."""
+        while self.words[0] in ("CREATE", "DROP") and self.words[index : index + 1] in (["IF"], ["NOT"], ["EXISTS"]):
+            index += 1
+        return index
 
-    def name(self, place: int) -> tuple[Optional[Named], int]:
-        """The name at a place, and the place behind it."""
-        return name_at(self.tokens, self.behind_condition(place), self._schema)
+    def name(self, index: int) -> tuple[Optional[Named], int]:
+        """Return the name at an index, and the index after it."""
+        return name_at(self.tokens, self.skip_if_exists(index), self._schema)
 
-    def names(self, place: int, between: Sequence[str]) -> tuple[Named, ...]:
-        """Names separated by one of these words, and nothing behind them."""
-        return names_at(self.tokens, self.behind_condition(place), self._schema, between)
+    def names(self, index: int, between: Sequence[str]) -> tuple[Named, ...]:
+        """Return the names, separated by one of these words, that end the statement."""
+        return names_at(self.tokens, self.skip_if_exists(index), self._schema, between)
 
 
-def _tables(reader: _Reader, place: int) -> tuple[Named, ...]:
+def _tables(reader: _Reader, index: int) -> tuple[Named, ...]:
     if reader.words[0] == "DROP":
-        return reader.names(place, (",",))
+        return reader.names(index, (",",))
     if reader.words[0] == "RENAME":
-        return reader.names(place, (",", "TO"))
-    named, behind = reader.name(place)
+        return reader.names(index, (",", "TO"))
+    named, after = reader.name(index)
     found = [named] if named else []
     if reader.words[0] == "ALTER":
-        if {"PARTITION", "DISCARD", "IMPORT"} & set(reader.words[behind:]):
-            raise Unfit("what ALTER TABLE did to partitions or files is not compared")
-        for number, word in enumerate(reader.words[behind:], behind):
+        if {"PARTITION", "DISCARD", "IMPORT"} & set(reader.words[after:]):
+            raise Unfit("the effect of ALTER TABLE on partitions or tablespace files is not compared")
+        for number, word in enumerate(reader.words[after:], after):
             following = reader.words[number + 1 : number + 2]
             if word == "RENAME" and following and following[0] not in ("COLUMN", "INDEX", "KEY"):
-                other, _behind = reader.name(number + (2 if following[0] in ("TO", "AS") else 1))
+                other, _after = reader.name(number + (2 if following[0] in ("TO", "AS") else 1))
                 if other is None:
-                    raise Unfit("what ALTER TABLE renamed is not compared")
+                    raise Unfit("the table renamed by ALTER TABLE is not compared")
                 found.append(other)
     return tuple(found)
 
 
-def _indexed(reader: _Reader, place: int) -> tuple[Named, ...]:
-    place = reader.words.index("ON", place) + 1 if "ON" in reader.words[place:] else len(reader.words)
-    named, _behind = reader.name(place)
+def _indexed(reader: _Reader, index: int) -> tuple[Named, ...]:
+    index = reader.words.index("ON", index) + 1 if "ON" in reader.words[index:] else len(reader.words)
+    named, _after = reader.name(index)
     return (named,) if named else ()
 
 
-def _schema(reader: _Reader, place: int) -> tuple[Named, ...]:
-    schema = part_at(reader.tokens, reader.behind_condition(place))
+def _schema(reader: _Reader, index: int) -> tuple[Named, ...]:
+    schema = part_at(reader.tokens, reader.skip_if_exists(index))
     return (Named(schema, ""),) if schema else ()
 
 
@@ -95,13 +96,13 @@ _KINDS: Mapping[str, Callable[[_Reader, int], tuple[Named, ...]]] = {
     "INDEX": _indexed,
     "DATABASE": _schema,
     "SCHEMA": _schema,
-    # These come before a word above that does not name what was made.
-    "TRIGGER": lambda _reader, _place: (),
-    "PROCEDURE": lambda _reader, _place: (),
-    "FUNCTION": lambda _reader, _place: (),
-    "EVENT": lambda _reader, _place: (),
-    "USER": lambda _reader, _place: (),
-    "ROLE": lambda _reader, _place: (),
-    "SERVER": lambda _reader, _place: (),
-    "TABLESPACE": lambda _reader, _place: (),
+    # These object types can precede one of the words above, which is then not the type of the object.
+    "TRIGGER": lambda _reader, _index: (),
+    "PROCEDURE": lambda _reader, _index: (),
+    "FUNCTION": lambda _reader, _index: (),
+    "EVENT": lambda _reader, _index: (),
+    "USER": lambda _reader, _index: (),
+    "ROLE": lambda _reader, _index: (),
+    "SERVER": lambda _reader, _index: (),
+    "TABLESPACE": lambda _reader, _index: (),
 }

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Every event of a file with its whole body, in one pass over large pieces of the file.
+"""Read every event of a binlog file with its full body, in one pass over large chunks.
 
-``BinlogFile`` reads event by event and keeps the beginnings of large ones; this is for whoever wants all rows of a long
-log: checksums are checked all the same, and one event costs a microsecond or two. One event at a time is held, twice;
-of a large compressed transaction one of those inside it.
+``BinlogFile`` reads event by event and keeps only the beginning of large events. This scanner is for callers that need
+all rows of a long binlog. It still verifies checksums, and costs one or two microseconds per event. It holds one event
+at a time, in two copies; for a large compressed transaction, one inner event at a time.
 """
 
 from __future__ import annotations
@@ -20,12 +20,14 @@ from .files import BinlogFile, Content, contents_of
 
 _HEADER = struct.Struct("<IBIIIH")
 _LARGE = 1 << 20
-"""Bytes of a compressed transaction that is not held as a whole: its contents are read piece by piece."""
+"""Size in bytes above which a compressed transaction is streamed instead of held in memory."""
 
 
-class Swept(NamedTuple):
-    """One event: its bytes without the checksum, and where in them the body begins. ``data`` is empty for a large
-    TRANSACTION_PAYLOAD event; ``Sweep.contents`` has what is in it."""
+class ScannedEvent(NamedTuple):
+    """One event: its bytes without the checksum, and the offset of the body in them (``base``).
+
+    ``data`` is empty for a large TRANSACTION_PAYLOAD event; use ``EventScanner.contents`` to read it.
+    """
 
     kind: int
     data: bytes
@@ -36,17 +38,17 @@ class Swept(NamedTuple):
 
 
 class Stop(NamedTuple):
-    """Where reading could not go on, and why."""
+    """The offset at which reading stopped, and the reason."""
 
     offset: int
     why: str
 
 
-class Sweep:
-    """The events of one file, in its order; read once.
+class EventScanner:
+    """Single-use iterator over the events of one file.
 
-    ``form`` is the format of the event that came last. ``stop`` says, at the end, what is wrong; None if nothing is.
-    ``whole`` is where the last whole event ends.
+    ``form`` is the format of the latest event. After iteration, ``stop`` describes the problem, or is None if there was
+    none. ``whole`` is the offset at which the last complete event ends.
 
     :raises HaError: ``binlog_unreadable``, ``binlog_version_unsupported``.
     """
@@ -60,11 +62,11 @@ class Sweep:
         self._skip_to: Optional[int] = None
 
     def skip_to(self, offset: int) -> None:
-        """Go on there, unless that is no place where a transaction begins or the file's own events stand."""
+        """Continue at ``offset``, provided that a transaction or a control event starts there."""
         self._skip_to = offset
 
-    def contents(self, event: Swept) -> Iterator[Content]:
-        """The events inside a TRANSACTION_PAYLOAD event.
+    def contents(self, event: ScannedEvent) -> Iterator[Content]:
+        """Return the events inside a TRANSACTION_PAYLOAD event.
 
         :raises HaError: as ``BinlogFile.contents``.
         """
@@ -72,23 +74,23 @@ class Sweep:
         if event.data and form is not None:
             payload = events.decode_payload(event.data[event.base :])
             if payload.offset + payload.size > len(event.data) - event.base:
-                raise malformed("TRANSACTION_PAYLOAD event", "its contents are longer than it")
+                raise malformed("TRANSACTION_PAYLOAD event", "the contents are longer than the event")
             packed = io.BytesIO(event.data)
             packed.seek(event.base + payload.offset)
             return contents_of(payload, packed.read, form)
         self._moved = True
         return self._file.contents(event.offset, event.end)
 
-    def __iter__(self) -> Iterator[Swept]:
+    def __iter__(self) -> Iterator[ScannedEvent]:
         size = self._file.size
         offset = len(MAGIC)
         buffer, at = b"", 0
-        pieces = self._file.raw(offset, size) if size > offset else iter(())
+        chunks = self._file.raw(offset, size) if size > offset else iter(())
         while offset < size:
             if len(buffer) - at < HEADER_LENGTH:
-                buffer, at = _more(pieces, buffer, at, HEADER_LENGTH), 0
+                buffer, at = _refill(chunks, buffer, at, HEADER_LENGTH), 0
                 if len(buffer) < HEADER_LENGTH:
-                    self.stop = Stop(offset, f"{len(buffer)} bytes of an event header")
+                    self.stop = Stop(offset, f"incomplete event header ({len(buffer)} bytes)")
                     return
             _timestamp, kind, _server, length, _position, flags = _HEADER.unpack_from(buffer, at)
             end = offset + length
@@ -98,23 +100,23 @@ class Sweep:
                 self.stop = Stop(offset, f"an event of type {kind} and {length} bytes")
                 return
             if end > size:
-                self.stop = Stop(offset, f"{size - offset} bytes of an event of {length}")
+                self.stop = Stop(offset, f"incomplete event ({size - offset} of {length} bytes)")
                 return
             if form is None and not description:
-                self.stop = Stop(offset, "no FORMAT_DESCRIPTION event before it")
+                self.stop = Stop(offset, "no preceding FORMAT_DESCRIPTION event")
                 return
             if kind == Kind.TRANSACTION_PAYLOAD and length > _LARGE:
-                if form is not None and not self._sound(offset, end, form):
-                    self.stop = Stop(offset, "the checksum of a transaction_payload event is wrong")
+                if form is not None and not self._checksum_valid(offset, end, form):
+                    self.stop = Stop(offset, "checksum mismatch in a transaction_payload event")
                     return
                 self.whole = end
-                yield Swept(kind, b"", 0, offset, end, flags)
+                yield ScannedEvent(kind, b"", 0, offset, end, flags)
                 offset, buffer, at = end, b"", 0
                 self._moved = False
-                pieces = self._file.raw(offset, size) if offset < size else iter(())
+                chunks = self._file.raw(offset, size) if offset < size else iter(())
                 continue
             if len(buffer) - at < length:
-                buffer, at = _more(pieces, buffer, at, length), 0
+                buffer, at = _refill(chunks, buffer, at, length), 0
             data = buffer[at : at + length]
             at += length
             if description or form is None:
@@ -126,9 +128,9 @@ class Sweep:
                     self.stop = Stop(offset, error.message)
                     return
                 if form is not None:
-                    # A relay log has its source's description too: the file has to know it for what is compressed.
+                    # A relay log also has the source's FORMAT_DESCRIPTION event, which the file needs for payloads.
                     for _nothing in self._file.contents(offset, end):
-                        raise AssertionError("a description has no contents")
+                        raise AssertionError("a FORMAT_DESCRIPTION event has no contents")
                     self._moved = True
             elif form.trailer:
                 if length < HEADER_LENGTH + CHECKSUM_LENGTH:
@@ -137,41 +139,41 @@ class Sweep:
                 checksum = data[-CHECKSUM_LENGTH:]
                 data = data[:-CHECKSUM_LENGTH]
                 if zlib.crc32(data) != int.from_bytes(checksum, "little"):
-                    self.stop = Stop(offset, f"the checksum of a {events.kind_name(kind)} event is wrong")
+                    self.stop = Stop(offset, f"checksum mismatch in a {events.kind_name(kind)} event")
                     return
             self.whole = end
-            yield Swept(kind, data, HEADER_LENGTH, offset, end, flags)
+            yield ScannedEvent(kind, data, HEADER_LENGTH, offset, end, flags)
             offset = end
             if self._skip_to is not None:
                 target, self._skip_to = self._skip_to, None
                 ahead = at + target - end
                 if end <= target and ahead + HEADER_LENGTH <= len(buffer):
-                    if self._begins(buffer[ahead : ahead + HEADER_LENGTH], target):
+                    if self._is_boundary(buffer[ahead : ahead + HEADER_LENGTH], target):
                         offset, at = target, ahead
-                elif end < target <= size and self._begins(self._bytes(target), target):
+                elif end < target <= size and self._is_boundary(self._header_at(target), target):
                     offset = target
                 self.whole = offset
             if self._moved:
                 self._moved = False
                 buffer, at = b"", 0
-                pieces = self._file.raw(offset, size) if offset < size else iter(())
+                chunks = self._file.raw(offset, size) if offset < size else iter(())
 
-    def _sound(self, offset: int, end: int, form: FormatDescription) -> bool:
-        """Whether the checksum of a large event is right."""
+    def _checksum_valid(self, offset: int, end: int, form: FormatDescription) -> bool:
+        """Return whether the checksum of a large event is valid."""
         if not form.trailer:
             return True
         checksum = 0
-        for piece in self._file.raw(offset, end - CHECKSUM_LENGTH):
-            checksum = zlib.crc32(piece, checksum)
+        for chunk in self._file.raw(offset, end - CHECKSUM_LENGTH):
+            checksum = zlib.crc32(chunk, checksum)
         return b"".join(self._file.raw(end - CHECKSUM_LENGTH, end)) == checksum.to_bytes(CHECKSUM_LENGTH, "little")
 
-    def _bytes(self, offset: int) -> bytes:
-        """A header's, read from elsewhere in the file."""
+    def _header_at(self, offset: int) -> bytes:
+        """Read the event header at another offset in the file."""
         self._moved = True
         end = min(offset + HEADER_LENGTH, self._file.size)
         return b"".join(self._file.raw(offset, end)) if offset < end else b""
 
-    def _begins(self, header: bytes, offset: int) -> bool:
+    def _is_boundary(self, header: bytes, offset: int) -> bool:
         if not header:
             return offset == self._file.size
         if len(header) < HEADER_LENGTH:
@@ -181,13 +183,13 @@ class Sweep:
         return fits and HEADER_LENGTH <= length <= self._file.size - offset
 
 
-def _more(pieces: Iterator[bytes], buffer: bytes, at: int, wanted: int) -> bytes:
-    """What is left of the buffer, and as many pieces more as are needed."""
+def _refill(chunks: Iterator[bytes], buffer: bytes, at: int, needed: int) -> bytes:
+    """Return the rest of the buffer, extended with as many chunks as are needed."""
     found = [buffer[at:]]
     have = len(found[0])
-    for piece in pieces:
-        found.append(piece)
-        have += len(piece)
-        if have >= wanted:
+    for chunk in chunks:
+        found.append(chunk)
+        have += len(chunk)
+        if have >= needed:
             break
     return b"".join(found)

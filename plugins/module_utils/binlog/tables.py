@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What a TABLE_MAP event says of its table: columns with types, names, character sets, members, key. Pure.
+"""Decode the table metadata in a TABLE_MAP event: column types, names, character sets, members and key. Pure.
 
-Types and signedness are always there. Names, the primary key, the members of ENUM and SET and the visibility are only
-there with ``binlog_row_metadata=FULL``; ``Table.unknown`` says what an event does not tell.
+Types and signedness are always present. Names, the primary key, ENUM and SET members, and visibility require
+``binlog_row_metadata=FULL``; ``Table.unknown`` lists what an event lacks.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ _WHAT = "TABLE_MAP event"
 
 
 class ColumnType(enum.IntEnum):
-    """Types as the binary log numbers them, CHAR and its relatives told apart."""
+    """Column types as numbered in the binlog, with CHAR, ENUM and SET distinguished."""
 
     TINY = 1
     SHORT = 2
@@ -61,10 +61,10 @@ _NUMERIC = frozenset(
         ColumnType.YEAR,
     }
 )
-"""Types that have a bit of signedness; YEAR is one of them."""
+"""Types that have a signedness bit, which includes YEAR."""
 _CHARACTER = frozenset({ColumnType.VARCHAR, ColumnType.BLOB, ColumnType.STRING, ColumnType.VECTOR})
-"""Types that have a collation; VECTOR is one of them, GEOMETRY and JSON are not."""
-_LISTED = frozenset({ColumnType.ENUM, ColumnType.SET})
+"""Types that have a collation. This includes VECTOR, but not GEOMETRY or JSON."""
+_ENUM_AND_SET = frozenset({ColumnType.ENUM, ColumnType.SET})
 _OLD_TEMPORAL = frozenset({ColumnType.TIMESTAMP, ColumnType.TIME, ColumnType.DATETIME})
 _ONE_BYTE_OF_METADATA = frozenset(
     {
@@ -80,7 +80,7 @@ _ONE_BYTE_OF_METADATA = frozenset(
     }
 )
 _ALIASES = {253: ColumnType.VARCHAR, 249: ColumnType.BLOB, 250: ColumnType.BLOB, 251: ColumnType.BLOB}
-"""VAR_STRING and the blobs by size, which the log does not use and MySQL's readers understand."""
+"""VAR_STRING and the sized BLOB types, which the binlog does not use but MySQL's readers accept."""
 
 
 class _Field(enum.IntEnum):
@@ -104,13 +104,14 @@ class _Field(enum.IntEnum):
 class Column:
     """One column.
 
-    :param name: ``@1`` for the first, and so on, when the event does not tell names.
-    :param size: by type: bytes at most (CHAR, VARCHAR), bytes of the length (BLOB, JSON, GEOMETRY, VECTOR) or of the
-        value (ENUM, SET), bits (BIT), digits (DECIMAL), digits of the fraction (TIME, DATETIME, TIMESTAMP).
-    :param scale: digits after the point of a DECIMAL.
-    :param collation: MySQL's number of the collation; None when not told, or not a text.
-    :param members: of an ENUM or SET; None when not told, or told in a character set that is not decoded.
-    :param geometry: MySQL's number of the geometry type (0: any).
+    :param name: ``@1`` for the first, and so on, if the event has no column names.
+    :param size: depends on the type: maximum bytes (CHAR, VARCHAR), bytes of the length prefix (BLOB, JSON, GEOMETRY,
+        VECTOR) or of the value (ENUM, SET), bits (BIT), digits (DECIMAL), fractional digits (TIME, DATETIME,
+        TIMESTAMP).
+    :param scale: digits after the decimal point of a DECIMAL.
+    :param collation: the collation ID; None if absent or not a string column.
+    :param members: the ENUM or SET members; None if absent, or in a character set that is not decoded.
+    :param geometry: MySQL's geometry type number (0: any).
     """
 
     name: str
@@ -127,7 +128,7 @@ class Column:
 
 @dataclasses.dataclass(frozen=True)
 class KeyPart:
-    """A column of the primary key, by its place from 0. ``prefix``: how many characters of it; 0 for the whole."""
+    """A primary key column, by zero-based index. ``prefix``: the prefix length in characters; 0 for the full column."""
 
     column: int
     prefix: int = 0
@@ -135,11 +136,11 @@ class KeyPart:
 
 @dataclasses.dataclass(frozen=True)
 class Table:
-    """A table as one TABLE_MAP event describes it.
+    """A table as described by one TABLE_MAP event.
 
-    :param key: the primary key; empty when there is none or the event does not tell.
-    :param unknown: what the event does not tell and a reader may want: ``names`` (and with them the key and the
-        visibility), ``signedness`` (taken as signed), ``charsets`` (texts stay bytes), ``members``.
+    :param key: the primary key; empty if there is none or the event does not include it.
+    :param unknown: the metadata that the event lacks: ``names`` (and with them key and visibility), ``signedness``
+        (signed is assumed), ``charsets`` (strings stay bytes), ``members``.
     """
 
     table_id: int
@@ -151,20 +152,20 @@ class Table:
 
 
 def unsupported(what: str, why: str) -> HaError:
-    """Bytes that are not broken, and of a kind that is not decoded."""
+    """Build the error for valid data in a format that is not supported."""
     return HaError(
         "binlog_rows_unsupported",
-        f"rows that cannot be decoded: {what}: {why}",
+        f"cannot decode rows: {what}: {why}",
         evidence={"what": what, "why": why},
-        next_step="Read these rows with mysqlbinlog --verbose of the server's version.",
+        next_step="Read these rows with mysqlbinlog --verbose, using the same version as the server.",
     )
 
 
 def decode_table(body: bytes, format_: FormatDescription) -> Table:
-    """Takes the whole body of the event.
+    """Decode the full body of a TABLE_MAP event.
 
-    :raises HaError: ``binlog_event_malformed``; ``binlog_rows_unsupported`` for a column type that is not known, and
-        for TIME, DATETIME and TIMESTAMP of before MySQL 5.6.
+    :raises HaError: ``binlog_event_malformed``; ``binlog_rows_unsupported`` for an unknown column type, and for TIME,
+        DATETIME and TIMESTAMP in the format used before MySQL 5.6.
     """
     field = Cursor(body, _WHAT)
     table_id = field.unsigned(4 if format_.post_header_length(Kind.TABLE_MAP) == 6 else 6)
@@ -177,13 +178,13 @@ def decode_table(body: bytes, format_: FormatDescription) -> Table:
     metadata = Cursor(field.take(field.packed()), _WHAT)
     columns = [_column(number, code, metadata) for number, code in enumerate(types)]
     if metadata.left:
-        raise malformed(_WHAT, f"{metadata.left} bytes of metadata too many")
+        raise malformed(_WHAT, f"{metadata.left} trailing bytes of metadata")
     nullable = field.take((len(types) + 7) // 8)
     columns = [
         dataclasses.replace(column, nullable=bool(nullable[number >> 3] >> (number & 7) & 1))
         for number, column in enumerate(columns)
     ]
-    described, key, unknown = _described(columns, _fields(field))
+    described, key, unknown = _apply_metadata(columns, _fields(field))
     return Table(table_id, names[0], names[1], described, key, unknown)
 
 
@@ -194,7 +195,7 @@ def _column(number: int, code: int, metadata: Cursor) -> Column:
         raise unsupported(f"column {number + 1}", f"type {code}")
     kind = ColumnType(code)
     if kind in _OLD_TEMPORAL:
-        raise unsupported(f"column {number + 1}", f"{kind.name} in the format of before MySQL 5.6")
+        raise unsupported(f"column {number + 1}", f"{kind.name} in the format used before MySQL 5.6")
     if kind in _ONE_BYTE_OF_METADATA:
         return Column(name, kind, metadata.unsigned(1))
     if kind is ColumnType.VARCHAR:
@@ -209,19 +210,22 @@ def _column(number: int, code: int, metadata: Cursor) -> Column:
         if not 1 <= whole * 8 + bits <= 64:
             raise malformed(_WHAT, f"BIT({whole * 8 + bits})")
         return Column(name, kind, whole * 8 + bits)
-    if kind in _LISTED or kind is ColumnType.STRING:
+    if kind in _ENUM_AND_SET or kind is ColumnType.STRING:
         return _string(name, metadata.unsigned(1), metadata.unsigned(1))
     return Column(name, kind)
 
 
 def _string(name: str, real: int, size: int) -> Column:
-    """CHAR, BINARY, ENUM and SET share one type; two bits of the real type hold the high bits of a long CHAR's size."""
+    """Decode CHAR, BINARY, ENUM or SET, which share one type code.
+
+    Two bits of the real type hold the high bits of a long CHAR's size.
+    """
     if real in (ColumnType.ENUM, ColumnType.SET):
         if not 1 <= size <= (2 if real == ColumnType.ENUM else 8):
             raise malformed(_WHAT, f"{ColumnType(real).name} of {size} bytes")
         return Column(name, ColumnType(real), size)
     if real | 0x30 != ColumnType.STRING:
-        raise malformed(_WHAT, f"a CHAR that is of type {real}")
+        raise malformed(_WHAT, f"a CHAR with real type {real}")
     return Column(name, ColumnType.STRING, size | ((real & 0x30) ^ 0x30) << 4)
 
 
@@ -233,10 +237,10 @@ def _fields(field: Cursor) -> dict[int, bytes]:
     return found
 
 
-def _described(
+def _apply_metadata(
     columns: Sequence[Column], fields: dict[int, bytes]
 ) -> tuple[tuple[Column, ...], tuple[KeyPart, ...], tuple[str, ...]]:
-    """The columns with what the optional metadata adds, the key, and what is not told."""
+    """Apply the optional metadata. Return the columns, the key, and the list of missing metadata."""
     changes: list[dict[str, Any]] = [{} for _column_ in columns]
     unknown = []
 
@@ -249,28 +253,30 @@ def _described(
             changes[number]["unsigned"] = bit
     elif numeric:
         unknown.append("signedness")
-    texts, listed = of(_CHARACTER), of(_LISTED)
-    told = _collations(fields, _Field.DEFAULT_CHARSET, _Field.COLUMN_CHARSET, len(texts))
-    if texts and told is None:
+    texts, listed = of(_CHARACTER), of(_ENUM_AND_SET)
+    collation_ids = _collations(fields, _Field.DEFAULT_CHARSET, _Field.COLUMN_CHARSET, len(texts))
+    if texts and collation_ids is None:
         unknown.append("charsets")
-    for number, collation in zip(texts, told or ()):
+    for number, collation in zip(texts, collation_ids or ()):
         changes[number]["collation"] = collation
-    told = _collations(fields, _Field.ENUM_AND_SET_DEFAULT_CHARSET, _Field.ENUM_AND_SET_COLUMN_CHARSET, len(listed))
-    collations = dict(zip(listed, told or ()))
+    collation_ids = _collations(
+        fields, _Field.ENUM_AND_SET_DEFAULT_CHARSET, _Field.ENUM_AND_SET_COLUMN_CHARSET, len(listed)
+    )
+    collations = dict(zip(listed, collation_ids or ()))
     for kind, which in ((_Field.ENUM_STR_VALUE, ColumnType.ENUM), (_Field.SET_STR_VALUE, ColumnType.SET)):
-        places = of(frozenset({which}))
-        if places and kind not in fields:
+        indexes = of(frozenset({which}))
+        if indexes and kind not in fields:
             unknown.append("members")
             continue
         values = Cursor(fields.get(kind, b""), _WHAT)
-        for number in places:
+        for number in indexes:
             count = values.packed()
-            of_labels = collations.get(number)
-            codec = charsets.UTF8 if of_labels is None else charsets.codec_of(of_labels)
-            changes[number]["collation"] = of_labels
-            labels = [values.take(values.packed()) for _member in range(_within(count, values.left))]
+            label_collation = collations.get(number)
+            codec = charsets.UTF8 if label_collation is None else charsets.codec_of(label_collation)
+            changes[number]["collation"] = label_collation
+            labels = [values.take(values.packed()) for _member in range(_checked_count(count, values.left))]
             members = tuple(charsets.text(label, codec) for label in labels)
-            # What would stand for bytes that are not decoded is no label of the table; its number is.
+            # A substitute for undecodable bytes would not be a label of the table, but the number is valid.
             changes[number]["members"] = None if None in members else members
     if _Field.GEOMETRY_TYPE in fields:
         values = Cursor(fields[_Field.GEOMETRY_TYPE], _WHAT)
@@ -289,29 +295,29 @@ def _described(
     return whole, _key(fields, len(columns)), tuple(dict.fromkeys(unknown))
 
 
-def _within(count: int, left: int) -> int:
+def _checked_count(count: int, left: int) -> int:
     if count > left:
         raise malformed(_WHAT, f"{count} members in {left} bytes")
     return count
 
 
 def _bits(data: bytes, count: int) -> list[bool]:
-    """A bitmap whose first bit is the highest of the first byte."""
+    """Decode a bitmap whose first bit is the most significant bit of the first byte."""
     if len(data) < (count + 7) // 8:
         raise malformed(_WHAT, f"{len(data)} bytes for {count} bits")
     return [bool(data[number >> 3] << (number & 7) & 0x80) for number in range(count)]
 
 
 def _collations(fields: dict[int, bytes], default: int, each: int, count: int) -> Optional[list[int]]:
-    """One collation for each of ``count`` columns: a default and the exceptions by place, or all of them."""
+    """Return a collation for each of ``count`` columns, from a default with exceptions or from a full list."""
     if default in fields:
         values = Cursor(fields[default], _WHAT)
         found = [values.packed()] * count
         while values.left:
-            place, collation = values.packed(), values.packed()
-            if place >= count:
-                raise malformed(_WHAT, f"a character set for text {place + 1} of {count}")
-            found[place] = collation
+            index, collation = values.packed(), values.packed()
+            if index >= count:
+                raise malformed(_WHAT, f"a character set for string column {index + 1} of {count}")
+            found[index] = collation
         return found
     if each in fields:
         values = Cursor(fields[each], _WHAT)

@@ -1,10 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The end of a binary log file, read backwards: everything after the last transaction that another server has.
+"""Read the tail of a binlog file: everything after the last transaction that another server has.
 
-A file may hold a gigabyte, its tail a hundred transactions. So the file is looked at from its end, in windows that grow
-fourfold, for a transaction that the other server has; from there on every event is read and checked. What stands before
-that place is not read. There a server logs in the order in which it commits, so its own transactions in front of one
-that the other has are older than that one.
+A file may be a gigabyte while its tail is a hundred transactions. So the file is searched from its end, in windows that
+grow fourfold, for a transaction that the other server has. From there on every event is read and verified. Earlier
+events are not read: a server logs in commit order, so its own transactions before that one are older.
 """
 
 from __future__ import annotations
@@ -23,11 +22,11 @@ _GROWTH = 4
 
 @dataclasses.dataclass(frozen=True)
 class Tail:
-    """The end of one file.
+    """The tail of one file.
 
-    :param previous: what all earlier files held (PREVIOUS_GTIDS).
-    :param begin: where reading began: at a transaction that the other server has, or at the file's first.
-    :param transactions: every whole transaction from there on, in the order of the file.
+    :param previous: the GTIDs of all earlier files (PREVIOUS_GTIDS).
+    :param begin: the offset at which reading started: a transaction that the other server has, or the file's first.
+    :param transactions: every complete transaction from there on, in file order.
     :param ending: how the file ends.
     """
 
@@ -39,20 +38,20 @@ class Tail:
 
 
 def read_tail(path: str, contains: Callable[[Gtid], bool]) -> Tail:
-    """Read the end of a file.
+    """Read the tail of a file.
 
-    :param contains: whether the other server has a transaction.
+    :param contains: returns whether the other server has a transaction.
     :raises HaError: ``binlog_unreadable``, ``binlog_encrypted``, ``binlog_not_a_binlog``.
     """
     with BinlogFile.open(path) as file:
         prelude = file.prelude()
-        begin = _begin(file, prelude.end, contains)
+        begin = _find_start(file, prelude.end, contains)
         found = tuple(each for each in file.transactions(begin=begin) if each.complete)
         return Tail(path, prelude.previous_gtids or EMPTY, begin or prelude.end, found, file.ending)
 
 
-def _begin(file: BinlogFile, first: int, contains: Callable[[Gtid], bool]) -> int:
-    """0: at the file's beginning."""
+def _find_start(file: BinlogFile, first: int, contains: Callable[[Gtid], bool]) -> int:
+    """Return the offset at which to start reading; 0 for the start of the file."""
     window = _FIRST_WINDOW
     while first and window < file.size - first:
         found = file.transaction_after(file.size - window)
@@ -63,9 +62,9 @@ def _begin(file: BinlogFile, first: int, contains: Callable[[Gtid], bool]) -> in
 
 
 def ends_with_own(path: str, server_uuid: str) -> bool:
-    """Whether a transaction that began on this server is among the last of the file.
+    """Return whether one of the file's last transactions originated on this server.
 
-    A server has transactions that wait for an acknowledgement at the very end of its log, or it has none.
+    Transactions that wait for an acknowledgement can only be at the very end of the binlog.
 
     :raises HaError: as ``read_tail``.
     """
@@ -86,9 +85,9 @@ def ends_with_own(path: str, server_uuid: str) -> bool:
 
 
 def in_use(path: str) -> Optional[bool]:
-    """Whether the server that wrote this file had it open when it ended: it did not end by itself.
+    """Return whether the file's in-use flag is set, which for a stopped server means an unclean shutdown.
 
-    :returns: None when the file does not say: it is torn in its first event.
+    :returns: None if the file is torn within its first event.
     :raises HaError: as ``read_tail``.
     """
     with BinlogFile.open(path) as file:

@@ -1,18 +1,18 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Which tables and which keys a binary log touched: read from its files, with no query to any server.
+"""Find the tables and keys changed in a binlog by reading its files, without querying any server.
 
-Of each table the distinct primary keys of the rows that were written, updated (the key before and the key after) or
-deleted. Where the log does not tell that, the table is *handed over*: somebody has to look at all of it. Nothing is
-left out in silence: an event either touches known keys, or it hands over the tables that it may have touched (by name,
-by schema, or every one), or it is known to touch no row. What the files themselves lack, or what cannot be read at all,
-is a *problem*, and a result with a problem hands over every table. So there is one question to ask of each table that
-exists: ``Touched.reasons``; if there is none, its keys are everything.
+For each table it collects the distinct primary keys of the rows written, updated (old and new key) or deleted. If the
+binlog does not provide them, the table is marked for a *full scan*: the caller must check all of its rows. Nothing is
+silently omitted: an event changes known keys, or marks the tables that it may have changed (by name, by schema, or
+all), or is known to change no rows. Anything missing from the files or unreadable is a *problem*, which marks every
+table. So the caller checks ``reasons`` for each existing table; if there are none, the keys are complete.
 
-Rows that a foreign key's ON DELETE or ON UPDATE changed may not be in the log (``cascades``): the tables that these can
-be in are handed over. Rows of transactions that were rolled back, or are only prepared, are touched all the same: too
-many keys do no harm.
+Rows changed by a foreign key's ON DELETE or ON UPDATE action may not be in the binlog (``cascades``), so the tables
+that may contain them are marked. Rows of transactions that were rolled back or only prepared are included: extra keys
+do no harm.
 
-Keys are kept as the log's bytes (``binlog.key_rows``) in a ``KeyStore`` of bounded memory. One event is held at a time.
+Keys are stored as raw binlog bytes (``binlog.key_rows``) in a ``KeyStore`` with bounded memory. One event is held at a
+time.
 """
 
 from __future__ import annotations
@@ -38,34 +38,34 @@ from .log_reader import (
     TOO_MANY_KEYS,
     TOO_MANY_TABLES,
     TORN,
-    Mapped,
+    MappedTable,
     Reader,
 )
 from .statement_names import Named
 from .statement_reach import DDL, STATEMENT
-from .sweep import Sweep
+from .sweep import EventScanner
 from .tables import Column
 
-MOST_KEYS = 1_000_000
-"""Of one table: above that, looking at the whole table is cheaper."""
-MOST_BYTES = 32 << 20
-_MOST_HANDED_OVER = 10_000
-"""Tables that are handed over one by one; more than that is everything."""
-_MOST_MEMORIES = 100_000
+MAX_KEYS = 1_000_000
+"""Maximum number of keys per table; above that a full scan is cheaper."""
+MAX_BYTES = 32 << 20
+_MAX_FULL_SCANS = 10_000
+"""Maximum number of tables marked individually; beyond that all tables are marked."""
+_MAX_CACHED_VALUES = 100_000
 
 _NO_CASCADES = Cascades(())
 
 Source = Union[str, BinlogFile]
-"""A binary log file: its path, or the open file."""
+"""A binlog file: its path, or the open file."""
 
 
-class HandedOver(NamedTuple):
-    """Tables whose rows somebody else has to look at.
+class FullScan(NamedTuple):
+    """Tables that the caller must scan in full.
 
-    :param table: empty for each table of the schema; with an empty schema, for each table.
-    :param reason: a stable word, above.
-    :param detail: what it was, without values.
-    :param gtid: the first transaction that is the reason; empty where it is none, or anonymous.
+    :param table: empty for all tables of the schema; with an empty schema too, for all tables.
+    :param reason: a stable code; see the constants in ``log_reader``.
+    :param detail: a description that contains no values.
+    :param gtid: the first transaction that caused it; empty if there is none, or it is anonymous.
     """
 
     schema: str
@@ -76,7 +76,7 @@ class HandedOver(NamedTuple):
 
 
 class Problem(NamedTuple):
-    """Why the result is not complete. ``path``: the file; empty where it is about none."""
+    """A reason why the result is incomplete. ``path``: the file concerned, if any."""
 
     reason: str
     detail: str
@@ -84,11 +84,11 @@ class Problem(NamedTuple):
 
 
 class TouchedTable:
-    """A table with the keys that were touched.
+    """A table with its changed keys.
 
-    ``key`` are the columns of its primary key in their order; a TIMESTAMP among them is in UTC. ``changes``: how many
-    rows were written, updated or deleted. ``keys``: how many distinct keys. Iterating gives each key once, its values
-    in the order of ``key``, as long as the ``Touched`` is not closed.
+    ``key``: the primary key columns, in order; TIMESTAMP values are in UTC. ``changes``: the number of rows written,
+    updated or deleted. ``keys``: the number of distinct keys. Iteration yields each key once, with values in the order
+    of ``key``, until the scan result is closed.
     """
 
     def __init__(self, named: Named, plan: KeyPlan, found: KeySet) -> None:
@@ -106,23 +106,27 @@ class TouchedTable:
         return tuple(column.name for column in self.key)
 
     def __iter__(self) -> Iterator[KeyValue]:
-        """:raises HaError: ``keys_unreadable``; ``binlog_event_malformed``: bytes that are no value of their type."""
+        """Yield each key.
+
+        :raises HaError: ``keys_unreadable``; ``binlog_event_malformed``: the bytes are not valid for the column type.
+        """
         values = self._plan.values
         return (values(key) for key in self._found)
 
 
 class Touched:
-    """What a log touched. A context manager: closing it removes the files with keys.
+    """Result of a binlog scan. A context manager: closing it removes the key files.
 
-    ``tables``: those that were touched, with their keys, also where a whole schema or everything is handed over.
-    ``handed_over``, ``problems``: see there. ``seen``: the transactions that were read. ``missing``: those that were
-    wanted and are in none of the files. ``unfinished``: the transaction that the last file ends within.
+    :param tables: the changed tables with their keys, even if their schema or all tables need a full scan.
+    :param seen: the transactions that were read.
+    :param missing: the requested transactions that are in none of the files.
+    :param unfinished: the transaction within which the last file ends.
     """
 
     def __init__(
         self,
         tables: Mapping[Named, TouchedTable],
-        handed_over: tuple[HandedOver, ...],
+        handed_over: tuple[FullScan, ...],
         problems: tuple[Problem, ...],
         seen: GtidSet,
         missing: GtidSet,
@@ -142,19 +146,19 @@ class Touched:
 
     @property
     def complete(self) -> bool:
-        """Whether the files hold all that was asked for, and all of it was understood."""
+        """Return whether the files contain everything requested, and all of it could be interpreted."""
         return not self.problems
 
     @property
     def everything(self) -> tuple[str, ...]:
-        """Why every table is handed over; empty when that is not so."""
+        """Return the reasons why all tables need a full scan; empty if they do not."""
         found = [*self._by_name.get(EVERYTHING, ()), *(problem.reason for problem in self.problems)]
         return tuple(dict.fromkeys(found))
 
     def reasons(self, schema: str, table: str) -> tuple[str, ...]:
-        """Why all rows of this table have to be looked at; empty when its touched keys are all there is.
+        """Return the reasons why this table needs a full scan; empty if its changed keys are complete.
 
-        Upper and lower case count as the same: a statement may name a table otherwise than its server does.
+        Names are compared case-insensitively: a statement may spell a table differently than the server does.
         """
         named = self._by_name.get(folded(Named(schema, table)), [])
         return tuple(dict.fromkeys([*named, *self._by_name.get(folded(Named(schema, "")), []), *self.everything]))
@@ -174,32 +178,32 @@ def scan(
     wanted: Optional[GtidSet] = None,
     *,
     directory: str,
-    most_keys: int = MOST_KEYS,
-    most_bytes: int = MOST_BYTES,
+    max_keys: int = MAX_KEYS,
+    most_bytes: int = MAX_BYTES,
     tables: Optional[Callable[[str, str], bool]] = None,
     cascades: Cascades = _NO_CASCADES,
     altered: Collection[Named] = (),
     lately: GtidSet = EMPTY,
 ) -> Touched:
-    """Read binary log files, oldest first, and say what they touched.
+    """Read binlog files, oldest first, and return the changed tables and keys.
 
-    :param wanted: only these transactions, and anonymous ones; those that the files lack are a problem, gaps between
-        files are none. None: all of them, and the files have to follow each other without a gap.
-    :param directory: where keys go that have no room in memory, in a directory of their own.
-    :param most_keys: of one table; one with more is handed over.
-    :param most_bytes: of memory for keys, all tables together, about.
-    :param tables: whether a table (schema, name) is of interest; the keys of others are not looked for. What statements
-        name is in ``handed_over`` all the same, for they may name it otherwise.
-    :param cascades: the foreign keys that change their children, as they are now. Where they were others when the log
-        was written, it has the statement that changed them,
-    :param altered: but for these tables, of which that may stand behind ``wanted``.
-    :param lately: transactions that may be behind the end of the last file, which is no problem.
+    :param wanted: read only these transactions and anonymous ones. Missing ones are then a problem, but gaps between
+        files are not. None: read all, and require the files to be consecutive.
+    :param directory: the parent of the directory for keys that do not fit in memory.
+    :param most_keys: the limit per table; a table with more keys is marked for a full scan.
+    :param most_bytes: the approximate memory limit for the keys of all tables together.
+    :param tables: returns whether a table (schema, name) is of interest; keys of other tables are not extracted. Tables
+        named by statements are marked regardless, because a statement may spell the name differently.
+    :param cascades: the current foreign keys that modify child rows. If they were different when the binlog was
+        written, it contains the statement that changed them, except for the tables in ``altered``.
+    :param altered: tables for which that statement may come after ``wanted``.
+    :param lately: recent transactions that may lie beyond the end of the last file; their absence is not a problem.
     :raises HaError: ``binlog_unreadable``, ``binlog_encrypted``, ``binlog_not_a_binlog``,
         ``binlog_version_unsupported``.
     """
     with ExitStack() as undo:
         store = undo.enter_context(KeyStore(directory, most_bytes))
-        found = _Scan(store, wanted, most_keys, tables or _any_table, cascades, lately)
+        found = _Scan(store, wanted, max_keys, tables or _any_table, cascades, lately)
         _read(files, found)
         result = found.result(altered)
         undo.pop_all()
@@ -219,37 +223,36 @@ def last_writer(
     cascades: Cascades = _NO_CASCADES,
     wanted: Optional[GtidSet] = None,
 ) -> dict[KeyValue, str]:
-    """Of each of these keys the last transaction in the files that touched it; keys that none did are not in it.
+    """Return the GTID of the last transaction that changed each key. Unchanged keys are omitted.
 
-    The GTID is empty for an anonymous transaction. Reads newer files first, and no further than it has to; nor further
-    back than to something that may have touched the table in a way that the log does not tell. Meant for the few keys
-    that differ.
+    The GTID is empty for an anonymous transaction. Files are read newest first, only as far back as needed, and not
+    past anything that may have changed the table without logging its keys. Intended for the few keys that differ.
 
     :param files: oldest first. ``cascades``: as for ``scan``.
     :raises HaError: as ``scan``.
     """
     found: dict[KeyValue, str] = {}
-    asked = set(keys)
+    requested = set(keys)
     for file in reversed(files):
-        if not asked:
+        if not requested:
             break
-        search = _Search(Named(schema, table), asked, cascades, wanted)
+        search = _LastWriterSearch(Named(schema, table), requested, cascades, wanted)
         _read([file], search)
         found.update(search.found)
-        asked -= search.found.keys()
-        if search.blind:
+        requested -= search.found.keys()
+        if search.uncertain:
             break
     return found
 
 
 class _Scan(Reader):
-    """Everything that is touched."""
+    """Reader that collects all changed keys."""
 
     def __init__(
         self,
         store: KeyStore,
         wanted: Optional[GtidSet],
-        most_keys: int,
+        max_keys: int,
         tables: Callable[[str, str], bool],
         cascades: Cascades,
         lately: GtidSet,
@@ -257,83 +260,83 @@ class _Scan(Reader):
         super().__init__(wanted, cascades)
         self._lately = lately
         self._store = store
-        self._most_keys = most_keys
-        self._wants = tables
+        self._max_keys = max_keys
+        self._table_filter = tables
         self._found: dict[Named, tuple[TouchedTable, KeySet]] = {}
-        self._gone: set[Named] = set()
-        self._handed_over: dict[tuple[str, str, str], HandedOver] = {}
+        self._marked: set[Named] = set()
+        self._handed_over: dict[tuple[str, str, str], FullScan] = {}
         self._problems: dict[Problem, None] = {}
         self._known = self._effects = dict[Effect, str]()
         self._may_cascade = False
         self.unfinished = ""
 
-    def of_interest(self, named: Named) -> bool:
-        return named not in self._gone and self._wants(*named)
+    def is_relevant(self, named: Named) -> bool:
+        return named not in self._marked and self._table_filter(*named)
 
-    def mapped(self, table: Mapped) -> None:
-        held = self._found.get(table.named)
-        if held is not None and table.plan is not None and held[0]._plan.signature != table.plan.signature:
-            self.hand_over(table.named, KEY_CHANGED, "its key is not what it was")
+    def mapped(self, table: MappedTable) -> None:
+        existing = self._found.get(table.named)
+        if existing is not None and table.plan is not None and existing[0]._plan.signature != table.plan.signature:
+            self.mark_for_full_scan(table.named, KEY_CHANGED, "its primary key definition changed")
 
-    def put(self, table: Mapped, plan: KeyPlan, rows: int, keys: list[bytes]) -> None:
-        held = self._found.get(table.named)
-        if held is None:
-            if table.named in self._gone:
+    def put(self, table: MappedTable, plan: KeyPlan, rows: int, keys: list[bytes]) -> None:
+        existing = self._found.get(table.named)
+        if existing is None:
+            if table.named in self._marked:
                 return
             fresh = self._store.new()
-            held = self._found[table.named] = (TouchedTable(table.named, plan, fresh), fresh)
-            held[0].first_gtid = self.gtid
-        entry, found = held
+            existing = self._found[table.named] = (TouchedTable(table.named, plan, fresh), fresh)
+            existing[0].first_gtid = self.gtid
+        entry, found = existing
         entry.changes += rows
         entry.last_gtid = self.gtid
         found.add(keys)
         if found.failed:
-            self.hand_over(table.named, NO_ROOM, found.failed)
-        elif found.at_most > self._most_keys and found.settle() > self._most_keys:
-            self.hand_over(table.named, TOO_MANY_KEYS, f"more than {self._most_keys}")
+            self.mark_for_full_scan(table.named, NO_ROOM, found.failed)
+        elif found.at_most > self._max_keys and found.settle() > self._max_keys:
+            self.mark_for_full_scan(table.named, TOO_MANY_KEYS, f"more than {self._max_keys}")
 
-    def hand_over(self, named: Named, reason: str, detail: str, *, gtid: Optional[str] = None) -> None:
-        if len(self._handed_over) >= _MOST_HANDED_OVER:
-            named, reason, detail = EVERYTHING, TOO_MANY_TABLES, f"more than {_MOST_HANDED_OVER}"
+    def mark_for_full_scan(self, named: Named, reason: str, detail: str, *, gtid: Optional[str] = None) -> None:
+        if len(self._handed_over) >= _MAX_FULL_SCANS:
+            named, reason, detail = EVERYTHING, TOO_MANY_TABLES, f"more than {_MAX_FULL_SCANS}"
         self._handed_over.setdefault(
-            (*named, reason), HandedOver(*named, reason, detail, self.gtid if gtid is None else gtid)
+            (*named, reason), FullScan(*named, reason, detail, self.gtid if gtid is None else gtid)
         )
         if named.table:
-            self._gone.add(named)
-            held = self._found.pop(named, None)
-            if held is not None:
-                self._store.forget(held[1])
+            self._marked.add(named)
+            existing = self._found.pop(named, None)
+            if existing is not None:
+                self._store.forget(existing[1])
 
     def cascaded(self, effects: Iterable[Effect]) -> None:
         self._may_cascade = True
         for effect in effects:
             self._effects.setdefault(effect, self.gtid)
 
-    def _hand_over_children(self, altered: Collection[Named]) -> None:
-        """The tables in which foreign keys may have changed rows that are not in the log.
+    def _mark_cascade_children(self, altered: Collection[Named]) -> None:
+        """Mark the tables in which unlogged foreign key cascades may have changed rows.
 
-        Whatever happened to a table that a statement was about is not known, nor which foreign keys it had before.
+        For a table affected by a statement, neither the changes nor its previous foreign keys are known.
         """
         effects = dict(self._effects)
         for each in self._handed_over.values():
             if each.reason == STATEMENT:
                 effects.update((effect, each.gtid) for effect in self._cascades.any_of(Named(each.schema, each.table)))
         for named in altered if self._may_cascade else ():
-            self.hand_over(named, DDL, "", gtid="")
+            self.mark_for_full_scan(named, DDL, "", gtid="")
         for named in (*altered, *self.unlinked) if self._may_cascade else ():
             effects.update((effect, "") for effect in self._cascades.any_of(named) if effect not in effects)
         for child, first in self._cascades.reached(effects).items():
-            self.hand_over(child, CASCADE, f"of {first.table.schema}.{first.table.table}", gtid=effects[first])
+            self.mark_for_full_scan(child, CASCADE, f"of {first.table.schema}.{first.table.table}", gtid=effects[first])
 
     def problem(self, reason: str, detail: str, path: str = "") -> None:
         self._problems.setdefault(Problem(reason, detail, path))
 
     def result(self, altered: Collection[Named]) -> Touched:
-        self._hand_over_children(altered)
+        self._mark_cascade_children(altered)
         for named, (entry, found) in list(self._found.items()):
             entry.keys = found.settle()
             if found.failed:
-                self.hand_over(named, NO_ROOM, found.failed)
+                self.mark_for_full_scan(named, NO_ROOM, found.failed)
         seen = self.seen
         missing = EMPTY if self.wanted is None else self.wanted - seen
         if missing - self._lately:
@@ -349,8 +352,8 @@ class _Scan(Reader):
         )
 
 
-class _Search(Reader):
-    """Who touched some keys of one table last."""
+class _LastWriterSearch(Reader):
+    """Reader that finds the last transaction to change given keys of one table."""
 
     def __init__(self, named: Named, keys: Collection[KeyValue], cascades: Cascades, wanted: Optional[GtidSet]) -> None:
         super().__init__(wanted, cascades)
@@ -358,43 +361,43 @@ class _Search(Reader):
         self._keys = keys
         self._values: dict[tuple[KeyPlan, bytes], Optional[KeyValue]] = {}
         self.found: dict[KeyValue, str] = {}
-        self.blind = False
+        self.uncertain = False
 
     def cascaded(self, effects: Iterable[Effect]) -> None:
         if folded(self._named) in {folded(each) for each in self._cascades.reached(effects)}:
-            self._lose_sight()
+            self._invalidate()
 
-    def hand_over(self, named: Named, reason: str, detail: str) -> None:
+    def mark_for_full_scan(self, named: Named, reason: str, detail: str) -> None:
         schema, table = folded(named)
         if schema in ("", self._named.schema.casefold()) and table in ("", self._named.table.casefold()):
-            self._lose_sight()
+            self._invalidate()
 
     def problem(self, reason: str, detail: str, path: str = "") -> None:
-        self._lose_sight()
+        self._invalidate()
 
-    def _lose_sight(self) -> None:
-        """Whatever was found before is perhaps not the last any more."""
+    def _invalidate(self) -> None:
+        """Discard the results so far: they may no longer be the last writers."""
         self.found.clear()
-        self.blind = True
+        self.uncertain = True
 
-    def mapped(self, table: Mapped) -> None:
-        """Values are told apart by the plan that they were read with."""
+    def mapped(self, table: MappedTable) -> None:
+        """Do nothing: cached values are already keyed by the plan that decoded them."""
 
-    def of_interest(self, named: Named) -> bool:
+    def is_relevant(self, named: Named) -> bool:
         return named == self._named
 
-    def put(self, table: Mapped, plan: KeyPlan, rows: int, keys: list[bytes]) -> None:
+    def put(self, table: MappedTable, plan: KeyPlan, rows: int, keys: list[bytes]) -> None:
         values = self._values
         for key in keys:
             known = (plan, key)
             if known not in values:
-                if len(values) >= _MOST_MEMORIES:
+                if len(values) >= _MAX_CACHED_VALUES:
                     values.clear()
                 value = plan.values(key)
                 values[known] = value if value in self._keys else None
-            asked = values[known]
-            if asked is not None:
-                self.found[asked] = self.gtid
+            requested = values[known]
+            if requested is not None:
+                self.found[requested] = self.gtid
 
 
 def _read(files: Sequence[Source], reader: Reader) -> None:
@@ -407,7 +410,7 @@ def _read(files: Sequence[Source], reader: Reader) -> None:
                 rotated_to = reader.rotated_to
             ending = _read_file(file, reader)
             if reader.wanted is None:
-                _succeeds(file.path, reader, reached, rotated_to, first=not number)
+                _check_sequence(file.path, reader, reached, rotated_to, first=not number)
                 reached = (reached or EMPTY) | (reader.previous or EMPTY) | reader.seen
             last = number == len(files) - 1
             if ending.how == "damaged" or (ending.how == "torn" and not last):
@@ -416,37 +419,37 @@ def _read(files: Sequence[Source], reader: Reader) -> None:
                 reader.unfinished = str(ending.unfinished.gtid or "")
 
 
-def _succeeds(path: str, reader: Reader, reached: Optional[GtidSet], rotated_to: str, *, first: bool) -> None:
-    """Whether the file that was just read follows what was read before it."""
+def _check_sequence(path: str, reader: Reader, reached: Optional[GtidSet], rotated_to: str, *, first: bool) -> None:
+    """Report a gap unless the file just read directly follows the previous files."""
     if first:
         return
     previous = reader.previous
     if previous is None:
-        reader.problem(GAP, "it does not say what was before it", path)
+        reader.problem(GAP, "the file has no PREVIOUS_GTIDS event", path)
         return
     before = reached or EMPTY
     if not previous <= before:
-        reader.problem(GAP, f"not in the files before it: {previous - before}", path)
+        reader.problem(GAP, f"missing from the preceding files: {previous - before}", path)
     elif not before <= previous:
-        reader.problem(GAP, f"it does not follow the file before it: it lacks {before - previous}", path)
+        reader.problem(GAP, f"the file is out of sequence: its PREVIOUS_GTIDS lacks {before - previous}", path)
     elif reader.anonymous and rotated_to and os.path.basename(rotated_to) != os.path.basename(path):
-        reader.problem(GAP, f"the file before it goes on in {os.path.basename(rotated_to)}", path)
+        reader.problem(GAP, f"the preceding file rotates to {os.path.basename(rotated_to)}", path)
 
 
 def _read_file(file: BinlogFile, reader: Reader) -> Ending:
-    """All events of a file, and how it ends.
+    """Feed all events of a file to the reader, and return how the file ends.
 
-    What the end looks like is judged from the last transaction on, by the code that knows what a crash leaves.
+    ``BinlogFile``, which recognizes torn writes, classifies the end, starting from the last transaction.
     """
     prelude = file.prelude()
     reader.begin_file()
-    sweep = Sweep(file)
+    scanner = EventScanner(file)
     broken = ""
-    for event in sweep:
-        if sweep.form is None:
-            raise AssertionError("an event before the file's description")
+    for event in scanner:
+        if scanner.form is None:
+            raise AssertionError("an event before the FORMAT_DESCRIPTION event")
         try:
-            reader.event(event, sweep, sweep.form)
+            reader.event(event, scanner, scanner.form)
         except HaError as error:
             if error.code == "binlog_unreadable":
                 raise

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Which events make one transaction, and what it did. Pure: events in, ``Transaction`` out.
+"""Group binlog events into transactions and summarize each. Pure: events in, ``Transaction`` out.
 
-A transaction begins with a GTID event. If a ``BEGIN`` or ``XA START`` follows, it goes on to an XID, an XA_PREPARE, a
-``COMMIT`` or a ``ROLLBACK``; otherwise its one statement (DDL, ``XA COMMIT``) is the whole of it. A compressed
-transaction is one TRANSACTION_PAYLOAD event, whose contents obey the same grammar.
+A transaction starts with a GTID event. If ``BEGIN`` or ``XA START`` follows, it continues to an XID, XA_PREPARE,
+``COMMIT`` or ``ROLLBACK``; otherwise it is a single statement (DDL, ``XA COMMIT``). A compressed transaction is one
+TRANSACTION_PAYLOAD event, whose contents follow the same grammar.
 """
 
 from __future__ import annotations
@@ -14,13 +14,13 @@ from typing import Any, Optional
 from . import events
 from .events import Gtid, GtidEvent, Kind
 
-MOST_STATEMENTS = 16
-"""How many different statements a transaction's description keeps."""
+MAX_STATEMENTS = 16
+"""Maximum number of distinct statements in a transaction's summary."""
 
 
 @dataclasses.dataclass(frozen=True)
 class TableTouched:
-    """A table and how many row *events* of each kind (an event holds one row or many)."""
+    """A table with its number of row *events* of each kind (an event contains one or more rows)."""
 
     schema: str
     table: str
@@ -31,7 +31,7 @@ class TableTouched:
 
 @dataclasses.dataclass(frozen=True)
 class Statement:
-    """A logged statement, by its default schema and its first words: no values, no secrets."""
+    """A logged statement's default schema and first words; no values or secrets."""
 
     schema: str
     verb: str
@@ -39,19 +39,19 @@ class Statement:
 
 @dataclasses.dataclass(frozen=True)
 class Transaction:
-    """One transaction of a file, at ``start`` (its GTID event) up to ``end``, not included.
+    """One transaction of a file, from offset ``start`` (its GTID event) up to but excluding ``end``.
 
-    :param gtid: None when it is anonymous, or when its GTID event lies in an earlier file (a relay log may do that).
-    :param announced_length: its length as the GTID event tells it; 0 when untold. Equal to ``end - start`` for every
-        complete transaction of a binary log, also of a compressed one.
+    :param gtid: None if it is anonymous, or if its GTID event is in an earlier file (possible in a relay log).
+    :param announced_length: the length declared in the GTID event; 0 if absent. It equals ``end - start`` for every
+        complete transaction in a binlog, including compressed ones.
     :param ends: ``xid``, ``commit``, ``rollback``, ``query`` (one statement), ``xa_prepare``, ``xa_commit``,
-        ``xa_commit_one_phase``, ``xa_rollback``, ``payload`` (compressed and not looked into), ``incident``, or empty
-        when it is not complete.
-    :param xid: the number, or for XA the name, under which the storage engine prepared it; empty when it did not, and
-        then it cannot be rolled back by crash recovery.
+        ``xa_commit_one_phase``, ``xa_rollback``, ``payload`` (compressed and not inspected), ``incident``, or empty if
+        it is incomplete.
+    :param xid: the number, or for XA the name, under which the storage engine prepared it. If empty it was not
+        prepared, and crash recovery cannot roll it back.
     :param compression: ``zstd``, ``none`` or empty (not a payload).
-    :param contents_known: False when it is compressed and this Python cannot decompress it: ``tables``,
-        ``statements`` and ``ends`` do not tell the contents then.
+    :param contents_known: False if it is compressed and cannot be decompressed on this host; ``tables``, ``statements``
+        and ``ends`` then do not describe its contents.
     """
 
     gtid: Optional[Gtid]
@@ -76,7 +76,7 @@ class Transaction:
         return self.end - self.start
 
     def as_result(self) -> dict[str, Any]:
-        """JSON-able, without the offsets: what it did, not where it lay."""
+        """Return a JSON-serializable summary, without the file offsets."""
         return {
             "gtid": str(self.gtid) if self.gtid else "",
             "timestamp": self.timestamp,
@@ -93,8 +93,8 @@ class Transaction:
         }
 
 
-class Building:
-    """A transaction whose events arrive one after the other."""
+class TransactionBuilder:
+    """Builder that assembles a transaction from its events."""
 
     def __init__(self, start: int, header: events.Header, begin: Optional[GtidEvent]) -> None:
         self._start = start
@@ -117,12 +117,12 @@ class Building:
         return bool(self._ends)
 
     def reach(self, end: int) -> None:
-        """The file's events up to here belong to it."""
+        """Count one more event, which ends at offset ``end``."""
         self._end = end
         self._events += 1
 
     def feed(self, kind: int, body: bytes, format_: events.FormatDescription) -> None:
-        """Take in one event after the GTID event.
+        """Process one event after the GTID event.
 
         :raises HaError: ``binlog_event_malformed``.
         """
@@ -151,7 +151,7 @@ class Building:
             self._in_block = True
 
     def payload(self, compression: str, contents_known: bool) -> None:
-        """It was compressed; what could be seen inside has been fed. A payload is always the rest of a transaction."""
+        """Mark the transaction as compressed, after feeding any readable contents. A payload always ends it."""
         self._compression = compression
         self._contents_known = contents_known
         self._ends = self._ends or "payload"
@@ -175,7 +175,7 @@ class Building:
             return
         if verb in ("XA COMMIT", "XA ROLLBACK"):
             self._xid = query.text[len(verb) :].strip()[:300]
-        elif len(self._statements) < MOST_STATEMENTS:
+        elif len(self._statements) < MAX_STATEMENTS:
             self._statements[Statement(query.schema, verb)] = None
 
     def done(self, *, complete: bool) -> Transaction:

@@ -1,15 +1,15 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Column values as row events hold them. Pure.
+"""Decode column values in row events. Pure.
 
-``reader(column)`` gives a function that takes the event's bytes and a position and returns the value and the position
-behind it. It is made once for each column of a table map and called for every row, so it does as little as it can: it
-may read past the end (a slice is then shorter, and the position behind it is beyond the end), which whoever reads whole
-rows notices; or raise IndexError, ``struct.error``, ValueError or ``binlog_event_malformed``.
+``reader(column)`` returns a function from (event bytes, position) to (value, next position). It is built once for each
+column of a table map and called for every row, so it does minimal checking. It may read past the end (the slice is then
+short and the next position is out of range), which the row decoder detects, or raise IndexError, ``struct.error``,
+ValueError or ``binlog_event_malformed``.
 
-What comes out, lossless: whole numbers, BIT and YEAR as int; DECIMAL as ``Decimal`` with all its digits; FLOAT and
-DOUBLE as float; dates and times as text as the server writes them, TIMESTAMP in UTC; texts as str, and as bytes where
-the character set is not known here (``charsets``); BINARY, BLOB, GEOMETRY (SRID and WKB) and VECTOR as bytes; ENUM and
-SET as text, or as their number when the members are not told; JSON as text.
+Decoding is lossless: integers, BIT and YEAR as int; DECIMAL as ``Decimal`` with all its digits; FLOAT and DOUBLE as
+float; dates and times as text in the server's format, TIMESTAMP in UTC; strings as str, or as bytes if the character
+set is not supported (``charsets``); BINARY, BLOB, GEOMETRY (SRID and WKB) and VECTOR as bytes; ENUM and SET as text, or
+as numbers if the members are unknown; JSON as text.
 """
 
 from __future__ import annotations
@@ -29,15 +29,16 @@ Reader = Callable[[bytes, int], "tuple[Any, int]"]
 
 def reader(column: Column) -> Reader:
     """:raises HaError: ``binlog_rows_unsupported``."""
-    make = _MAKERS.get(column.type)
+    make = _READER_FACTORIES.get(column.type)
     if make is None:
         raise unsupported(column.name, f"type {column.type}")
     return make(column)
 
 
 class Extent(NamedTuple):
-    """How long a value is, for whoever only steps over it: ``fixed`` bytes, or, where that is 0, as many as the number
-    in its first ``counted`` bytes says, and these."""
+    """The size of a value, for skipping it: ``fixed`` bytes or, if that is 0, a length prefix of ``counted`` bytes plus
+    the length that it gives.
+    """
 
     fixed: int
     counted: int = 0
@@ -52,7 +53,7 @@ def extent(column: Column) -> Extent:
         return Extent(0, 1 if size < 256 else 2)
     if kind in (ColumnType.BLOB, ColumnType.GEOMETRY, ColumnType.VECTOR, ColumnType.JSON):
         if not 1 <= size <= 4:
-            raise malformed("TABLE_MAP event", f"a {kind.name} whose length has {size} bytes")
+            raise malformed("TABLE_MAP event", f"a {kind.name} with a length prefix of {size} bytes")
         return Extent(0, size)
     if kind in (ColumnType.ENUM, ColumnType.SET):
         return Extent(size)
@@ -77,7 +78,7 @@ _WIDTHS = {
     ColumnType.DATE: 3,
 }
 _WHOLE_SECONDS = {ColumnType.DATETIME2: 5, ColumnType.TIMESTAMP2: 4, ColumnType.TIME2: 3}
-"""Bytes without those of the fraction."""
+"""Size in bytes without the fractional seconds."""
 
 
 # Numbers
@@ -131,7 +132,7 @@ def _bit(column: Column) -> Reader:
 def _decimal(column: Column) -> Reader:
     digits, scale = column.size, column.scale
     size = decimal_size(digits, scale)
-    # Money is mostly the same few forms; the group's own loop costs more than all the rest of a row.
+    # Fast path for typical money columns: the generic digit-group loop costs more than the rest of the row.
     if digits - scale <= 18 and scale <= 9:
         return _short_decimal(digits, scale)
 
@@ -143,7 +144,7 @@ def _decimal(column: Column) -> Reader:
 
 
 def _short_decimal(digits: int, scale: int) -> Reader:
-    """At most two groups before the point and one after it."""
+    """Return a reader for DECIMAL with at most two digit groups before the point and one after it."""
     size = decimal_size(digits, scale)
     bits = size * 8
     sign, all_bits = 1 << bits - 1, (1 << bits) - 1
@@ -188,7 +189,7 @@ def _fraction_bytes(digits: int) -> int:
 
 
 def _fraction(value: int, digits: int) -> str:
-    """An odd number of digits is stored with one more, which is zero."""
+    """Format fractional seconds. An odd number of digits is stored with an extra trailing zero."""
     if not digits:
         return ""
     return "." + f"{value:0{digits + digits % 2}d}"[:digits]
@@ -216,11 +217,11 @@ def _datetime(column: Column) -> Reader:
 
 @functools.lru_cache(maxsize=1024)
 def _second(epoch: int) -> str:
-    """A moment in UTC. Rows of one statement mostly carry the same few seconds."""
+    """Format an epoch second in UTC. Cached, because the rows of a statement usually share a few seconds."""
     if not epoch:
         return "0000-00-00 00:00:00"
     days, seconds = divmod(epoch, 86400)
-    # Years that begin in March: the leap day is then the last one.
+    # Count years from March, so that the leap day is the last day of the year.
     era, day = divmod(days + 719468, 146097)
     year = (day - day // 1460 + day // 36524 - day // 146096) // 365
     day -= 365 * year + year // 4 - year // 100
@@ -247,7 +248,9 @@ def _timestamp(column: Column) -> Reader:
 
 
 def _time(column: Column) -> Reader:
-    """Sign, ten bits of hours, minutes, seconds and the fraction as one number; negative ones are its complement."""
+    """Return a TIME reader. Sign, hours (ten bits), minutes, seconds and fraction form one number, complemented if
+    negative.
+    """
     digits = column.size
     more = _fraction_bytes(digits)
     size, shift = 3 + more, more * 8
@@ -266,11 +269,11 @@ def _time(column: Column) -> Reader:
     return read
 
 
-# Texts and bytes
+# Strings and binary data
 
 
-def _counted(width: int, convert: Optional[Callable[[bytes], Any]]) -> Reader:
-    """Bytes behind their length."""
+def _length_prefixed(width: int, convert: Optional[Callable[[bytes], Any]]) -> Reader:
+    """Return a reader for length-prefixed bytes."""
     if width == 1:
 
         def read_short(data: bytes, position: int) -> tuple[Any, int]:
@@ -294,13 +297,13 @@ def _converter(column: Column) -> Optional[Callable[[bytes], Any]]:
 
 
 def _varchar(column: Column) -> Reader:
-    return _counted(1 if column.size < 256 else 2, _converter(column))
+    return _length_prefixed(1 if column.size < 256 else 2, _converter(column))
 
 
 def _char(column: Column) -> Reader:
-    """The server strips what pads a value: spaces, and of BINARY zero bytes, which belong to the value."""
+    """Return a CHAR reader. The server strips padding; for BINARY the zero bytes are data and are restored."""
     convert = _padder(column.size) if column.collation == charsets.BINARY else _converter(column)
-    return _counted(1 if column.size < 256 else 2, convert)
+    return _length_prefixed(1 if column.size < 256 else 2, convert)
 
 
 def _padder(size: int) -> Callable[[bytes], bytes]:
@@ -312,13 +315,13 @@ def _padder(size: int) -> Callable[[bytes], bytes]:
 
 def _blob(column: Column) -> Reader:
     if not 1 <= column.size <= 4:
-        raise malformed("TABLE_MAP event", f"a BLOB whose length has {column.size} bytes")
-    return _counted(column.size, _converter(column))
+        raise malformed("TABLE_MAP event", f"a BLOB with a length prefix of {column.size} bytes")
+    return _length_prefixed(column.size, _converter(column))
 
 
 def _json(column: Column) -> Reader:
     if not 1 <= column.size <= 4:
-        raise malformed("TABLE_MAP event", f"a JSON whose length has {column.size} bytes")
+        raise malformed("TABLE_MAP event", f"a JSON with a length prefix of {column.size} bytes")
     width = column.size
 
     def read(data: bytes, position: int) -> tuple[str, int]:
@@ -329,7 +332,7 @@ def _json(column: Column) -> Reader:
     return read
 
 
-# Lists
+# ENUM and SET
 
 
 def _enum(column: Column) -> Reader:
@@ -360,7 +363,7 @@ def _set(column: Column) -> Reader:
     return read
 
 
-_MAKERS: dict[ColumnType, Callable[[Column], Reader]] = {
+_READER_FACTORIES: dict[ColumnType, Callable[[Column], Reader]] = {
     ColumnType.TINY: _integer("<b", "<B"),
     ColumnType.SHORT: _integer("<h", "<H"),
     ColumnType.INT24: _int24,

@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""zstd: Python's own from 3.14 on, before that the system's libzstd. No host needs a package for it: dpkg (Debian 12,
-Ubuntu 22.04 and later) and rpm and systemd (RHEL 8 and later) are linked with it.
+"""zstd support: the standard library on Python 3.14 and later, otherwise the system's libzstd.
 
-``zstd`` has of ``compression.zstd`` what is used here, ``ZstdDecompressor`` and ``ZstdError``. It is None where there
-is neither. ``frame`` compresses.
+No host needs an extra package: dpkg (Debian 12, Ubuntu 22.04 and later), and rpm and systemd (RHEL 8 and later), link
+against libzstd.
+
+``zstd`` provides the parts of ``compression.zstd`` used here, ``ZstdDecompressor`` and ``ZstdError``. It is None if
+neither implementation is available. ``frame`` compresses.
 """
 
 from __future__ import annotations
@@ -12,8 +14,8 @@ import ctypes
 from typing import Any, Optional
 
 _LIBRARY = "libzstd.so.1"
-_KEPT = 4
-"""Contexts that are kept for the next frame."""
+_MAX_CACHED_CONTEXTS = 4
+"""Number of contexts cached for reuse."""
 _CHECKSUM_FLAG = 201
 
 
@@ -48,11 +50,11 @@ def _library() -> Optional[Any]:
 
 
 class ZstdError(Exception):
-    """What libzstd says of bytes that are none of its own."""
+    """An error that libzstd reports for invalid data."""
 
 
 class LibraryZstd:
-    """``compression.zstd`` by libzstd."""
+    """A subset of ``compression.zstd`` implemented with libzstd."""
 
     ZstdError = ZstdError
 
@@ -62,47 +64,47 @@ class LibraryZstd:
         self._compressing: list[int] = []
 
     def ZstdDecompressor(self) -> _Decompressor:  # pylint: disable=invalid-name
-        """Named as in ``compression.zstd``."""
+        """Create a decompressor; named as in ``compression.zstd``."""
         return _Decompressor(self._library, self._contexts)
 
     def frame(self, data: bytes) -> bytes:
-        """See the function of this name."""
+        """Compress ``data``; see the module-level ``frame``."""
         library = self._library
         context = self._compressing.pop() if self._compressing else library.ZSTD_createCCtx()
         if not context:
             raise MemoryError("libzstd")
         library.ZSTD_CCtx_setParameter(context, _CHECKSUM_FLAG, 1)
-        room = ctypes.create_string_buffer(library.ZSTD_compressBound(len(data)))
-        size = library.ZSTD_compress2(context, room, len(room), data, len(data))
-        if len(self._compressing) < _KEPT:
+        buffer = ctypes.create_string_buffer(library.ZSTD_compressBound(len(data)))
+        size = library.ZSTD_compress2(context, buffer, len(buffer), data, len(data))
+        if len(self._compressing) < _MAX_CACHED_CONTEXTS:
             self._compressing.append(context)
         else:
             library.ZSTD_freeCCtx(context)
         if library.ZSTD_isError(size):
             raise ZstdError(library.ZSTD_getErrorName(size).decode("ascii", "replace"))
-        return ctypes.string_at(room, size)
+        return ctypes.string_at(buffer, size)
 
 
 class _Context:
-    """One of libzstd, and room for what comes out: making either takes longer than a small transaction."""
+    """A libzstd context and its output buffer. Creating either takes longer than decoding a small transaction."""
 
     def __init__(self, handle: int) -> None:
         self.handle = handle
-        self._room = ctypes.create_string_buffer(0)
+        self._buffer = ctypes.create_string_buffer(0)
 
-    def room(self, size: int) -> Any:
-        if len(self._room) < size:
-            self._room = ctypes.create_string_buffer(size)
-        return self._room
+    def buffer(self, size: int) -> Any:
+        if len(self._buffer) < size:
+            self._buffer = ctypes.create_string_buffer(size)
+        return self._buffer
 
 
 class _Decompressor:
-    """One frame, piece by piece.
+    """Streaming decompressor for one frame.
 
-    ``eof``: the frame has ended. ``needs_input``: nothing more comes out until more is put in. ``unused_data``: what
-    was put in and stands behind the frame.
+    ``eof``: the frame has ended. ``needs_input``: no more output is available without more input. ``unused_data``: the
+    input that follows the frame.
 
-    :param contexts: those that are free.
+    :param contexts: the pool of free contexts.
     """
 
     def __init__(self, library: Any, contexts: list[_Context]) -> None:
@@ -119,7 +121,7 @@ class _Decompressor:
 
     def __del__(self) -> None:
         context, self._context = getattr(self, "_context", None), None
-        if context and len(self._contexts) < _KEPT:
+        if context and len(self._contexts) < _MAX_CACHED_CONTEXTS:
             self._contexts.append(context)
         elif context:
             self._library.ZSTD_freeDStream(context.handle)
@@ -129,17 +131,17 @@ class _Decompressor:
         return self._left if self.eof else b""
 
     def decompress(self, data: bytes, max_length: int) -> bytes:
-        """At most ``max_length`` bytes more.
+        """Return at most ``max_length`` more bytes.
 
-        :raises ZstdError: broken bytes.
+        :raises ZstdError: the data is corrupt.
         """
-        given = self._left + data
+        pending = self._left + data
         context = self._context
         if context is None:
-            raise AssertionError("it is gone")
-        room = context.room(max_length)
-        source = _Buffer(ctypes.cast(ctypes.c_char_p(given), ctypes.c_void_p), len(given), 0)
-        target = _Buffer(ctypes.cast(room, ctypes.c_void_p), max_length, 0)
+            raise AssertionError("the context has been released")
+        buffer = context.buffer(max_length)
+        source = _Buffer(ctypes.cast(ctypes.c_char_p(pending), ctypes.c_void_p), len(pending), 0)
+        target = _Buffer(ctypes.cast(buffer, ctypes.c_void_p), max_length, 0)
         while not self.eof:
             before = (source.position, target.position)
             result = self._library.ZSTD_decompressStream(context.handle, ctypes.byref(target), ctypes.byref(source))
@@ -148,12 +150,12 @@ class _Decompressor:
             self.eof = result == 0
             if target.position == target.size or (source.position, target.position) == before:
                 break
-        self._left = given[source.position :]
+        self._left = pending[source.position :]
         self.needs_input = not self.eof and target.position < target.size
-        return ctypes.string_at(room, target.position)
+        return ctypes.string_at(buffer, target.position)
 
 
-def _found() -> Optional[Any]:
+def _load_zstd() -> Optional[Any]:
     try:  # Python 3.14 and later
         from compression import zstd as own  # type: ignore[import-not-found, unused-ignore]  # novm
     except ImportError:
@@ -162,11 +164,11 @@ def _found() -> Optional[Any]:
     return own
 
 
-zstd: Any = _found()
+zstd: Any = _load_zstd()
 
 
 def frame(data: bytes) -> bytes:
-    """All of ``data`` as one frame with its checksum, at zstd's own level. Not where there is no zstd."""
+    """Compress ``data`` into one frame with a checksum, at zstd's default level. Requires ``zstd`` to be available."""
     if isinstance(zstd, LibraryZstd):
         return zstd.frame(data)
     packed: bytes = zstd.compress(data, options={zstd.CompressionParameter.checksum_flag: 1})

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The reader and the archive against a real server: mysqlbinlog as the judge, kill -9 as the crash.
+"""The binlog reader and archive against a real server, with mysqlbinlog as the reference and kill -9 as the crash.
 
-One container of the lab's image with a mysqld of its own; the lab's hosts are not touched.
+Uses one container of the lab's image with its own mysqld; the lab's hosts are not touched.
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ with BinlogFile.open(sys.argv[1]) as file:
     print(json.dumps([transactions, file.ending.as_result()]))
 """
 
-ASSASSIN = """
+KILL_ON_WRITE = """
 import os, signal, sys, time
 path, server = sys.argv[1], int(sys.argv[2])
 before = os.stat(path).st_size
@@ -61,7 +61,7 @@ os.kill(server, signal.SIGKILL)
 
 
 class Host:
-    """A container with a mysqld that can be started, killed and asked."""
+    """A container with a mysqld that can be started, killed and queried."""
 
     def __init__(self, name: str) -> None:
         self.name = name
@@ -109,12 +109,14 @@ def host() -> Iterator[Host]:
     )
     try:
         server = Host(name)
-        room = "/tmp/collections/ansible_collections/lossless/mysql_ha/plugins/module_utils"
-        server.sh(f"mkdir -p {room} /data/mysql; chown mysql /data/mysql; touch {room}/__init__.py")
+        package_directory = "/tmp/collections/ansible_collections/lossless/mysql_ha/plugins/module_utils"
+        server.sh(
+            f"mkdir -p {package_directory} /data/mysql; chown mysql /data/mysql; touch {package_directory}/__init__.py"
+        )
         for part in ("errors.py", "gtid.py", "binlog"):
-            docker("cp", str(CHECKOUT / "plugins" / "module_utils" / part), f"{name}:{room}/{part}")
+            docker("cp", str(CHECKOUT / "plugins" / "module_utils" / part), f"{name}:{package_directory}/{part}")
         server.sh(f"cat >/tmp/my.cnf <<'E'\n{CONFIG}E\nchmod 644 /tmp/my.cnf\ncat >/tmp/read.py <<'E'\n{READER}E\n")
-        server.sh(f"cat >/tmp/assassin.py <<'E'\n{ASSASSIN}E\n")
+        server.sh(f"cat >/tmp/assassin.py <<'E'\n{KILL_ON_WRITE}E\n")
         server.sh("mysqld --defaults-file=/tmp/my.cnf --initialize-insecure")
         server.start()
         server.sql(WORKLOAD)
@@ -169,7 +171,7 @@ _MAP = re.compile(r"Table_map: `(.*)`\.`(.*)` mapped to number (\d+)")
 _ROWS = re.compile(r"(Write|Update|Delete)_rows: table id (\d+)")
 
 
-def as_mysqlbinlog_says(host: Host, path: str) -> list[Any]:
+def mysqlbinlog_transactions(host: Host, path: str) -> list[Any]:
     text = host.sh(
         f"cd /data/mysql; mysqlbinlog --force-if-open --verify-binlog-checksum --base64-output=decode-rows {path}"
     )
@@ -196,14 +198,14 @@ def as_mysqlbinlog_says(host: Host, path: str) -> list[Any]:
     return transactions
 
 
-def test_every_file_as_mysqlbinlog_reads_it(host: Host) -> None:
+def test_reader_matches_mysqlbinlog_for_every_file(host: Host) -> None:
     host.sql("FLUSH BINARY LOGS")
     names = host.files()
     assert len(names) > 5
     total = 0
     for name in names:
         transactions, ending = host.read(name)
-        expected = as_mysqlbinlog_says(host, name)
+        expected = mysqlbinlog_transactions(host, name)
         assert [each[:3] for each in transactions] == [each[:3] for each in expected], name
         for each, other in zip(transactions, expected, strict=True):
             assert each[3]
@@ -215,8 +217,8 @@ def test_every_file_as_mysqlbinlog_reads_it(host: Host) -> None:
     assert total > 550
 
 
-def test_a_torn_tail_ends_where_the_server_cuts_it(host: Host) -> None:
-    """Killed while a large transaction is being written: what we call whole is what mysqld keeps when it starts."""
+def test_torn_tail_offset_matches_crash_recovery(host: Host) -> None:
+    """After a kill during a large write, the reader's ``whole`` offset is where mysqld truncates at startup."""
     torn = 0
     large = ",".join("(REPEAT('x',16000000))" for _turn in range(6))
     for _turn in range(12):
@@ -243,13 +245,13 @@ def test_a_torn_tail_ends_where_the_server_cuts_it(host: Host) -> None:
 
 
 def module(host: Path, *, check: bool = False, fails: bool = False, **options: Any) -> dict[str, Any]:
-    """The module as a playbook runs it, on a copy of the data directory."""
+    """Run the module as a playbook does, on a copy of the data directory."""
     given = {"log_bin_index": f"{host}/mysql/binlog.index", "directory": f"{host}/kept", "cluster": "ledger"}
     result, printed = run_module("mysql_binlog_archive", {**given, **options}, check=check, fails=fails)
     return dict(result, shown=printed)
 
 
-def test_the_module(host: Host, tmp_path: Path) -> None:
+def test_module_archives_transactions(host: Host, tmp_path: Path) -> None:
     host.sql("FLUSH BINARY LOGS")
     docker("cp", f"{host.name}:/data/mysql", str(tmp_path))
     server = host.sql("SELECT @@server_uuid").strip()
@@ -269,13 +271,13 @@ def test_the_module(host: Host, tmp_path: Path) -> None:
     assert (some["changed"], some["missing_gtids"]) == (True, f"{server}:99999")
 
     docker("cp", f"{done['path']}/transactions.binlog", f"{host.name}:/data/mysql/archive")
-    kept = as_mysqlbinlog_says(host, "archive")
+    kept = mysqlbinlog_transactions(host, "archive")
     assert [each[0] for each in kept] == [each["gtid"] for each in done["transactions"]]
     assert sorted(each[2] for each in kept) == sorted(each["end"] - each["start"] for each in done["transactions"])
 
 
-def test_an_archive_can_be_replayed(host: Host, tmp_path: Path) -> None:
-    """The evidence is whole: played into a server, the rows are there."""
+def test_archive_can_be_replayed(host: Host, tmp_path: Path) -> None:
+    """The archive is complete: replaying it on a server restores the rows."""
     host.sql("FLUSH BINARY LOGS; CREATE TABLE bank.replayed(id INT PRIMARY KEY, v TEXT)")
     before = host.sql("SELECT @@GLOBAL.gtid_executed").replace("\\n", "").strip()
     host.sql(

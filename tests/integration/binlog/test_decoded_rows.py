@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Decoded rows against what SELECT says, and the comparison against servers that differ; with real servers.
+"""Decoded rows against SELECT results, and the row comparison against servers that differ, on real servers.
 
-The values are read by statements of the test's own, as hexadecimal or as the server's text, never through the code
-under test.
+The test reads values with its own statements, as hexadecimal or as the server's text, never through the code under
+test.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ from scratch import Server, docker
 NUMBER, TEXT, BYTES, FLOAT, JSON, MEMBERS = "number", "text", "bytes", "float", "json", "members"
 CHAR = "as the server writes it"
 
-# Each type: how it is compared, and values for it, as SQL. What is not possible everywhere is tried and left out.
+# For each type: how it is compared, and its test values as SQL. Values that a server version rejects are skipped.
 TYPES: dict[str, tuple[str, list[str]]] = {
     "TINYINT": (NUMBER, ["-128", "127", "0"]),
     "TINYINT UNSIGNED": (NUMBER, ["0", "255", "128"]),
@@ -125,7 +125,7 @@ LOOSE = "SET SESSION sql_mode = 'ALLOW_INVALID_DATES', SESSION time_zone = '+00:
 
 
 def shown(name: str, how: str) -> str:
-    """The value in a form that the test understands."""
+    """Return an expression for the value in a form that the test can compare."""
     if how == NUMBER:
         return f"CAST({name} + 0 AS CHAR)"
     if how == FLOAT:
@@ -139,28 +139,28 @@ def shown(name: str, how: str) -> str:
     return f"CAST({name} AS CHAR)"
 
 
-def same(how: str, decoded: Any, told: str | None) -> bool:
-    if decoded is None or told is None:
-        return decoded is None and told is None
+def same(how: str, decoded: Any, selected: str | None) -> bool:
+    if decoded is None or selected is None:
+        return decoded is None and selected is None
     if how == NUMBER:
-        return isinstance(decoded, int) and str(decoded) == told
+        return isinstance(decoded, int) and str(decoded) == selected
     if how == FLOAT:
-        return isinstance(decoded, float) and struct.pack("<d", decoded) == bytes.fromhex(told)[5:13]
+        return isinstance(decoded, float) and struct.pack("<d", decoded) == bytes.fromhex(selected)[5:13]
     if how == TEXT:
-        raw, utf8 = told.split("/")
+        raw, utf8 = selected.split("/")
         if isinstance(decoded, bytes):
             return decoded.hex().upper() == raw
         return isinstance(decoded, str) and decoded.encode().hex().upper() == utf8
     if how == BYTES:
-        return isinstance(decoded, bytes) and decoded.hex().upper() == told
+        return isinstance(decoded, bytes) and decoded.hex().upper() == selected
     if how == MEMBERS:
-        number, _slash, name = told.partition("/")
+        number, _slash, name = selected.partition("/")
         return decoded == (int(number) if isinstance(decoded, int) else name)
     if how == JSON:
-        return isinstance(decoded, str) and bool(json.loads(decoded) == json.loads(told))
+        return isinstance(decoded, str) and bool(json.loads(decoded) == json.loads(selected))
     if isinstance(decoded, decimal.Decimal):
-        return format(decoded, "f") == told
-    return isinstance(decoded, str) and decoded == told
+        return format(decoded, "f") == selected
+    return isinstance(decoded, str) and decoded == selected
 
 
 class Primary:
@@ -201,22 +201,22 @@ class Primary:
             f" PRIMARY KEY (id), KEY many ((CAST({json_column}->'$.tags' AS UNSIGNED ARRAY))), KEY expr ((c0 * 3)))"
         )
 
-    def fill(self, chance: random.Random) -> None:
+    def fill(self, rng: random.Random) -> None:
         longest = max(len(TYPES[kind][1]) for kind, _how in self.columns.values())
         self.run("BEGIN")
         for place in range(longest + 8):
             picked = {}
             for name, (kind, _how) in self.columns.items():
                 values = TYPES[kind][1]
-                picked[name] = values[place] if place < len(values) else chance.choice([*values, "NULL"])
+                picked[name] = values[place] if place < len(values) else rng.choice([*values, "NULL"])
             self.run(f"INSERT INTO every ({', '.join(picked)}) VALUES ({', '.join(picked.values())})")
         self.run("COMMIT")
 
-    def change(self, chance: random.Random) -> None:
+    def change(self, rng: random.Random) -> None:
         self.run("BEGIN")
         for (key,) in self.run("SELECT id FROM every ORDER BY id"):
-            names = chance.sample(sorted(self.columns), 12)
-            sets = ", ".join(f"{name} = {chance.choice([*TYPES[self.columns[name][0]][1], 'NULL'])}" for name in names)
+            names = rng.sample(sorted(self.columns), 12)
+            sets = ", ".join(f"{name} = {rng.choice([*TYPES[self.columns[name][0]][1], 'NULL'])}" for name in names)
             self.run(f"UPDATE every SET {sets}, hidden = hidden + 1 WHERE id = {key}")
         self.run("COMMIT")
 
@@ -235,7 +235,7 @@ class Primary:
         return docker_bytes(self.server, f"/var/lib/mysql/{name}")
 
     def done(self, work: Any) -> list[Change]:
-        """The row changes of what is done, as its binary log tells them."""
+        """Run ``work`` and return its row changes, decoded from the binlog."""
         before = GtidSet.parse(self.run("SELECT @@GLOBAL.gtid_executed")[0][0])
         work()
         made = GtidSet.parse(self.run("SELECT @@GLOBAL.gtid_executed")[0][0]) - before
@@ -263,16 +263,16 @@ def primary(farm: Any) -> Iterator[Primary]:
     made.connection.close()
 
 
-def wrong(primary: Primary, image: Any, expected: dict[str, str | None], *, partial: bool) -> list[str]:
-    """What differs between a decoded image and the row that the server showed."""
+def mismatches(primary: Primary, image: Any, expected: dict[str, str | None], *, partial: bool) -> list[str]:
+    """Return the differences between a decoded image and the row that the server returned."""
     if next(iter(image)).startswith("@"):
         names = ["id", "odd `%% näme", *primary.columns, "twice", "never", "hidden"]
         assert len(image) == len(names)
         image = {names[int(place[1:]) - 1]: value for place, value in image.items()}
     problems = [
-        f"{name} {primary.columns.get(name)}: {image[name]!r:.80} instead of {told!r:.80}"
-        for name, told in expected.items()
-        if name in image and not same(primary.how(name), image[name], told)
+        f"{name} {primary.columns.get(name)}: {image[name]!r:.80} instead of {selected!r:.80}"
+        for name, selected in expected.items()
+        if name in image and not same(primary.how(name), image[name], selected)
     ]
     if not partial:
         problems += [f"{name} is not there" for name in expected if name not in image]
@@ -280,8 +280,8 @@ def wrong(primary: Primary, image: Any, expected: dict[str, str | None], *, part
 
 
 @pytest.mark.parametrize("mode", MODES)
-def test_decoded_rows_are_what_select_says(primary: Primary, mode: str) -> None:
-    chance = random.Random(f"seed {mode}")
+def test_decoded_rows_match_select(primary: Primary, mode: str) -> None:
+    rng = random.Random(f"seed {mode}")
     primary.run("SET GLOBAL binlog_row_metadata = FULL")
     primary.run("SET SESSION binlog_transaction_compression = OFF, SESSION binlog_row_image = FULL")
     primary.run(LOOSE)
@@ -289,9 +289,9 @@ def test_decoded_rows_are_what_select_says(primary: Primary, mode: str) -> None:
         primary.run(MODES[mode])
     partial = mode == "minimal image"
     primary.run("DELETE FROM every")
-    written = primary.done(lambda: primary.fill(chance))
+    written = primary.done(lambda: primary.fill(rng))
     first = primary.snapshot()
-    updated = primary.done(lambda: primary.change(chance))
+    updated = primary.done(lambda: primary.change(rng))
     second = primary.snapshot()
     deleted = primary.done(lambda: primary.run("DELETE FROM every WHERE id % 2 = 0"))
     problems = []
@@ -307,14 +307,14 @@ def test_decoded_rows_are_what_select_says(primary: Primary, mode: str) -> None:
     for change in written:
         assert change.operation == "write" and change.before is None and change.after is not None
         key = change.after["@1"] if "@1" in change.after else change.after["id"]
-        problems += wrong(primary, change.after, first[int(key)], partial=partial)
+        problems += mismatches(primary, change.after, first[int(key)], partial=partial)
     for change in updated:
         assert change.before is not None and change.after is not None
-        problems += wrong(primary, change.before, first[key_of(change)], partial=partial)
-        problems += wrong(primary, change.after, second[key_of(change)], partial=partial)
+        problems += mismatches(primary, change.before, first[key_of(change)], partial=partial)
+        problems += mismatches(primary, change.after, second[key_of(change)], partial=partial)
     assert {key_of(change) for change in deleted} == {key for key in second if key % 2 == 0}
     for change in deleted:
-        problems += wrong(primary, change.before, second[key_of(change)], partial=partial)
+        problems += mismatches(primary, change.before, second[key_of(change)], partial=partial)
     assert not problems, "\n".join(problems[:20])
     if mode == "full":
         table = written[0].table
@@ -324,8 +324,8 @@ def test_decoded_rows_are_what_select_says(primary: Primary, mode: str) -> None:
         assert set(written[0].table.unknown) == {"names", "members"}
 
 
-def test_every_byte_of_a_character_set_is_the_servers(primary: Primary) -> None:
-    """Texts of single-byte character sets that are decoded at all are decoded as the server does."""
+def test_every_byte_of_a_charset_decodes_as_on_the_server(primary: Primary) -> None:
+    """Every supported single-byte character set is decoded exactly as the server decodes it."""
     rows = primary.run("SELECT ID, CHARACTER_SET_NAME FROM information_schema.COLLATIONS WHERE ID IS NOT NULL")
     single = {
         name
@@ -338,11 +338,11 @@ def test_every_byte_of_a_character_set_is_the_servers(primary: Primary) -> None:
             continue
         seen.add(name)
         for byte in range(128 if name == "ascii" else 256):
-            told = primary.run(f"SELECT HEX(CONVERT(_{name} X'{byte:02X}' USING utf8mb4))")[0][0]
+            selected = primary.run(f"SELECT HEX(CONVERT(_{name} X'{byte:02X}' USING utf8mb4))")[0][0]
             text = charsets.decoder(codec)(bytes([byte]))
-            assert isinstance(text, str) and text.encode().hex().upper() == told, (name, byte)
+            assert isinstance(text, str) and text.encode().hex().upper() == selected, (name, byte)
     assert seen == {"latin1", "ascii"}
-    # A number stands for the character set that it has on the server.
+    # Each collation ID maps to the same character set as on the server.
     families = {"utf-8": {"utf8mb3", "utf8mb4"}, "ascii": {"ascii"}, charsets.LATIN1: {"latin1"},
                 "utf-16-be": {"ucs2", "utf16"}, "utf-16-le": {"utf16le"}, "utf-32-be": {"utf32"}}  # fmt: skip
     for number, name in rows:
@@ -353,7 +353,7 @@ def test_every_byte_of_a_character_set_is_the_servers(primary: Primary) -> None:
         )
 
 
-# Comparing
+# Row comparison
 
 KEY_TYPES = (
     "TINYINT UNSIGNED", "BIGINT", "BIGINT UNSIGNED", "DECIMAL(10,2)", "DECIMAL(65,30)", "FLOAT", "DOUBLE", "BIT(10)",
@@ -365,8 +365,8 @@ KEY_TYPES = (
 PASSWORD = "reconcile'canary"
 
 
-class Both:
-    """A primary and its replica, and an archive of what the primary did."""
+class ReplicaPair:
+    """A primary and its replica, and an archive of the primary's transactions."""
 
     def __init__(self, servers: list[Server], place: Path) -> None:
         self.servers = servers
@@ -403,7 +403,7 @@ class Both:
         assert (by or self.returning).run("SELECT WAIT_FOR_EXECUTED_GTID_SET(%s, 20)", (executed,))[0][0] == 0
 
     def archive(self, name: str, work: Any) -> str:
-        """The directory of an archive of what ``work`` does on the primary."""
+        """Run ``work`` on the primary, archive its transactions, and return the archive directory."""
         before = GtidSet.parse(self.primary.run("SELECT @@GLOBAL.gtid_executed")[0][0])
         work()
         made = GtidSet.parse(self.primary.run("SELECT @@GLOBAL.gtid_executed")[0][0]) - before
@@ -421,7 +421,7 @@ class Both:
         return Session.connect(server.name, server.address, 33062, login, within=5)
 
     def compare_at_rest(self, directory: str, **how: Any) -> Comparison:
-        """Without the pauses between the rounds, which are for rows in flight."""
+        """Compare without the pauses between rounds, which exist for concurrently changing rows."""
         return self.compare(directory, sleep=lambda _seconds: None, **how)
 
     def compare(self, directory: str, **how: Any) -> Comparison:
@@ -434,25 +434,25 @@ class Both:
 
 
 @pytest.fixture(scope="module")
-def both(farm: Any, tmp_path_factory: pytest.TempPathFactory) -> Both:
-    made = Both(farm.fresh(2), tmp_path_factory.mktemp("archives"))
+def both(farm: Any, tmp_path_factory: pytest.TempPathFactory) -> ReplicaPair:
+    made = ReplicaPair(farm.fresh(2), tmp_path_factory.mktemp("archives"))
     made.make()
     return made
 
 
-def of_rows(found: Comparison) -> list[Any]:
-    """Before 9.6 a table that was altered lately is compared as a whole, too: foreign keys may have changed it."""
+def row_differences(found: Comparison) -> list[Any]:
+    """Omit table-level differences: before 9.6 a recently altered table is also compared in full, for cascades."""
     return [each for each in found.differences if each.what != "count"]
 
 
 @pytest.mark.parametrize("kind", KEY_TYPES)
-def test_a_row_is_found_by_a_key_of_every_type(both: Both, kind: str) -> None:
-    """Each row of each key: spoilt on the replica, it must be found; with nothing spoilt, nothing."""
+def test_compare_finds_rows_by_every_key_type(both: ReplicaPair, kind: str) -> None:
+    """Each row that is corrupted on the replica is reported; with no corruption, nothing is."""
     table = f"k{KEY_TYPES.index(kind)}"
     column = kind.replace(" NULL", " NOT NULL")
     both.primary.run(f"CREATE TABLE {table} (k {column}, v INT, PRIMARY KEY (k))")
     for value in TYPES[kind][1]:
-        # Two values may be one as a key: X'61000000' and 'a' of BINARY(4).
+        # Two values may be the same key: X'61000000' and 'a' in a BINARY(4).
         both.primary.run(f"INSERT IGNORE INTO {table} VALUES ({value}, 1)")
     rows = int(both.primary.run(f"SELECT COUNT(*) FROM {table}")[0][0])
     assert rows
@@ -469,17 +469,19 @@ def test_a_row_is_found_by_a_key_of_every_type(both: Both, kind: str) -> None:
     for spoilt in range(1, rows + 1):
         both.returning.run(f"UPDATE {table} SET v = -1 ORDER BY k LIMIT {spoilt}")
         found = both.compare_at_rest(directory)
-        assert found.verdict == "different" and [each.columns for each in of_rows(found)] == [("v",)] * spoilt, found
+        assert (
+            found.verdict == "different" and [each.columns for each in row_differences(found)] == [("v",)] * spoilt
+        ), found
     both.returning.run(f"DELETE FROM {table}")
     found = both.compare_at_rest(directory, reveal=True)
-    assert [each.what for each in of_rows(found)] == ["only_on_primary"] * rows
+    assert [each.what for each in row_differences(found)] == ["only_on_primary"] * rows
     both.primary.run(f"DROP TABLE {table}")
     both.caught_up()
 
 
 @pytest.mark.parametrize("key", [True, False])
-def test_every_type_is_compared(both: Both, key: bool) -> None:
-    """One column after the other is spoilt on the replica; each time that column is named."""
+def test_compare_detects_differences_in_every_column_type(both: ReplicaPair, key: bool) -> None:
+    """Each column in turn is corrupted on the replica, and is reported by name."""
     source = both.primary
     if not source.columns:
         old = version_tuple(source.run("SELECT @@version")[0][0]) < (9,)
@@ -513,7 +515,7 @@ def test_every_type_is_compared(both: Both, key: bool) -> None:
     assert both.compare_at_rest(directory).verdict == "equal"
 
 
-def test_what_is_left_of_a_tail_is_found(both: Both) -> None:
+def test_compare_detects_incomplete_rollback(both: ReplicaPair) -> None:
     source, replica = both.primary, both.returning
     source.run("CREATE TABLE ledger (id INT PRIMARY KEY, cents BIGINT) AUTO_INCREMENT=7")
     source.run("INSERT INTO ledger VALUES (1, 100), (2, 200), (4, 400)")
@@ -541,13 +543,13 @@ def test_what_is_left_of_a_tail_is_found(both: Both) -> None:
         replica.run(spoil)
         found = both.compare(directory)
         assert found.verdict == "different", spoil
-        assert {each.what for each in of_rows(found)} <= set(what.split()), found
+        assert {each.what for each in row_differences(found)} <= set(what.split()), found
         replica.run(mend)
     assert both.compare(directory).verdict == "equal"
 
 
-def test_a_busy_primary_makes_no_difference(both: Both) -> None:
-    """Writes on the very rows that are compared: never a difference that is none, and a real one is still found."""
+def test_concurrent_writes_cause_no_false_difference(both: ReplicaPair) -> None:
+    """Writes to the compared rows cause no false difference, and a real difference is still found."""
     source = both.primary
     source.run("CREATE TABLE busy (id INT PRIMARY KEY, n BIGINT)")
     source.run("INSERT INTO busy VALUES " + ", ".join(f"({number}, 0)" for number in range(300)))
@@ -557,12 +559,12 @@ def test_a_busy_primary_makes_no_difference(both: Both) -> None:
 
     def write() -> None:
         writer, follower = map(Primary, both.servers)
-        chance = random.Random(1)
+        rng = random.Random(1)
         while not stop.is_set():
             for _number in range(50):
-                writer.run("UPDATE tail.busy SET n = n + 1 WHERE id = %s", (chance.randrange(200),))
+                writer.run("UPDATE tail.busy SET n = n + 1 WHERE id = %s", (rng.randrange(200),))
                 time.sleep(0.003)
-            both.caught_up(writer, follower)  # on a slow machine the replica would fall behind for good
+            both.caught_up(writer, follower)  # on a slow machine the replica would never catch up
         writer.connection.close()
         follower.connection.close()
 
@@ -575,7 +577,7 @@ def test_a_busy_primary_makes_no_difference(both: Both) -> None:
             assert found.verdict == "equal", found
         both.returning.run("UPDATE busy SET n = -1 WHERE id = 250")
         found = both.compare(directory)
-        assert found.verdict == "different" and len(of_rows(found)) == 1, found
+        assert found.verdict == "different" and len(row_differences(found)) == 1, found
     finally:
         stop.set()
         for thread in threads:

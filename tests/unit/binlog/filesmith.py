@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Writes whole binary log files, of the events that ``rowsmith`` writes the bodies of."""
+"""Build binlog files from the event bodies that ``row_builder`` produces."""
 
 from __future__ import annotations
 
@@ -17,12 +17,12 @@ UUID = "816c2795-e558-11f1-8e54-0242ac110002"
 OTHER = "00000000-0000-0000-0000-00000000000b"
 
 Event = tuple[int, bytes]
-"""Kind and body."""
+"""Event type and body."""
 BEGIN_TEXT = "BEGIN"
 
 
 class Log:
-    """A file that grows event by event; ``data`` is what it holds. Checksums are CRC32, unless told otherwise."""
+    """A binlog file built event by event in ``data``. Checksums are CRC32 by default."""
 
     def __init__(self, previous: str = "", *, checksum: bool = True, description: bool = True) -> None:
         self._checksum = checksum
@@ -33,7 +33,7 @@ class Log:
             self.put(Kind.PREVIOUS_GTIDS, gtid_set(previous))
 
     def put(self, kind: int, body: bytes, *, flags: int = 0, always: bool = False) -> int:
-        """Add one event; where it begins."""
+        """Append one event and return its offset."""
         begin = len(self.data)
         trailer = 4 if self._checksum or always else 0
         event = header(kind, len(body) + trailer, begin, flags) + body
@@ -43,7 +43,7 @@ class Log:
         return begin
 
     def transaction(self, *events: Event, number: int = 0, origin: str = UUID, tag: str = "", end: bool = True) -> str:
-        """GTID, BEGIN, these, XID; the GTID."""
+        """Append GTID, BEGIN, the given events and XID; return the GTID."""
         number = number or next(self._numbers)
         inside = [query(BEGIN_TEXT), *events, *([(int(Kind.XID), bytes(8))] if end else [])]
         self.begin(number, origin=origin, tag=tag, inside=inside)
@@ -52,14 +52,14 @@ class Log:
         return f"{origin}:{tag}:{number}" if tag else f"{origin}:{number}"
 
     def statement(self, text: str, *, schema: str = "bank", databases: Sequence[str] | None = ("bank",)) -> str:
-        """A transaction of one statement, as DDL is."""
+        """Append a single-statement transaction, such as DDL."""
         number = next(self._numbers)
         self.begin(number)
         self.put(*query(text, schema=schema, databases=databases))
         return f"{UUID}:{number}"
 
     def begin(self, number: int, *, origin: str = UUID, tag: str = "", inside: Iterable[Event] = ()) -> None:
-        """The GTID event, with the length of the whole transaction."""
+        """Append the GTID event, with the length of the whole transaction."""
         trailer = 4 if self._checksum else 0
         length = sum(19 + len(body) + trailer for _kind, body in inside)
         kind = Kind.GTID_TAGGED if tag else Kind.GTID
@@ -92,7 +92,7 @@ def _description(checksum: bool) -> bytes:
 
 
 def gtid_set(text: str) -> bytes:
-    """``uuid:1-5,uuid:7``: one interval each."""
+    """Encode a GTID set written as ``uuid:1-5,uuid:7``, with one interval per entry."""
     parts = [part.strip() for part in text.split(",") if part.strip()]
     data = len(parts).to_bytes(8, "little")
     for part in parts:
@@ -111,7 +111,7 @@ def plain(number: int, origin: str, _tag: str, length: int) -> bytes:
 
 
 def tagged(number: int, origin: str, tag: str, length: int) -> bytes:
-    """Every number in nine bytes, so that the length of the event is known beforehand."""
+    """Encode every number in nine bytes, so that the event length is known in advance."""
 
     def wide(value: int) -> bytes:
         return b"\xff" + value.to_bytes(8, "little")
@@ -128,7 +128,7 @@ def tagged(number: int, origin: str, tag: str, length: int) -> bytes:
 
 
 def query(text: str, *, schema: str = "bank", databases: Sequence[str] | None = None, kind: int = Kind.QUERY) -> Event:
-    """The schemas of all tables used; None: not told."""
+    """Build a QUERY event. ``databases``: the schemas of all tables used; None omits them."""
     status = b""
     if databases is not None:
         status = bytes([12, len(databases)]) + b"".join(name.encode() + b"\0" for name in databases)
@@ -138,7 +138,7 @@ def query(text: str, *, schema: str = "bank", databases: Sequence[str] | None = 
 
 
 def payload(*events: Event) -> Event:
-    """A TRANSACTION_PAYLOAD event whose contents are not compressed; events inside have no checksum."""
+    """Build an uncompressed TRANSACTION_PAYLOAD event. The events inside have no checksums."""
     inside = b"".join(header(kind, len(body)) + body for kind, body in events)
     fields = b""
     for number, value in ((1, len(inside)), (2, 255)):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Writes TABLE_MAP and row events, as far as tests need them; knows nothing of the decoder."""
+"""Build TABLE_MAP and row events for tests, independently of the decoder."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ FORM = FormatDescription("9.7.4", 0, tuple(_LENGTHS), ChecksumAlgorithm.OFF)
 
 
 class Field(NamedTuple):
-    """A column: the type and metadata bytes of its TABLE_MAP, and how a value is written."""
+    """A column: its type and metadata bytes in the TABLE_MAP event, and its value encoder."""
 
     code: int
     metadata: bytes
@@ -95,7 +95,7 @@ def rows(
     extra: bytes | None = b"",
     flags: int = 1,
 ) -> bytes:
-    """The body of a row event; ``held``: which columns each image has (one, or two of an update)."""
+    """Build a row event body. ``held``: the columns in each image (one image, or two for an update)."""
     chosen = held or [[True] * width]
     return (
         number.to_bytes(6, "little")
@@ -121,7 +121,7 @@ def varchar(size: int, codec: str = "utf-8") -> Field:
 
 
 def char(size: int) -> Field:
-    """Long ones hide two bits of the size in the type."""
+    """Build a CHAR column. Long ones store two bits of the size in the type."""
     return Field(
         254,
         bytes([0xFE ^ (size >> 8 & 3) << 4, size & 0xFF]),
@@ -138,7 +138,7 @@ def blob(width: int, code: int = 252) -> Field:
 
 
 def number(digits: int, scale: int) -> Field:
-    """DECIMAL: the value as the digits without the point."""
+    """Build a DECIMAL column. Values are given as digits without the point."""
     sizes = (0, 1, 1, 2, 2, 3, 3, 4, 4, 4)
     before = digits - scale
     groups = [before % 9, *[9] * (before // 9), *[9] * (scale // 9), scale % 9]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Binary log files that mysqld 9.7.4 wrote (``fixtures/README.md``), and what mysqlbinlog says of them."""
+"""Binlog files written by mysqld 9.7.4 (``fixtures/README.md``), and mysqlbinlog's output for them."""
 
 from __future__ import annotations
 
@@ -30,9 +30,9 @@ def opened(data: bytes) -> BinlogFile:
     return BinlogFile("in memory", io.BytesIO(data))
 
 
-def read(data: bytes, **how: Any) -> tuple[list[Transaction], Ending]:
+def read(data: bytes, **options: Any) -> tuple[list[Transaction], Ending]:
     file = opened(data)
-    return list(file.transactions(**how)), file.ending
+    return list(file.transactions(**options)), file.ending
 
 
 def whole(data: bytes) -> list[Transaction]:
@@ -40,7 +40,7 @@ def whole(data: bytes) -> list[Transaction]:
 
 
 def event_offsets(data: bytes) -> list[int]:
-    """Where events begin, and the end: by their lengths alone."""
+    """Return the event offsets and the end offset, computed from the event lengths alone."""
     offsets = [4]
     while offsets[-1] < len(data):
         offsets.append(offsets[-1] + int.from_bytes(data[offsets[-1] + 9 : offsets[-1] + 13], "little"))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Archives: the raw bytes of what was asked, named exactly, made once, whole or not at all."""
+"""Binlog archives: exact copies of the requested transactions, created once and atomically."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog import archive as room
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog import archive as archive_module
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog import archive_rows, files
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.archive import Archived, Request
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.files import BinlogFile
@@ -27,7 +27,7 @@ NOW = 1795230600.0
 
 @pytest.fixture
 def request_(tmp_path: Path) -> Request:
-    """A data directory with six files of one server, and a place for archives."""
+    """Create a data directory with six binlog files of one server, and an archive directory."""
     data = tmp_path / "data"
     data.mkdir()
     for number, name in enumerate(SERIES, 1):
@@ -43,14 +43,14 @@ def request_(tmp_path: Path) -> Request:
 
 
 def run(request: Request, *, apply: bool = True) -> Archived:
-    return room.archive(request, apply=apply, now=NOW, host="db1")
+    return archive_module.archive(request, apply=apply, now=NOW, host="db1")
 
 
-def asking(request: Request, gtids: str, **other: Any) -> Request:
+def with_gtids(request: Request, gtids: str, **other: Any) -> Request:
     return dataclasses.replace(request, wanted=GtidSet.parse(gtids), **other)
 
 
-def code_of(request: Request, *, apply: bool = True) -> HaError:
+def error_of(request: Request, *, apply: bool = True) -> HaError:
     with pytest.raises(HaError) as caught:
         run(request, apply=apply)
     assert caught.value.next_step
@@ -62,12 +62,12 @@ def tree(place: str) -> list[str]:
     return sorted(str(path.relative_to(place)) for path in Path(place).rglob("*")) if os.path.exists(place) else []
 
 
-def test_the_bytes_are_those_of_the_log(request_: Request) -> None:
+def test_archive_bytes_match_the_binlog(request_: Request) -> None:
     done = run(request_)
     assert done.changed
     target = Path(done.path)
-    raw = (target / room.LOG_NAME).read_bytes()
-    manifest = json.loads((target / room.MANIFEST_NAME).read_text())
+    raw = (target / archive_module.LOG_NAME).read_bytes()
+    manifest = json.loads((target / archive_module.MANIFEST_NAME).read_text())
     sources = {
         str(each.gtid): content(name)[each.start : each.end]
         for name in SERIES
@@ -80,7 +80,7 @@ def test_the_bytes_are_those_of_the_log(request_: Request) -> None:
         assert piece == sources[each["gtid"]]
         assert hashlib.sha256(piece).hexdigest() == each["sha256"]
     assert manifest["archive"] == {
-        "file": room.LOG_NAME,
+        "file": archive_module.LOG_NAME,
         "size": len(raw),
         "sha256": hashlib.sha256(raw).hexdigest(),
     }
@@ -96,19 +96,19 @@ def test_the_bytes_are_those_of_the_log(request_: Request) -> None:
         {"schema": "bank", "table": "account", "write": 0, "update": 2, "delete": 1},
         {"schema": "bank", "table": "entry", "write": 4, "update": 0, "delete": 0},
     ]
-    with BinlogFile.open(str(target / room.LOG_NAME)) as file:
+    with BinlogFile.open(str(target / archive_module.LOG_NAME)) as file:
         assert [str(each.gtid) for each in file.transactions()] == list(sources)
 
 
-def test_the_description_changes_where_the_format_does(request_: Request) -> None:
-    """The last transaction comes from a file without checksums, and is read without."""
-    raw = (Path(run(request_).path) / room.LOG_NAME).read_bytes()
-    with BinlogFile.open(str(Path(run(request_).path) / room.LOG_NAME)) as file:
+def test_format_description_is_repeated_when_the_format_changes(request_: Request) -> None:
+    """The last transaction comes from a file without checksums, and is read without them."""
+    raw = (Path(run(request_).path) / archive_module.LOG_NAME).read_bytes()
+    with BinlogFile.open(str(Path(run(request_).path) / archive_module.LOG_NAME)) as file:
         assert [each.kind for each in file.events()].count(15) == 2
     assert raw.startswith(content("plain")[:127])
 
 
-def test_nobody_else_may_read_it(request_: Request) -> None:
+def test_archive_is_readable_only_by_its_owner(request_: Request) -> None:
     before = os.umask(0)
     try:
         target = Path(run(request_).path)
@@ -119,7 +119,7 @@ def test_nobody_else_may_read_it(request_: Request) -> None:
     assert {path.stat().st_mode & 0o777 for path in target.iterdir()} == {0o600}
 
 
-def test_the_second_run_changes_nothing(request_: Request) -> None:
+def test_archive_is_idempotent(request_: Request) -> None:
     first = run(request_)
     again = run(request_)
     assert (again.changed, again.path, again.values) == (False, first.path, first.values)
@@ -127,14 +127,14 @@ def test_the_second_run_changes_nothing(request_: Request) -> None:
     assert not run(request_, apply=False).changed
 
 
-def test_it_stays_when_the_log_has_been_cut(request_: Request) -> None:
+def test_archive_stays_valid_after_binlog_truncation(request_: Request) -> None:
     first = run(request_)
     for path in Path(request_.index).parent.glob("binlog.0*"):
         path.unlink()
     assert run(request_).values == first.values
 
 
-def test_check_mode_writes_nothing_and_says_the_same(request_: Request) -> None:
+def test_check_mode_writes_nothing_and_reports_the_same_result(request_: Request) -> None:
     planned = run(request_, apply=False)
     assert planned.changed
     assert not os.path.exists(request_.directory)
@@ -145,19 +145,19 @@ def test_check_mode_writes_nothing_and_says_the_same(request_: Request) -> None:
         assert planned.values[key] == done.values[key]
 
 
-def test_nothing_asked_is_nothing_done(request_: Request) -> None:
-    done = run(asking(request_, ""))
+def test_empty_gtid_set_does_nothing(request_: Request) -> None:
+    done = run(with_gtids(request_, ""))
     assert (done.changed, done.path) == (False, "")
     assert set(done.values) == set(run(request_).values)
 
 
-def test_missing_ones_are_named_with_the_reason_and_nothing_is_written(request_: Request) -> None:
+def test_missing_gtids_are_reported_and_nothing_is_written(request_: Request) -> None:
     data = Path(request_.index).parent
     (data / "binlog.index").write_text("".join(f"./binlog.{number:06}\n" for number in range(2, 7)))
     last = content("special")
     final = whole(last)[-1]
     (data / "binlog.000006").write_bytes(last[: final.end - 1])
-    error = code_of(asking(request_, f"{UUID}:1:13:33:500,{UUID}:mytag:9"))
+    error = error_of(with_gtids(request_, f"{UUID}:1:13:33:500,{UUID}:mytag:9"))
     assert error.code == "gtids_not_in_binlog"
     assert error.evidence["missing"] == [
         {"gtids": f"{UUID}:1", "why": "older_than_the_oldest_file"},
@@ -168,51 +168,51 @@ def test_missing_ones_are_named_with_the_reason_and_nothing_is_written(request_:
     assert not os.path.exists(request_.directory)
 
 
-def test_what_stands_behind_damage_is_missing(request_: Request) -> None:
+def test_transactions_after_corruption_are_missing(request_: Request) -> None:
     path = Path(request_.index).parent / "binlog.000002"
     data = bytearray(path.read_bytes())
     data[whole(bytes(data))[2].end - 1] ^= 1
     path.write_bytes(bytes(data))
-    error = code_of(asking(request_, f"{UUID}:13-14:mytag:1-2"))
+    error = error_of(with_gtids(request_, f"{UUID}:13-14:mytag:1-2"))
     assert error.evidence["missing"] == [{"gtids": f"{UUID}:14:mytag:2", "why": "damaged"}]
     assert error.evidence["files_read"][str(path)]["how"] == "damaged"
 
 
-def test_executed_and_never_logged(request_: Request) -> None:
-    """The next file says it came before, but it did not (gtid_purged was set)."""
+def test_executed_but_unlogged_gtid_is_missing(request_: Request) -> None:
+    """The next file's PREVIOUS_GTIDS includes it only because gtid_purged was set."""
     Path(request_.index).write_text("./binlog.000001\n./binlog.000003\n")
-    error = code_of(asking(request_, f"{UUID}:13"))
+    error = error_of(with_gtids(request_, f"{UUID}:13"))
     assert error.evidence["missing"] == [{"gtids": f"{UUID}:13", "why": "not_in_the_log"}]
 
 
-def test_what_there_is_when_allowed(request_: Request) -> None:
-    request = asking(request_, f"{UUID}:5:900", allow_missing=True)
+def test_allow_missing_archives_available_transactions(request_: Request) -> None:
+    request = with_gtids(request_, f"{UUID}:5:900", allow_missing=True)
     done = run(request)
     assert done.values["found"] == f"{UUID}:5"
     assert done.values["missing"] == [{"gtids": f"{UUID}:900", "why": "unknown_here"}]
     assert not run(request).changed
-    assert code_of(dataclasses.replace(request, allow_missing=False)).code == "gtids_not_in_binlog"
+    assert error_of(dataclasses.replace(request, allow_missing=False)).code == "gtids_not_in_binlog"
     (Path(request.index).parent / "binlog.000001").write_bytes(content("plain")[:1170])
-    assert not run(request).changed  # less is found now; the archive has it
+    assert not run(request).changed  # fewer are in the binlog now, but the archive has them
 
 
-def test_an_incomplete_archive_is_not_written_over_when_more_is_found(request_: Request) -> None:
-    request = asking(request_, f"{UUID}:5:13", allow_missing=True)
+def test_incomplete_archive_is_not_overwritten_when_more_is_available(request_: Request) -> None:
+    request = with_gtids(request_, f"{UUID}:5:13", allow_missing=True)
     path = Path(request.index).parent / "binlog.000002"
     path.write_bytes(content("tagged")[:300])
     first = run(request)
     assert first.values["missing"] == [{"gtids": f"{UUID}:13", "why": "incomplete"}]
     before = tree(request.directory)
     path.write_bytes(content("tagged"))
-    assert code_of(request).code == "archive_exists"
+    assert error_of(request).code == "archive_exists"
     assert tree(request.directory) == before
     assert run(dataclasses.replace(request, name="second")).changed
 
 
-def test_an_archive_of_nothing_is_evidence_too(request_: Request) -> None:
-    done = run(asking(request_, f"{UUID}:900", allow_missing=True))
+def test_archive_without_transactions_is_created(request_: Request) -> None:
+    done = run(with_gtids(request_, f"{UUID}:900", allow_missing=True))
     assert done.values["found"] == ""
-    with BinlogFile.open(str(Path(done.path) / room.LOG_NAME)) as file:
+    with BinlogFile.open(str(Path(done.path) / archive_module.LOG_NAME)) as file:
         assert list(file.transactions()) == []
         assert file.ending.how == "open"
 
@@ -220,67 +220,71 @@ def test_an_archive_of_nothing_is_evidence_too(request_: Request) -> None:
 @pytest.mark.parametrize(
     "other", [{"cluster": "other"}, {"wanted": GtidSet.parse(f"{UUID}:6")}], ids=["cluster", "gtids"]
 )
-def test_the_same_name_for_something_else(request_: Request, other: dict[str, Any]) -> None:
+def test_existing_name_with_different_request_is_refused(request_: Request, other: dict[str, Any]) -> None:
     run(dataclasses.replace(request_, name="incident"))
-    assert code_of(dataclasses.replace(request_, name="incident", **other)).code == "archive_exists"
+    assert error_of(dataclasses.replace(request_, name="incident", **other)).code == "archive_exists"
 
 
 @pytest.mark.parametrize("name", ["../up", ".hidden", "a/b", "", "-x", "x" * 200])
-def test_a_name_is_a_name(request_: Request, name: str) -> None:
+def test_invalid_archive_name_is_refused(request_: Request, name: str) -> None:
     if name:
-        assert code_of(dataclasses.replace(request_, name=name)).code == "archive_name_invalid"
+        assert error_of(dataclasses.replace(request_, name=name)).code == "archive_name_invalid"
     else:
         assert Path(run(request_).path).name.startswith("ledger-816c2795-")
 
 
 @pytest.mark.parametrize(
-    "spoil",
+    "corruption",
     ["flip", "no manifest", "no log", "empty", "file", "link", "other format", "flip rows", "no rows", "rows untold"],
 )
-def test_a_spoilt_archive_is_not_taken_for_one(request_: Request, spoil: str, tmp_path: Path) -> None:
+def test_damaged_archive_is_refused(request_: Request, corruption: str, tmp_path: Path) -> None:
     target = Path(run(request_).path)
-    log, manifest, rows = target / room.LOG_NAME, target / room.MANIFEST_NAME, target / room.ROWS_NAME
-    if spoil == "flip":
+    log, manifest, rows = (
+        target / archive_module.LOG_NAME,
+        target / archive_module.MANIFEST_NAME,
+        target / archive_module.ROWS_NAME,
+    )
+    if corruption == "flip":
         log.write_bytes(log.read_bytes()[:-1] + b"!")
-    elif spoil == "no manifest":
+    elif corruption == "no manifest":
         manifest.unlink()
-    elif spoil == "no log":
+    elif corruption == "no log":
         log.unlink()
-    elif spoil == "flip rows":
+    elif corruption == "flip rows":
         rows.write_bytes(rows.read_bytes().replace(b"-5", b"-6"))
-    elif spoil == "no rows":
+    elif corruption == "no rows":
         rows.unlink()
-    elif spoil == "rows untold":
-        told = json.loads(manifest.read_text())
-        del told["rows"]
-        manifest.write_text(json.dumps(told))
-    elif spoil == "other format":
+    elif corruption == "rows untold":
+        reported = json.loads(manifest.read_text())
+        del reported["rows"]
+        manifest.write_text(json.dumps(reported))
+    elif corruption == "other format":
         manifest.write_text(json.dumps({"format": 2}))
     else:
         log.unlink()
         rows.unlink()
         manifest.unlink()
-        if spoil != "empty":
+        if corruption != "empty":
             target.rmdir()
-        if spoil == "file":
+        if corruption == "file":
             target.write_text("x")
-        if spoil == "link":
+        if corruption == "link":
             target.symlink_to(tmp_path)
-    assert code_of(request_).code == "archive_damaged"
+    assert error_of(request_).code == "archive_damaged"
 
 
-def test_without_space_nothing_is_begun(request_: Request, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_insufficient_disk_space_writes_nothing(request_: Request, monkeypatch: pytest.MonkeyPatch) -> None:
     real = os.statvfs
     full = os.statvfs_result([*real("/")[:4], 1000, *real("/")[5:]])
     monkeypatch.setattr(os, "statvfs", lambda _path: full)
     for apply in (False, True):
-        assert code_of(request_, apply=apply).code == "no_space"
+        assert error_of(request_, apply=apply).code == "no_space"
     assert not os.path.exists(request_.directory)
 
 
 @pytest.mark.parametrize(("number", "code"), [(errno.ENOSPC, "no_space"), (errno.EIO, "archive_unwritable")])
 @pytest.mark.parametrize("call", ["fsync", "rename"])
-def test_a_disk_that_fails_leaves_nothing(
+def test_disk_error_leaves_no_partial_archive(
     request_: Request, monkeypatch: pytest.MonkeyPatch, number: int, code: str, call: str
 ) -> None:
     def fail(*_arguments: Any) -> None:
@@ -289,19 +293,17 @@ def test_a_disk_that_fails_leaves_nothing(
     os.mkdir(request_.directory, 0o700)
     with monkeypatch.context() as broken:
         broken.setattr(os, call, fail)
-        assert code_of(request_).code == code
+        assert error_of(request_).code == code
     assert tree(request_.directory) == [".lock"]
     assert run(request_).changed
 
 
 class Killed(BaseException):
-    """The end of the process, as far as the code can see it."""
+    """Simulated process kill."""
 
 
-def test_a_run_that_is_killed_anywhere_and_run_again_converges(
-    request_: Request, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """Killed before each call that changes the disk; what it left must not be taken for an archive."""
+def test_rerun_after_kill_at_any_point_converges(request_: Request, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The run is killed before each call that changes the disk; its leftovers must not count as an archive."""
     calls = ("mkdir", "open", "fsync", "rename")
     for moment in range(100):
         request = dataclasses.replace(request_, directory=f"{request_.directory}-{moment}")
@@ -317,10 +319,12 @@ def test_a_run_that_is_killed_anywhere_and_run_again_converges(
             return call
 
         died = False
-        with monkeypatch.context() as mortal:
+        with monkeypatch.context() as patched:
             for name in calls:
-                mortal.setattr(os, name, counting(getattr(os, name)))
-            mortal.setattr(room.shutil, "rmtree", lambda *_a, **_k: None)  # the dead do not tidy up
+                patched.setattr(os, name, counting(getattr(os, name)))
+            patched.setattr(
+                archive_module.shutil, "rmtree", lambda *_a, **_k: None
+            )  # a killed process does not clean up
             try:
                 run(request)
             except Killed:
@@ -329,7 +333,10 @@ def test_a_run_that_is_killed_anywhere_and_run_again_converges(
         assert not run(request).changed
         assert tree(request.directory) == sorted(
             [".lock", Path(again.path).name]
-            + [f"{Path(again.path).name}/{name}" for name in (room.LOG_NAME, room.MANIFEST_NAME, room.ROWS_NAME)]
+            + [
+                f"{Path(again.path).name}/{name}"
+                for name in (archive_module.LOG_NAME, archive_module.MANIFEST_NAME, archive_module.ROWS_NAME)
+            ]
         )
         if not died:
             assert moment > 8
@@ -337,69 +344,67 @@ def test_a_run_that_is_killed_anywhere_and_run_again_converges(
     raise AssertionError
 
 
-def test_of_two_that_archive_the_same_the_slower_one_finds_it_done(
-    request_: Request, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    check = room._check_space
+def test_concurrent_identical_request_reuses_the_archive(request_: Request, monkeypatch: pytest.MonkeyPatch) -> None:
+    check = archive_module._check_space
 
     def faster(directory: str, result: Any) -> None:
-        monkeypatch.setattr(room, "_check_space", check)
+        monkeypatch.setattr(archive_module, "_check_space", check)
         assert run(request_).changed
         check(directory, result)
 
-    monkeypatch.setattr(room, "_check_space", faster)
+    monkeypatch.setattr(archive_module, "_check_space", faster)
     found = run(request_)
     assert not found.changed
     assert found.path == run(request_).path
 
 
-def test_two_at_once(request_: Request) -> None:
+def test_concurrent_writer_is_refused(request_: Request) -> None:
     os.mkdir(request_.directory, 0o700)
     with open(os.path.join(request_.directory, ".lock"), "w") as other:
         fcntl.flock(other, fcntl.LOCK_EX)
-        assert code_of(request_).code == "archive_busy"
+        assert error_of(request_).code == "archive_busy"
     assert run(request_).changed
 
 
-def test_a_directory_that_others_may_write_in(request_: Request) -> None:
+def test_directory_writable_by_others_is_refused(request_: Request) -> None:
     os.mkdir(request_.directory)
     os.chmod(request_.directory, 0o777)
-    assert code_of(request_).code == "archive_directory_unsafe"
+    assert error_of(request_).code == "archive_directory_unsafe"
 
 
-def test_a_source_that_changes_under_the_copy(request_: Request, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_source_modified_during_copy_is_detected(request_: Request, monkeypatch: pytest.MonkeyPatch) -> None:
     path = Path(request_.index).parent / "binlog.000001"
-    real = room._write
+    real = archive_module._write
 
     def change(*arguments: Any) -> Any:
         path.write_bytes(content("plain")[:1500] + b"!" + content("plain")[1501:])
         return real(*arguments)
 
-    monkeypatch.setattr(room, "_write", change)
-    assert code_of(request_).code == "archive_damaged"
+    monkeypatch.setattr(archive_module, "_write", change)
+    assert error_of(request_).code == "archive_damaged"
     assert tree(request_.directory) == [".lock"]
 
 
-def test_no_secret_and_no_value_in_the_manifest(request_: Request) -> None:
-    """CREATE USER carries a password hash, the rows carry money; the manifest names neither."""
-    target = Path(run(asking(request_, f"{UUID}:1-12")).path)
-    assert b"caching_sha2_password" in (target / room.LOG_NAME).read_bytes()
-    text = (target / room.MANIFEST_NAME).read_text()
+def test_manifest_contains_no_secrets_or_values(request_: Request) -> None:
+    """CREATE USER contains a password hash and the rows contain amounts; the manifest has neither."""
+    target = Path(run(with_gtids(request_, f"{UUID}:1-12")).path)
+    assert b"caching_sha2_password" in (target / archive_module.LOG_NAME).read_bytes()
+    text = (target / archive_module.MANIFEST_NAME).read_text()
     assert "CREATE USER" in text
     assert "canary" not in text
     assert "$A$" not in text
 
 
-def test_a_server_without_auto_cnf(request_: Request) -> None:
+def test_archive_works_without_auto_cnf(request_: Request) -> None:
     (Path(request_.index).parent / "auto.cnf").unlink()
     assert run(request_).values["server_uuid"] == ""
 
 
-def test_a_torn_log_as_a_crash_leaves_it(tmp_path: Path) -> None:
+def test_archive_of_torn_binlog(tmp_path: Path) -> None:
     (tmp_path / "binlog.000001").write_bytes(content("torn"))
     (tmp_path / "binlog.index").write_text("./binlog.000001\n")
     request = Request(GtidSet.parse(f"{UUID}:105-106"), str(tmp_path / "binlog.index"), str(tmp_path / "kept"))
-    assert code_of(request).evidence["missing"] == [{"gtids": f"{UUID}:106", "why": "incomplete"}]
+    assert error_of(request).evidence["missing"] == [{"gtids": f"{UUID}:106", "why": "incomplete"}]
     done = run(dataclasses.replace(request, allow_missing=True))
     assert done.values["found"] == f"{UUID}:105"
     manifest = json.loads(Path(done.values["manifest"]).read_text())
@@ -411,12 +416,12 @@ def test_a_torn_log_as_a_crash_leaves_it(tmp_path: Path) -> None:
 
 
 def lines_of(path: str) -> list[dict[str, Any]]:
-    return [json.loads(line) for line in (Path(path) / room.ROWS_NAME).read_text().splitlines()]
+    return [json.loads(line) for line in (Path(path) / archive_module.ROWS_NAME).read_text().splitlines()]
 
 
-def test_the_rows_are_those_of_the_log(request_: Request) -> None:
-    done = run(asking(request_, f"{UUID}:2:5"))
-    text = (Path(done.path) / room.ROWS_NAME).read_bytes()
+def test_decoded_rows_match_the_binlog(request_: Request) -> None:
+    done = run(with_gtids(request_, f"{UUID}:2:5"))
+    text = (Path(done.path) / archive_module.ROWS_NAME).read_bytes()
     five = {"gtid": f"{UUID}:5", "kind": "row", "schema": "bank"}
     assert lines_of(done.path) == [
         {
@@ -438,33 +443,33 @@ def test_the_rows_are_those_of_the_log(request_: Request) -> None:
         ),
     ]
     expected = {
-        "file": room.ROWS_NAME,
+        "file": archive_module.ROWS_NAME,
         "size": len(text),
         "sha256": hashlib.sha256(text).hexdigest(),
         "rows": 5,
         "statements": 1,
         "undecoded": [],
     }
-    manifest = room.load(done.path)
+    manifest = archive_module.load(done.path)
     assert manifest["rows"] == done.values["rows"] == expected
     assert [each["lines"] for each in manifest["transactions"]] == [1, 5]
-    assert list(room.objects(done.path, manifest)) == lines_of(done.path)
+    assert list(archive_module.objects(done.path, manifest)) == lines_of(done.path)
 
 
-def test_no_hash_in_the_rows(request_: Request) -> None:
-    target = run(asking(request_, f"{UUID}:1-12")).path
+def test_decoded_rows_contain_no_password_hash(request_: Request) -> None:
+    target = run(with_gtids(request_, f"{UUID}:1-12")).path
     (created,) = [each for each in lines_of(target) if each.get("verb") == "CREATE USER"]
     assert created["text"] == ""
-    text = (Path(target) / room.ROWS_NAME).read_text()
+    text = (Path(target) / archive_module.ROWS_NAME).read_text()
     assert "caching_sha2_password" not in text and "$A$" not in text
 
 
-def test_what_cannot_be_decoded_is_named_and_the_rest_is_there(
+def test_undecodable_transactions_are_listed_and_others_decoded(
     request_: Request, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """16 is compressed, 31 holds a difference of JSON; both are archived all the same."""
+    """16 is compressed and 31 has a partial JSON update; both are still archived."""
     monkeypatch.setattr(files, "_zstd", None)
-    done = run(asking(request_, f"{UUID}:5:16:30-31:33"))
+    done = run(with_gtids(request_, f"{UUID}:5:16:30-31:33"))
     assert done.values["found"] == f"{UUID}:5:16:30-31:33"
     assert [(each["gtid"], each["code"]) for each in done.values["rows"]["undecoded"]] == [
         (f"{UUID}:16", "binlog_compressed"),
@@ -472,12 +477,12 @@ def test_what_cannot_be_decoded_is_named_and_the_rest_is_there(
     ]
     assert all(each["why"] for each in done.values["rows"]["undecoded"])
     assert {each["gtid"] for each in lines_of(done.path)} == {f"{UUID}:5", f"{UUID}:30", f"{UUID}:33"}
-    assert [each["lines"] for each in room.load(done.path)["transactions"]] == [5, -1, 1, -1, 1]
-    assert not run(asking(request_, f"{UUID}:5:16:30-31:33")).changed
+    assert [each["lines"] for each in archive_module.load(done.path)["transactions"]] == [5, -1, 1, -1, 1]
+    assert not run(with_gtids(request_, f"{UUID}:5:16:30-31:33")).changed
 
 
-def test_half_a_transaction_is_taken_back(request_: Request, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The second row of the first transaction cannot be written; the others are there, and checksums are right."""
+def test_partially_decoded_transaction_is_rolled_back(request_: Request, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The second row of the first transaction fails; the other transactions are written, with valid checksums."""
     real, seen = archive_rows.line_of, []
 
     def once(gtid: str, item: Any) -> bytes:
@@ -490,16 +495,16 @@ def test_half_a_transaction_is_taken_back(request_: Request, monkeypatch: pytest
     done = run(request_)
     assert [each["gtid"] for each in done.values["rows"]["undecoded"]] == [f"{UUID}:5"]
     assert [each["gtid"] for each in lines_of(done.path)] == [f"{UUID}:13", f"{UUID}:mytag:1", f"{UUID}:mytag:3"]
-    assert room.load(done.path)["rows"]["rows"] == 3
+    assert archive_module.load(done.path)["rows"]["rows"] == 3
 
 
-def test_the_rows_never_take_the_reserve(request_: Request, monkeypatch: pytest.MonkeyPatch) -> None:
-    """There is room for the raw events and 300 bytes more: the first transaction's rows need 700."""
+def test_decoded_rows_never_use_the_disk_reserve(request_: Request, monkeypatch: pytest.MonkeyPatch) -> None:
+    """There is space for the raw events plus 300 bytes; the first transaction's rows need 700."""
     real = os.statvfs
-    exact = room.RESERVE + room._MANIFEST_AT_MOST + 4 * 4096 + 300
+    exact = archive_module.RESERVE + archive_module._MAX_MANIFEST_SIZE + 4 * 4096 + 300
 
     def little(path: Any) -> os.statvfs_result:
-        if room._PARTIAL not in str(path):
+        if archive_module._PARTIAL not in str(path):
             return real(path)
         return os.statvfs_result([1, 1, 10**9, exact, exact, *real("/")[5:]])
 
@@ -510,63 +515,65 @@ def test_the_rows_never_take_the_reserve(request_: Request, monkeypatch: pytest.
     assert done.values["found"] == str(request_.wanted)
 
 
-@pytest.mark.parametrize("spoil", ["short", "torn", "other"])
-def test_rows_that_do_not_read_back(request_: Request, monkeypatch: pytest.MonkeyPatch, spoil: str) -> None:
-    real = archive_rows.reads_back
+@pytest.mark.parametrize("corruption", ["short", "torn", "other"])
+def test_rows_failing_verification_are_refused(
+    request_: Request, monkeypatch: pytest.MonkeyPatch, corruption: str
+) -> None:
+    real = archive_rows.verify
 
-    def spoilt(path: str, written: Any) -> str:
+    def corrupting(path: str, written: Any) -> str:
         raw = Path(path).read_bytes()
         changed = {
             "short": raw[: raw.index(b"\n") + 1],
             "torn": raw[:-5],
             "other": raw.replace(b"-5", b"-6"),
-        }[spoil]
+        }[corruption]
         Path(path).write_bytes(changed)
         return real(path, written)
 
-    monkeypatch.setattr(archive_rows, "reads_back", spoilt)
-    error = code_of(request_)
+    monkeypatch.setattr(archive_rows, "verify", corrupting)
+    error = error_of(request_)
     assert error.code == "archive_damaged" and error.evidence["why"]
     assert tree(request_.directory) == [".lock"]
 
 
-def test_rows_that_were_counted_wrong(request_: Request) -> None:
+def test_wrong_row_count_fails_verification(request_: Request) -> None:
     done = run(request_)
-    path = str(Path(done.path) / room.ROWS_NAME)
-    told = {key: value for key, value in done.values["rows"].items() if key != "file"}
-    assert archive_rows.reads_back(path, archive_rows.Written(**told)) == ""
-    assert "rows" in archive_rows.reads_back(path, archive_rows.Written(**{**told, "rows": told["rows"] + 1}))
-    assert "statements" in archive_rows.reads_back(path, archive_rows.Written(**{**told, "statements": 1}))
+    path = str(Path(done.path) / archive_module.ROWS_NAME)
+    reported = {key: value for key, value in done.values["rows"].items() if key != "file"}
+    assert archive_rows.verify(path, archive_rows.Written(**reported)) == ""
+    assert "rows" in archive_rows.verify(path, archive_rows.Written(**{**reported, "rows": reported["rows"] + 1}))
+    assert "statements" in archive_rows.verify(path, archive_rows.Written(**{**reported, "statements": 1}))
 
 
-def test_an_archive_of_format_1_stays_good(request_: Request) -> None:
-    """Made before there were decoded rows: accepted as it is, and its rows are decoded when they are asked for."""
+def test_format_1_archive_stays_valid(request_: Request) -> None:
+    """An archive without decoded rows is accepted, and its rows are decoded on demand."""
     done = run(request_)
     expected = lines_of(done.path)
-    manifest = json.loads((Path(done.path) / room.MANIFEST_NAME).read_text())
+    manifest = json.loads((Path(done.path) / archive_module.MANIFEST_NAME).read_text())
     manifest["format"] = 1
     del manifest["rows"]
-    (Path(done.path) / room.MANIFEST_NAME).write_text(json.dumps(manifest))
-    (Path(done.path) / room.ROWS_NAME).unlink()
+    (Path(done.path) / archive_module.MANIFEST_NAME).write_text(json.dumps(manifest))
+    (Path(done.path) / archive_module.ROWS_NAME).unlink()
     again = run(request_)
     assert not again.changed
     assert again.values["rows"] == {"file": "", "size": 0, "sha256": "", "rows": 0, "statements": 0, "undecoded": []}
-    assert list(room.objects(done.path, room.load(done.path))) == expected
+    assert list(archive_module.objects(done.path, archive_module.load(done.path))) == expected
 
 
-def test_rows_that_were_spoilt_later_are_not_read_on(request_: Request) -> None:
+def test_rows_corrupted_later_raise_an_error(request_: Request) -> None:
     done = run(request_)
-    manifest = room.load(done.path)
-    rows = Path(done.path) / room.ROWS_NAME
+    manifest = archive_module.load(done.path)
+    rows = Path(done.path) / archive_module.ROWS_NAME
     for broken in (b"{\n", b"[]\n", b"\xff\n"):
         rows.write_bytes(broken)
         with pytest.raises(HaError, match="rows_unreadable"):
-            list(room.objects(done.path, manifest))
+            list(archive_module.objects(done.path, manifest))
     rows.unlink()
     with pytest.raises(HaError, match="rows_unreadable"):
-        list(room.objects(done.path, manifest))
+        list(archive_module.objects(done.path, manifest))
 
 
-def test_what_is_no_archive_is_not_loaded(tmp_path: Path) -> None:
+def test_load_refuses_a_non_archive(tmp_path: Path) -> None:
     with pytest.raises(HaError, match="archive_damaged"):
-        room.load(str(tmp_path / "none"))
+        archive_module.load(str(tmp_path / "none"))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Rows that foreign keys changed and the log does not have: their tables are never taken for untouched."""
+"""Tables that unlogged foreign key cascades may have changed are never reported as unchanged."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.events im
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.files import BinlogFile
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.statement_names import Named
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.touched import (
-    HandedOver,
+    FullScan,
     Touched,
     last_writer,
     scan,
@@ -62,27 +62,27 @@ def delete(flags: int = 0) -> Event:
     return rows(Kind.DELETE_ROWS, (1, "a", "x"), flags=flags)
 
 
-def update(before: Row, after: Row, **how: Any) -> Event:
-    return rows(Kind.UPDATE_ROWS, before, after, **how)
+def update(before: Row, after: Row, **options: Any) -> Event:
+    return rows(Kind.UPDATE_ROWS, before, after, **options)
 
 
-Look = Callable[..., Touched]
+RunScan = Callable[..., Touched]
 
 
-@pytest.fixture(name="look")
-def _look(tmp_path: Any) -> Look:
-    def look(log: Log, *keys: ForeignKey, **how: Any) -> Touched:
+@pytest.fixture(name="run_scan")
+def _run_scan(tmp_path: Any) -> RunScan:
+    def run_scan(log: Log, *keys: ForeignKey, **options: Any) -> Touched:
         file = BinlogFile("binlog.000001", io.BytesIO(bytes(log.data)))
-        return scan([file], directory=str(tmp_path), cascades=Cascades(keys), **how)
+        return scan([file], directory=str(tmp_path), cascades=Cascades(keys), **options)
 
-    return look
+    return run_scan
 
 
-def handed(found: Touched) -> set[str]:
+def full_scan_tables(found: Touched) -> set[str]:
     return {f"{each.schema}.{each.table}" for each in found.handed_over}
 
 
-def of(*events: Event) -> Log:
+def binlog_of(*events: Event) -> Log:
     log = Log()
     log.transaction(*events)
     return log
@@ -105,30 +105,30 @@ CASCADING = key("bank.child", "bank.t")
     ],
     ids=["delete", "logged", "no checks", "insert", "another column", "its column", "its column, logged", "later row"],
 )
-def test_what_reaches_a_child(look: Look, event: Event, reached: bool) -> None:
-    with look(of(table_map(), event), CASCADING) as found:
+def test_which_events_cascade_to_a_child(run_scan: RunScan, event: Event, reached: bool) -> None:
+    with run_scan(binlog_of(table_map(), event), CASCADING) as found:
         assert found.reasons(*CHILD) == (("foreign_key",) if reached else ())
         assert not found.everything and Named("bank", "t") in found.tables
         if reached:
-            assert found.handed_over == (HandedOver(*CHILD, "foreign_key", "of bank.t", f"{UUID}:1"),)
+            assert found.handed_over == (FullScan(*CHILD, "foreign_key", "of bank.t", f"{UUID}:1"),)
 
 
-def test_a_replace_whose_delete_a_replica_carries_on(look: Look) -> None:
-    """The source left the children alone, and says that all it did is in the log."""
+def test_replace_cascades_on_a_replica(run_scan: RunScan) -> None:
+    """The source left the child rows alone, and flags the events as fully logged."""
     gone = rows(Kind.DELETE_ROWS, (1, "a", "x"), flags=IN_THE_LOG, ends=False)
     written = rows(Kind.WRITE_ROWS, (1, "a", "y"), flags=IN_THE_LOG)
-    with look(of(table_map(), gone, written), CASCADING) as found:
+    with run_scan(binlog_of(table_map(), gone, written), CASCADING) as found:
         assert found.reasons(*CHILD) == ("foreign_key",)
-    with look(of(table_map(), delete(IN_THE_LOG), table_map(), written), CASCADING) as found:
+    with run_scan(binlog_of(table_map(), delete(IN_THE_LOG), table_map(), written), CASCADING) as found:
         assert not found.handed_over, "two statements"
 
 
-def test_each_event_says_it_itself(look: Look) -> None:
-    """After an upgrade a log has both forms, and the server's setting is that of today."""
-    log = of(table_map(), delete())
+def test_cascade_flag_is_read_from_each_event(run_scan: RunScan) -> None:
+    """After an upgrade a binlog has both forms, and the server's current setting does not describe older events."""
+    log = binlog_of(table_map(), delete())
     log.transaction(table_map(), delete(IN_THE_LOG))
-    with look(log, CASCADING) as found:
-        assert handed(found) == {"bank.child"}
+    with run_scan(log, CASCADING) as found:
+        assert full_scan_tables(found) == {"bank.child"}
 
 
 @pytest.mark.parametrize(
@@ -143,8 +143,12 @@ def test_each_event_says_it_itself(look: Look) -> None:
     ],
     ids=["NULL stays", "from NULL", "to NULL", "another case", "minimal, not written", "minimal, written"],
 )
-def test_a_referenced_column_that_is_not_the_key(look: Look, before: Row, after: Row, held: Any, reached: bool) -> None:
-    with look(of(table_map(), update(before, after, held=held)), key("bank.child", "bank.t", "CODE")) as found:
+def test_referenced_column_outside_the_primary_key(
+    run_scan: RunScan, before: Row, after: Row, held: Any, reached: bool
+) -> None:
+    with run_scan(
+        binlog_of(table_map(), update(before, after, held=held)), key("bank.child", "bank.t", "CODE")
+    ) as found:
         assert (found.reasons(*CHILD) != ()) is reached
 
 
@@ -165,53 +169,55 @@ def test_a_referenced_column_that_is_not_the_key(look: Look, before: Row, after:
     ],
     ids=["chain", "ends", "by the column", "refused below", "refused", "itself", "in a circle", "case"],
 )
-def test_all_levels(look: Look, keys: list[ForeignKey], reached: set[str]) -> None:
-    with look(of(table_map(), delete()), *keys) as found:
-        assert handed(found) == reached
+def test_cascades_are_followed_through_all_levels(run_scan: RunScan, keys: list[ForeignKey], reached: set[str]) -> None:
+    with run_scan(binlog_of(table_map(), delete()), *keys) as found:
+        assert full_scan_tables(found) == reached
 
 
-def test_a_foreign_key_that_is_no_longer_there(look: Look) -> None:
-    """Who dropped it is in the log: the table itself is looked at, and with it whatever it may have passed on."""
-    log = of(table_map(), delete())
+def test_dropped_foreign_key_marks_its_table_and_children(run_scan: RunScan) -> None:
+    """The statement that dropped it is in the binlog: the table and its possible cascade targets are scanned."""
+    log = binlog_of(table_map(), delete())
     log.statement("ALTER TABLE child DROP FOREIGN KEY gone")
     below = key("other.grandchild", "bank.child")
-    with look(log, below) as found:
-        assert handed(found) == {"bank.child", "other.grandchild"}
-    log = of(table_map(), delete())
+    with run_scan(log, below) as found:
+        assert full_scan_tables(found) == {"bank.child", "other.grandchild"}
+    log = binlog_of(table_map(), delete())
     log.statement("ALTER TABLE child ADD COLUMN more INT")
-    with look(log, below) as found:
-        assert handed(found) == {"bank.child"}, "it has all the foreign keys that it had"
-    with look(of(table_map(), delete()), below, altered=[CHILD]) as found:
-        assert handed(found) == {"bank.child", "other.grandchild"}, "it was dropped behind the transactions asked for"
-    with look(of(table_map(), delete(IN_THE_LOG)), below, altered=[CHILD]) as found:
-        assert not found.handed_over, "everything is in the log"
+    with run_scan(log, below) as found:
+        assert full_scan_tables(found) == {"bank.child"}, "its foreign keys are unchanged"
+    with run_scan(binlog_of(table_map(), delete()), below, altered=[CHILD]) as found:
+        assert full_scan_tables(found) == {"bank.child", "other.grandchild"}, (
+            "it was dropped after the requested transactions"
+        )
+    with run_scan(binlog_of(table_map(), delete(IN_THE_LOG)), below, altered=[CHILD]) as found:
+        assert not found.handed_over, "everything is in the binlog"
 
 
-def test_a_statement_s_children(look: Look) -> None:
+def test_statement_marks_child_tables(run_scan: RunScan) -> None:
     log = Log()
     log.statement("DELETE FROM t", databases=["bank"])
-    with look(log, key("other.grandchild", "bank.t")) as found:
+    with run_scan(log, key("other.grandchild", "bank.t")) as found:
         assert found.reasons(*GRANDCHILD) == ("foreign_key",)
 
 
-def test_without_names_any_column_may_be_the_referenced_one(look: Look) -> None:
+def test_without_column_names_any_update_may_cascade(run_scan: RunScan) -> None:
     changed = update((1, "a", "x"), (1, "a", "y"))
-    with look(of(table_map(names=False), changed), CASCADING) as found:
+    with run_scan(binlog_of(table_map(names=False), changed), CASCADING) as found:
         assert found.reasons(*CHILD) == ("foreign_key",)
 
 
-def test_a_parent_that_is_of_no_interest_itself(look: Look) -> None:
-    with look(of(table_map(), delete()), CASCADING, tables=lambda _schema, table: table == "child") as found:
+def test_filtered_out_parent_still_cascades(run_scan: RunScan) -> None:
+    with run_scan(binlog_of(table_map(), delete()), CASCADING, tables=lambda _schema, table: table == "child") as found:
         assert found.reasons(*CHILD) == ("foreign_key",)
 
 
-def test_in_a_compressed_transaction(look: Look) -> None:
-    with look(of(filesmith.payload(table_map(), delete())), CASCADING) as found:
+def test_cascade_in_compressed_transaction(run_scan: RunScan) -> None:
+    with run_scan(binlog_of(filesmith.payload(table_map(), delete())), CASCADING) as found:
         assert found.reasons(*CHILD) == ("foreign_key",)
 
 
-def test_no_last_writer_where_a_foreign_key_may_have_come_after() -> None:
-    log = of(table_map("child"), rows(Kind.WRITE_ROWS, (1, "a", "x")))
+def test_no_last_writer_after_a_possible_cascade() -> None:
+    log = binlog_of(table_map("child"), rows(Kind.WRITE_ROWS, (1, "a", "x")))
     log.transaction(table_map(), delete())
 
     def writer(*keys: ForeignKey) -> dict[Any, str]:
@@ -222,10 +228,10 @@ def test_no_last_writer_where_a_foreign_key_may_have_come_after() -> None:
     assert writer(CASCADING) == {}
 
 
-def test_what_a_server_says() -> None:
+def test_foreign_keys_are_parsed_from_the_query_result() -> None:
     def part(name: str, column: str, referenced: str, **rules: str) -> dict[str, str]:
-        said = {"schema": "b", "table": "c", "name": name, "part": column, "parent_schema": "a", "parent": "p"}
-        return {**said, "referenced": referenced, "on_delete": "NO ACTION", "on_update": "RESTRICT", **rules}
+        reported_text = {"schema": "b", "table": "c", "name": name, "part": column, "parent_schema": "a", "parent": "p"}
+        return {**reported_text, "referenced": referenced, "on_delete": "NO ACTION", "on_update": "RESTRICT", **rules}
 
     found = foreign_keys([part("f", "x", "k"), part("f", "y", "l"), part("g", "z", "m", on_delete="SET NULL")])
     child, parent = Named("b", "c"), Named("a", "p")

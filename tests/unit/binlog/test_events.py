@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Decoders: numbers of both encodings, GTID sets with and without tags, and bytes that are no event."""
+"""Event decoders: both integer encodings, GTID sets with and without tags, and malformed events."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from .samples import NAMES, content, opened
 
 
 def varlen(value: int) -> bytes:
-    """mysql::serialization's unsigned integer, written the slow way: from its description."""
+    """Encode a mysql::serialization unsigned integer, straight from its specification."""
     for length in range(1, 9):
         if value < 1 << 7 * length:
             return (value << length | (1 << length - 1) - 1).to_bytes(length, "little")
@@ -26,14 +26,14 @@ def varlen(value: int) -> bytes:
 
 
 @given(st.integers(0, 2**64 - 1))
-def test_variable_length_integers_come_back(value: int) -> None:
+def test_variable_length_integers_round_trip(value: int) -> None:
     field = Cursor(varlen(value), "number")
     assert field.varlen_unsigned() == value
     assert field.left == 0
 
 
 @given(st.integers(-(2**63), 2**63 - 1))
-def test_signed_variable_length_integers_come_back(value: int) -> None:
+def test_signed_variable_length_integers_round_trip(value: int) -> None:
     raw = value << 1 if value >= 0 else (-(value + 1) << 1) | 1
     assert Cursor(varlen(raw), "number").varlen_signed() == value
 
@@ -41,18 +41,18 @@ def test_signed_variable_length_integers_come_back(value: int) -> None:
 @pytest.mark.parametrize(
     ("data", "value"),
     [
-        ("fbff07", 65535),  # the example of the library's readme
+        ("fbff07", 65535),  # the example in the library's readme
         ("00", 0),
         ("fe", 127),
         ("0102", 128),
     ],
 )
-def test_variable_length_integers_of_the_documentation(data: str, value: int) -> None:
+def test_variable_length_integers_match_the_documentation(data: str, value: int) -> None:
     assert Cursor(bytes.fromhex(data), "number").varlen_unsigned() == value
 
 
 @pytest.mark.parametrize(("data", "value"), [("f3ff0f", 65535), ("ebff0f", -65535), ("fbff0f", -65536)])
-def test_signed_integers_of_the_documentation(data: str, value: int) -> None:
+def test_signed_integers_match_the_documentation(data: str, value: int) -> None:
     assert Cursor(bytes.fromhex(data), "number").varlen_signed() == value
 
 
@@ -92,20 +92,20 @@ sets = st.dictionaries(
 
 @settings(max_examples=100)
 @given(sets)
-def test_gtid_sets_come_back(gtids: GtidSet) -> None:
+def test_gtid_sets_round_trip(gtids: GtidSet) -> None:
     assert events.decode_gtid_set(encoded(gtids)) == gtids
 
 
 @settings(max_examples=100)
 @given(sets, st.data())
-def test_a_gtid_set_cut_off_is_an_error(gtids: GtidSet, data: st.DataObject) -> None:
+def test_truncated_gtid_set_is_an_error(gtids: GtidSet, data: st.DataObject) -> None:
     whole = encoded(gtids)
     cut = data.draw(st.integers(0, len(whole) - 1))
     with pytest.raises(HaError, match="binlog_event_malformed"):
         events.decode_gtid_set(whole[:cut])
 
 
-def test_a_gtid_set_of_an_unknown_format_is_an_error() -> None:
+def test_gtid_set_in_unknown_format_is_an_error() -> None:
     with pytest.raises(HaError, match="format 2"):
         events.decode_gtid_set(struct.pack("<Q", 2 << 56))
 
@@ -137,7 +137,7 @@ def test_every_event_of_the_fixtures_is_decoded(name: str) -> None:
             assert facts
 
 
-def test_the_description_of_an_open_file_can_be_closed() -> None:
+def test_in_use_flag_can_be_cleared() -> None:
     prelude = opened(content("killed")).prelude()
     assert prelude.format_event[17] & events.Flag.IN_USE
     closed = events.format_not_in_use(prelude.format_event)
@@ -158,7 +158,7 @@ UUID_FIELD = b"".join(varlen(byte) for byte in uuid.UUID("ffeeddcc-bbaa-9988-776
 NEEDED = ((0, varlen(0)), (1, UUID_FIELD), (2, varlen(7 << 1)), (3, varlen(2) + b"ab"))
 
 
-def test_a_tagged_gtid_with_fields_of_a_newer_version() -> None:
+def test_tagged_gtid_ignores_fields_of_newer_versions() -> None:
     event = events.decode_gtid_tagged(tagged_body(*NEEDED, (8, varlen(300)), (40, b"whatever")))
     assert str(event.gtid) == "ffeeddcc-bbaa-9988-7766-554433221100:ab:7"
     assert event.transaction_length == 300
@@ -175,7 +175,7 @@ def test_a_tagged_gtid_with_fields_of_a_newer_version() -> None:
         tagged_body(*NEEDED)[:-1],
     ],
 )
-def test_a_tagged_gtid_that_cannot_be_understood_is_an_error(body: bytes) -> None:
+def test_malformed_tagged_gtid_is_an_error(body: bytes) -> None:
     with pytest.raises(HaError, match="binlog_event_malformed"):
         events.decode_gtid_tagged(body)
 
@@ -191,20 +191,20 @@ def test_a_tagged_gtid_that_cannot_be_understood_is_an_error(body: bytes) -> Non
         ("", ""),
     ],
 )
-def test_a_statement_is_named_without_its_values(text: str, verb: str) -> None:
+def test_statement_verb_contains_no_values(text: str, verb: str) -> None:
     assert events.statement_verb(text) == verb
 
 
 @pytest.mark.parametrize("length", [b"\xc8", b"\xfc\x10\x27"])
-def test_the_quick_way_reads_a_gtid_event_as_the_long_one_does_whatever_byte_is_another(length: bytes) -> None:
-    def read(way, body):
+def test_gtid_fast_path_matches_slow_path_for_any_changed_byte(length: bytes) -> None:
+    def read(decode, body):
         try:
-            return way(body, Kind.GTID)
+            return decode(body, Kind.GTID)
         except HaError as error:
             return error.message
 
     body = bytes(range(17)) + b"\7" + bytes(7) + b"\2" + bytes(range(23)) + length + (90704).to_bytes(4, "little")
-    assert len(body) in events._OF_ITS_OWN
+    assert len(body) in events._FAST_GTID_LAYOUTS
     for place in range(len(body)):
         for value in range(256):
             other = body[:place] + bytes([value]) + body[place + 1 :]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Reading files: the same as mysqlbinlog, cut anywhere, with any bit flipped, skipped through, and chosen among."""
+"""The binlog file reader: agreement with mysqlbinlog, truncation, bit flips, skipping, and file selection."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ ENDS = {
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_as_mysqlbinlog_reads_it(name: str) -> None:
+def test_reader_matches_mysqlbinlog(name: str) -> None:
     transactions, ending = read(content(name))
     expected = EXPECTED[name]["transactions"]
     assert [str(each.gtid) for each in transactions] == [each["gtid"] for each in expected]
@@ -53,7 +53,7 @@ def test_as_mysqlbinlog_reads_it(name: str) -> None:
     assert ending.whole == ending.size == len(content(name))
 
 
-def test_xa_is_told_apart() -> None:
+def test_xa_endings_are_distinguished() -> None:
     ends = [(each.ends, each.xid) for each in whole(content("xa")) if each.compression == ""]
     assert ends == [
         ("xa_prepare", "X'6f6e65',X'6272616e6368',7"),
@@ -65,7 +65,7 @@ def test_xa_is_told_apart() -> None:
     ]
 
 
-def test_compressed_and_looked_into_or_not(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_compressed_transaction_with_and_without_zstd(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(files, "_zstd", None)
     transactions = whole(content("compressed"))
     assert [each.contents_known for each in transactions] == [False, False, False, True, True]
@@ -73,7 +73,7 @@ def test_compressed_and_looked_into_or_not(monkeypatch: pytest.MonkeyPatch) -> N
 
 
 def uncompressed_payload() -> bytes:
-    """A file whose payload is not compressed (``none``): made by hand, for Pythons without zstd."""
+    """Build a file with an uncompressed (``none``) payload, for Python installations without zstd."""
     data = bytearray(content("nochecksum"))
     offsets = event_offsets(bytes(data))
     first = next(at for at in offsets[:-1] if data[at + 4] == Kind.GTID)
@@ -87,7 +87,7 @@ def uncompressed_payload() -> bytes:
     return bytes(data[:begin]) + bytes(header) + body + bytes(data[end:])
 
 
-def test_a_payload_is_looked_into() -> None:
+def test_payload_contents_are_inspected() -> None:
     first, second = whole(uncompressed_payload())
     plain, _ending = whole(content("nochecksum"))
     assert first.compression == "none"
@@ -96,8 +96,8 @@ def test_a_payload_is_looked_into() -> None:
     assert second.complete
 
 
-def test_the_torn_tail_of_a_killed_server() -> None:
-    """mysqld 9.7.4 cut this very file at 824 when it started again."""
+def test_torn_tail_of_a_killed_server() -> None:
+    """mysqld 9.7.4 truncated this file at offset 824 when it restarted."""
     transactions, ending = read(content("torn"))
     assert [(each.complete, each.start, each.end) for each in transactions] == [(True, 509, 824), (False, 824, 1183)]
     assert (ending.how, ending.whole, ending.size) == ("torn", 824, 262144)
@@ -106,7 +106,7 @@ def test_the_torn_tail_of_a_killed_server() -> None:
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_cut_at_any_byte(name: str) -> None:
+def test_truncation_at_any_byte(name: str) -> None:
     data = content(name)
     complete = whole(data)
     offsets = set(event_offsets(data))
@@ -131,7 +131,7 @@ def test_cut_at_any_byte(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", [name for name in NAMES if name != "nochecksum"])
-def test_any_flipped_bit_is_found(name: str) -> None:
+def test_any_flipped_bit_is_detected(name: str) -> None:
     data = content(name)
     complete = whole(data)
     for place in range(len(data)):
@@ -154,7 +154,7 @@ def test_any_flipped_bit_is_found(name: str) -> None:
         assert ending.how == ("damaged" if place < last else "torn"), place
 
 
-def test_damage_without_checksums_is_still_told_from_a_torn_tail() -> None:
+def test_corruption_without_checksums_is_distinguished_from_a_torn_tail() -> None:
     data = bytearray(content("nochecksum"))
     data[448 + 9] = 3  # the length of the first GTID event
     transactions, ending = read(bytes(data))
@@ -164,7 +164,7 @@ def test_damage_without_checksums_is_still_told_from_a_torn_tail() -> None:
 
 
 @given(st.sampled_from(NAMES), st.binary(max_size=300), st.data())
-def test_whatever_stands_behind_a_cut(name: str, garbage: bytes, data: st.DataObject) -> None:
+def test_garbage_after_truncation(name: str, garbage: bytes, data: st.DataObject) -> None:
     source = content(name)
     cut = data.draw(st.integers(4, len(source)))
     complete = [each for each in whole(source) if each.end <= cut]
@@ -180,18 +180,18 @@ def test_zero_bytes_after_a_power_loss() -> None:
     assert "zero bytes" in ending.why
 
 
-def test_only_wanted_ones_and_the_rest_unread() -> None:
+def test_unwanted_transactions_are_skipped_unread() -> None:
     data = bytearray(content("plain"))
     wanted = GtidSet.parse(f"{UUID}:4:12")
     unwanted = whole(bytes(data))[8]
-    data[unwanted.end - 1] ^= 1  # in what is skipped
+    data[unwanted.end - 1] ^= 1  # inside a skipped transaction
     transactions, ending = read(bytes(data), wanted=wanted)
     assert [str(each.gtid) for each in transactions] == [f"{UUID}:4", f"{UUID}:12"]
     assert ending.how == "closed"
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_wanted_ones_are_the_same_as_all_ones(name: str) -> None:
+def test_filtered_read_matches_full_read(name: str) -> None:
     data = content(name)
     everything = whole(data)
     for each in everything:
@@ -200,8 +200,8 @@ def test_wanted_ones_are_the_same_as_all_ones(name: str) -> None:
     assert read(data, wanted=GtidSet())[0] == []
 
 
-def test_a_length_that_leads_nowhere_is_not_believed() -> None:
-    """Without checksums a wrong announced length would go unnoticed; the reader then reads everything."""
+def test_implausible_transaction_length_is_ignored() -> None:
+    """Without checksums a wrong declared length would go unnoticed, so the reader reads every event instead."""
     data = content("nochecksum")
     first, second = whole(data)
     at = data.index(first.announced_length.to_bytes(2, "little"), first.start)
@@ -210,15 +210,15 @@ def test_a_length_that_leads_nowhere_is_not_believed() -> None:
     assert [each.gtid for each in read(wrong, wanted=second.gtid.as_set())[0]] == [second.gtid]
 
 
-def test_reading_elsewhere_between_two_transactions() -> None:
+def test_seeking_between_transactions_is_safe() -> None:
     data = content("plain")
     file = opened(data)
     for each in file.transactions():
         assert b"".join(file.raw(each.start, each.end)) == data[each.start : each.end]
 
 
-def test_a_relay_log_and_a_transaction_that_was_sent_twice() -> None:
-    """After a reconnect the source sends the unfinished transaction again, after its own description."""
+def test_relay_log_with_resent_transaction() -> None:
+    """After a reconnect the source resends the incomplete transaction, after its FORMAT_DESCRIPTION event."""
     data = content("relay")
     first, second = whole(data)
     again = data[: first.end - 31] + data[first.start :]
@@ -228,7 +228,7 @@ def test_a_relay_log_and_a_transaction_that_was_sent_twice() -> None:
     assert ending.how == "closed"
 
 
-def test_a_relay_log_that_begins_within_a_transaction() -> None:
+def test_relay_log_starting_within_a_transaction() -> None:
     data = content("relay")
     first, second = whole(data)
     begin = data.index(b"BEGIN", first.start)
@@ -246,7 +246,7 @@ def another_version() -> bytes:
 
 
 def old(server: str) -> bytes:
-    """As MySQL 5.0 to 5.5 began a file: with neither an algorithm nor a checksum."""
+    """Build a file header as MySQL 5.0 to 5.5 wrote it, with no checksum algorithm or checksum."""
     body = (4).to_bytes(2, "little") + server.encode().ljust(50, b"\0") + bytes(4) + b"\x13" + b"\x38" * 27
     return b"\xfebin" + filesmith.header(Kind.FORMAT_DESCRIPTION, len(body), 4, 1) + body + bytes(200)
 
@@ -263,7 +263,7 @@ def old(server: str) -> bytes:
         (another_version(), "binlog_version_unsupported"),
     ],
 )
-def test_files_that_are_refused(data: bytes, code: str) -> None:
+def test_unsupported_files_are_refused(data: bytes, code: str) -> None:
     with pytest.raises(HaError) as caught:
         read(data)
     assert caught.value.code == code
@@ -271,7 +271,7 @@ def test_files_that_are_refused(data: bytes, code: str) -> None:
 
 
 def test_a_large_event_is_not_held_in_memory(tmp_path: Path) -> None:
-    """A row event of 64 MiB, with its checksum, in a file that is mostly a hole."""
+    """A 64 MiB row event, with its checksum, in a sparse file."""
     data = content("killed")
     first = whole(data)[0]
     at = event_offsets(data)
@@ -300,14 +300,14 @@ def test_a_large_event_is_not_held_in_memory(tmp_path: Path) -> None:
     assert peak < 4 << 20
 
 
-def test_what_is_not_there_is_named(tmp_path: Path) -> None:
+def test_missing_file_is_reported(tmp_path: Path) -> None:
     for place in (tmp_path / "none", tmp_path):
         with pytest.raises(HaError, match="binlog_unreadable"), BinlogFile.open(str(place)):
             pass
 
 
 @given(st.lists(st.integers(1, 40), max_size=20), st.integers(1, 41))
-def test_membership_is_containment(numbers: list[int], asked: int) -> None:
+def test_membership_matches_set_containment(numbers: list[int], asked: int) -> None:
     gtids = GtidSet({(UUID, ""): [(number, number) for number in numbers]})
     gtid = events.Gtid(UUID, "", asked)
     assert membership(gtids)(gtid) == (gtid.as_set() <= gtids)
@@ -315,7 +315,7 @@ def test_membership_is_containment(numbers: list[int], asked: int) -> None:
     assert not membership(gtids)(None)
 
 
-# The index, and the choice
+# The index and file selection
 
 
 @pytest.fixture
@@ -326,7 +326,7 @@ def series(tmp_path: Path) -> list[str]:
     return read_index(str(tmp_path / "binlog.index"))
 
 
-def test_the_index_names_files_relative_to_the_data_directory(tmp_path: Path, series: list[str]) -> None:
+def test_index_names_are_relative_to_the_data_directory(tmp_path: Path, series: list[str]) -> None:
     assert series[0] == str(tmp_path / "binlog.000001")
     index = tmp_path / "elsewhere.index"
     index.write_text("./a.000001\n/logs/a.000002\n")
@@ -342,7 +342,7 @@ def chosen(paths: list[str], wanted: str) -> list[int]:
     return [int(each.path[-6:]) for each in choose_files(paths, GtidSet.parse(wanted)).candidates]
 
 
-def test_files_are_chosen_by_what_was_before_them(series: list[str]) -> None:
+def test_files_are_selected_by_previous_gtids(series: list[str]) -> None:
     assert chosen(series, f"{UUID}:1") == [1]
     assert chosen(series, f"{UUID}:12-13") == [1, 2]
     assert chosen(series, f"{UUID}:mytag:1") == [2]
@@ -353,13 +353,13 @@ def test_files_are_chosen_by_what_was_before_them(series: list[str]) -> None:
     assert str(choose_files(series[2:], GtidSet.parse(f"{UUID}:1:15")).older) == f"{UUID}:1"
 
 
-def test_every_file_holds_what_it_was_chosen_for(series: list[str]) -> None:
+def test_selected_files_contain_their_gtids(series: list[str]) -> None:
     for number, name in enumerate(SERIES, 1):
         for each in whole(content(name)):
             assert chosen(series, str(each.gtid)) == [number]
 
 
-def test_a_file_that_does_not_say_is_searched(series: list[str]) -> None:
+def test_file_without_previous_gtids_is_searched(series: list[str]) -> None:
     Path(series[5]).write_bytes(b"")
     assert chosen(series, f"{UUID}:26") == [5, 6]
     shutil.copy(series[0], series[5])
@@ -367,7 +367,7 @@ def test_a_file_that_does_not_say_is_searched(series: list[str]) -> None:
     assert chosen(series, f"{UUID}:26") == [5, 6]
 
 
-def test_a_transaction_is_plain_data() -> None:
+def test_transaction_result_is_plain_data() -> None:
     (first, *_rest) = whole(content("special"))
     assert first.ends == "commit"
     assert dataclasses.asdict(first)["gtid"] == {
@@ -377,10 +377,10 @@ def test_a_transaction_is_plain_data() -> None:
     }
 
 
-# Whole bodies
+# Full event bodies
 
 
-def test_contents_are_whole_whatever_their_size() -> None:
+def test_contents_yields_full_bodies() -> None:
 
     for name in ("plain", "tagged", "nochecksum", "xa"):
         data = content(name)
@@ -391,7 +391,7 @@ def test_contents_are_whole_whatever_their_size() -> None:
         assert [each for each in plain if each not in found] == []
 
 
-def test_a_large_body_is_whole() -> None:
+def test_contents_yields_a_large_body_in_full() -> None:
     data = content("nochecksum")
     body = b"\0" * 8 + b"\4" + b"\0" * 4 + b"bank\0" + b"x" * 1_000_000
     length = 19 + len(body)
@@ -401,7 +401,7 @@ def test_a_large_body_is_whole() -> None:
     assert (kind, whole_body) == (Kind.QUERY, body)
 
 
-def test_contents_of_a_file_that_changed() -> None:
+def test_contents_detects_a_modified_file() -> None:
     data = content("plain")
     (first, *_rest) = whole(data)
     for broken in (

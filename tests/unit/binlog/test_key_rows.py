@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Keys without rows, against what the full decoder makes of the same bytes."""
+"""Key extraction, checked against the full row decoder on the same bytes."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ UTF8 = smith.optional(2, smith.packed(255))
 
 
 def plain(value: Any, column: Column) -> Any:
-    """As keys have it."""
+    """Convert a value to its representation in a key."""
     if column.members is not None and column.type is ColumnType.ENUM:
         return column.members.index(value) + 1 if value else 0
     if column.members is not None and column.type is ColumnType.SET:
@@ -51,7 +51,7 @@ def keys_of(plan: KeyPlan, kind: int, body: bytes) -> list[tuple[Any, ...]]:
 
 
 def keys_of_changes(table: Table, changes: Sequence[Change]) -> list[tuple[Any, ...]]:
-    """The same by whole rows: the key before, and the key after where that is another."""
+    """Derive the keys from decoded rows: the old key, and the new key if it differs."""
     columns = [table.columns[part.column] for part in table.key]
     found = []
     for change in changes:
@@ -61,11 +61,11 @@ def keys_of_changes(table: Table, changes: Sequence[Change]) -> list[tuple[Any, 
     return found
 
 
-# Every type, as mysqld wrote it
+# Every type, as written by mysqld
 
 
 def real_events() -> list[tuple[Table, int, bytes, Any, list[Change]]]:
-    """Of the fixture with every type: the table, a row event, and its changes decoded."""
+    """Return each row event of the all-types fixture, with its table and decoded changes."""
     file = opened(DATA)
     found = []
     for transaction in whole(DATA):
@@ -86,7 +86,7 @@ REAL = real_events()
 
 
 @pytest.mark.parametrize("place", range(len(REAL[0][0].columns)))
-def test_each_column_of_the_server_as_the_key(place: int) -> None:
+def test_each_fixture_column_works_as_the_key(place: int) -> None:
     compared = 0
     for table, kind, body, form, changes in REAL:
         if not table.key:
@@ -108,7 +108,7 @@ def test_each_column_of_the_server_as_the_key(place: int) -> None:
     assert compared > 10 or table.columns[place].nullable
 
 
-def test_the_fixture_has_every_type_and_some_of_each_are_compared() -> None:
+def test_fixture_covers_every_type() -> None:
     table = REAL[0][0]
     assert {column.type for column in table.columns} == set(ColumnType) - {
         ColumnType.TIMESTAMP, ColumnType.TIME, ColumnType.DATETIME,
@@ -122,8 +122,8 @@ def test_the_fixture_has_every_type_and_some_of_each_are_compared() -> None:
     assert seen == {column.type for column in table.columns}
 
 
-def test_a_value_is_as_long_for_who_steps_over_it_as_for_who_reads_it() -> None:
-    """Each value of the server's alone, and no byte less or more."""
+def test_extent_matches_the_decoded_length() -> None:
+    """Each value that the server wrote is skipped by exactly its length."""
     for table, _kind, body, _form, changes in REAL:
         assert len(body) > 100 and changes
         for column in table.columns:
@@ -132,12 +132,12 @@ def test_a_value_is_as_long_for_who_steps_over_it_as_for_who_reads_it() -> None:
             for filler in (b"\1", b"\3"):
                 data = (filler * counted).ljust(300, b"\0") if counted else b"\0" * 300
                 if column.type in (ColumnType.JSON, ColumnType.VECTOR):
-                    continue  # their contents are looked at too
+                    continue  # their contents are validated too
                 _value, end = read(data, 0)
                 assert end == (fixed or counted + int.from_bytes(data[:counted], "little"))
 
 
-def test_types_that_are_not_known_are_not_stepped_over() -> None:
+def test_unknown_types_are_not_skipped() -> None:
     for kind in (ColumnType.TIMESTAMP, ColumnType.TIME, ColumnType.DATETIME):
         with pytest.raises(HaError, match="binlog_rows_unsupported"):
             values.extent(Column("x", kind))
@@ -146,11 +146,11 @@ def test_types_that_are_not_known_are_not_stepped_over() -> None:
             values.extent(Column("x", kind, 0))
 
 
-# Any table
+# Generated tables
 
 
 @dataclasses.dataclass(frozen=True)
-class Sort:
+class ColumnSpec:
     field: smith.Field
     values: st.SearchStrategy[Any]
 
@@ -161,37 +161,39 @@ MOMENTS = st.tuples(
 )  # fmt: skip
 TEXT = st.text(st.characters(codec="utf-8"), max_size=60)
 SORTS = (
-    Sort(smith.integer(1, 1), st.integers(-128, 127)),
-    Sort(smith.integer(2, 2), st.integers(-(1 << 15), (1 << 15) - 1)),
-    Sort(smith.integer(9, 3), st.integers(-(1 << 23), (1 << 23) - 1)),
-    Sort(smith.integer(3, 4), st.integers(-(1 << 31), (1 << 31) - 1)),
-    Sort(smith.integer(8, 8), st.integers(-(1 << 63), (1 << 63) - 1)),
-    Sort(smith.DOUBLE, st.floats(allow_nan=False, allow_infinity=False)),
-    Sort(smith.YEAR, st.integers(1901, 2155)),
-    Sort(smith.bit(13), st.integers(0, 8191)),
-    Sort(smith.DATE, st.tuples(st.integers(0, 9999), st.integers(1, 12), st.integers(1, 28))),
-    Sort(smith.datetime2(0), MOMENTS),
-    Sort(smith.datetime2(5), MOMENTS),
-    Sort(smith.timestamp2(3), st.tuples(st.integers(0, 1 << 31), st.just(5000))),
-    Sort(smith.time2(1), st.tuples(st.sampled_from([1, -1]), st.integers(1, 800), st.just(1), st.just(2), st.just(0))),
-    Sort(smith.number(19, 4), st.integers(-(10**19) + 1, 10**19 - 1)),
-    Sort(smith.number(40, 30), st.integers(-(10**40) + 1, 10**40 - 1)),
-    Sort(smith.varchar(60), TEXT.map(lambda text: text[:15])),
-    Sort(smith.varchar(300), TEXT),
-    Sort(smith.char(70), TEXT.map(lambda text: text[:15])),
-    Sort(smith.blob(1), st.binary(max_size=255)),
-    Sort(smith.blob(2), st.binary(max_size=400)),
-    Sort(smith.blob(3), st.binary(max_size=400)),
-    Sort(smith.blob(4), st.binary(max_size=400)),
-    Sort(smith.JSON, st.dictionaries(st.text("abc", max_size=3), st.integers(0, 9), max_size=3)),
-    Sort(smith.ENUM, st.integers(1, 3)),
-    Sort(smith.SET, st.integers(0, 7)),
+    ColumnSpec(smith.integer(1, 1), st.integers(-128, 127)),
+    ColumnSpec(smith.integer(2, 2), st.integers(-(1 << 15), (1 << 15) - 1)),
+    ColumnSpec(smith.integer(9, 3), st.integers(-(1 << 23), (1 << 23) - 1)),
+    ColumnSpec(smith.integer(3, 4), st.integers(-(1 << 31), (1 << 31) - 1)),
+    ColumnSpec(smith.integer(8, 8), st.integers(-(1 << 63), (1 << 63) - 1)),
+    ColumnSpec(smith.DOUBLE, st.floats(allow_nan=False, allow_infinity=False)),
+    ColumnSpec(smith.YEAR, st.integers(1901, 2155)),
+    ColumnSpec(smith.bit(13), st.integers(0, 8191)),
+    ColumnSpec(smith.DATE, st.tuples(st.integers(0, 9999), st.integers(1, 12), st.integers(1, 28))),
+    ColumnSpec(smith.datetime2(0), MOMENTS),
+    ColumnSpec(smith.datetime2(5), MOMENTS),
+    ColumnSpec(smith.timestamp2(3), st.tuples(st.integers(0, 1 << 31), st.just(5000))),
+    ColumnSpec(
+        smith.time2(1), st.tuples(st.sampled_from([1, -1]), st.integers(1, 800), st.just(1), st.just(2), st.just(0))
+    ),
+    ColumnSpec(smith.number(19, 4), st.integers(-(10**19) + 1, 10**19 - 1)),
+    ColumnSpec(smith.number(40, 30), st.integers(-(10**40) + 1, 10**40 - 1)),
+    ColumnSpec(smith.varchar(60), TEXT.map(lambda text: text[:15])),
+    ColumnSpec(smith.varchar(300), TEXT),
+    ColumnSpec(smith.char(70), TEXT.map(lambda text: text[:15])),
+    ColumnSpec(smith.blob(1), st.binary(max_size=255)),
+    ColumnSpec(smith.blob(2), st.binary(max_size=400)),
+    ColumnSpec(smith.blob(3), st.binary(max_size=400)),
+    ColumnSpec(smith.blob(4), st.binary(max_size=400)),
+    ColumnSpec(smith.JSON, st.dictionaries(st.text("abc", max_size=3), st.integers(0, 9), max_size=3)),
+    ColumnSpec(smith.ENUM, st.integers(1, 3)),
+    ColumnSpec(smith.SET, st.integers(0, 7)),
 )
 
 
 @st.composite
 def row_events(draw: st.DrawFn) -> tuple[bytes, int, bytes, bytes, int]:
-    """A TABLE_MAP body; a row event's kind and body; the body as it is without options of the rows; how many rows."""
+    """Draw a TABLE_MAP body, a row event's type and body, that body without row options, and the row count."""
     sorts = draw(st.lists(st.sampled_from(SORTS), min_size=1, max_size=20))
     width = len(sorts)
     fields = [sort.field for sort in sorts]
@@ -223,7 +225,7 @@ def row_events(draw: st.DrawFn) -> tuple[bytes, int, bytes, bytes, int]:
 
 @settings(max_examples=600)
 @given(row_events())
-def test_the_same_keys_as_by_whole_rows(event: tuple[bytes, int, bytes, bytes, int]) -> None:
+def test_keys_match_the_full_decoder(event: tuple[bytes, int, bytes, bytes, int]) -> None:
     table_map, kind, body, plain_body, rows = event
     table = decode_table(table_map, smith.FORM)
     header = rows_header(kind, body, 0, smith.FORM)
@@ -232,7 +234,7 @@ def test_the_same_keys_as_by_whole_rows(event: tuple[bytes, int, bytes, bytes, i
     found = keys_of(plan, kind, body)
     decoder = Decoder()
     list(decoder.feed(Kind.TABLE_MAP, table_map, smith.FORM))
-    # The full decoder does not read JSON as a difference, but the same rows without.
+    # The full decoder does not support partial JSON updates, so it gets the same rows without them.
     plain_kind = Kind.UPDATE_ROWS if kind == Kind.PARTIAL_UPDATE_ROWS else kind
     changes = [each for each in decoder.feed(plain_kind, plain_body, smith.FORM) if isinstance(each, Change)]
     assert found == keys_of_changes(table, changes)
@@ -243,7 +245,7 @@ def test_the_same_keys_as_by_whole_rows(event: tuple[bytes, int, bytes, bytes, i
 
 @settings(max_examples=600)
 @given(row_events(), st.data())
-def test_broken_bytes_are_refused_and_nothing_else_happens(
+def test_corrupt_bytes_raise_only_clean_errors(
     event: tuple[bytes, int, bytes, bytes, int], data: st.DataObject
 ) -> None:
     table_map, kind, body, _plain_body, _rows = event
@@ -260,7 +262,7 @@ def test_broken_bytes_are_refused_and_nothing_else_happens(
             assert error.code in ("binlog_event_malformed", "binlog_rows_unsupported")
 
 
-# Forms of events
+# Event variants
 
 PAIR = [smith.integer(3, 4), smith.varchar(20), smith.integer(3, 4)]
 
@@ -270,15 +272,15 @@ def pair_plan(*key: int) -> KeyPlan:
     return KeyPlan(decode_table(smith.table_map(PAIR, more), smith.FORM))
 
 
-def test_of_an_update_both_keys() -> None:
+def test_update_yields_old_and_new_key() -> None:
     images = smith.image(PAIR, [1, "x", 5]) + smith.image(PAIR, [2, "x", 5])
     images += smith.image(PAIR, [3, "x", 5]) + smith.image(PAIR, [3, None, 6])
     body = smith.rows(3, images, held=[[True] * 3] * 2)
     assert keys_of(pair_plan(0), Kind.UPDATE_ROWS, body) == [(1,), (2,), (3,)]
 
 
-def test_a_key_that_was_logged_in_part_after_the_change() -> None:
-    """binlog_row_image=MINIMAL: the key before, and after only what was set."""
+def test_partially_logged_new_key_is_merged() -> None:
+    """binlog_row_image=MINIMAL: the before image has the key, the after image only the assigned columns."""
     key, changed = [True, True, False], [False, True, True]
     images = smith.image(PAIR, [1, "old", 0], key) + smith.image(PAIR, [0, "new", 9], changed)
     body = smith.rows(3, images, held=[key, changed])
@@ -291,15 +293,15 @@ def test_a_key_that_was_logged_in_part_after_the_change() -> None:
 
 
 @pytest.mark.parametrize("kind", [Kind.WRITE_ROWS, Kind.DELETE_ROWS, Kind.UPDATE_ROWS])
-def test_a_key_that_was_not_logged(kind: Kind) -> None:
+def test_unlogged_key_raises(kind: Kind) -> None:
     held = [[True, False, True]] * (2 if kind == Kind.UPDATE_ROWS else 1)
     images = b"".join(smith.image(PAIR, [1, "x", 2], each) for each in held)
     with pytest.raises(KeyNotLogged):
         keys_of(pair_plan(0, 1), kind, smith.rows(3, images, held=held))
 
 
-def test_json_as_a_difference_is_stepped_over() -> None:
-    """Before the image after the change: options, and a bit for each JSON column of the table, held or not."""
+def test_partial_json_update_is_skipped() -> None:
+    """The after image is preceded by options and a bit for each JSON column of the table, logged or not."""
     fields = [smith.integer(3, 4), *[smith.JSON] * 9, smith.varchar(20)]
     more = smith.names(*"abcdefghijk") + smith.optional(8, b"\0") + UTF8
     plan = KeyPlan(decode_table(smith.table_map(fields, more), smith.FORM))
@@ -317,7 +319,7 @@ def test_json_as_a_difference_is_stepped_over() -> None:
         keys_of(plan, Kind.PARTIAL_UPDATE_ROWS, unknown)
 
 
-def test_many_rows_come_in_portions() -> None:
+def test_many_rows_are_yielded_in_batches() -> None:
     images = b"".join(smith.image(PAIR, [number, "x", 0]) for number in range(10000))
     body = smith.rows(3, images)
     header = rows_header(Kind.WRITE_ROWS, body, 0, smith.FORM)
@@ -327,7 +329,7 @@ def test_many_rows_come_in_portions() -> None:
     assert [plan.values(key) for some in portions for key in some.keys] == [(number,) for number in range(10000)]
 
 
-def test_many_updates_come_in_portions() -> None:
+def test_many_updates_are_yielded_in_batches() -> None:
     images = b"".join(
         smith.image(PAIR, [number, "x", 0]) + smith.image(PAIR, [number + 1, "x", 0]) for number in range(9000)
     )
@@ -344,7 +346,7 @@ def test_a_table_without_a_key_has_no_plan() -> None:
         KeyPlan(decode_table(smith.table_map(PAIR), smith.FORM))
 
 
-def test_more_combinations_of_nulls_than_are_kept() -> None:
+def test_null_bitmap_cache_overflow() -> None:
     fields = [smith.integer(3, 4), *[smith.varchar(20)] * 12]
     more = smith.names(*(f"c{n}" for n in range(13))) + smith.optional(8, b"\0") + UTF8
     plan = KeyPlan(decode_table(smith.table_map(fields, more), smith.FORM))
@@ -353,7 +355,7 @@ def test_more_combinations_of_nulls_than_are_kept() -> None:
     assert keys_of(plan, Kind.WRITE_ROWS, body) == [(n,) for n in range(4096)]
 
 
-def test_other_columns_than_the_table_has() -> None:
+def test_column_count_mismatch_is_an_error() -> None:
     with pytest.raises(HaError, match="binlog_event_malformed"):
         keys_of(pair_plan(0), Kind.WRITE_ROWS, smith.rows(2, b"\0" * 9))
     with pytest.raises(HaError, match="binlog_event_malformed"):
@@ -369,8 +371,8 @@ CP1251 = 51
 
 
 @pytest.mark.parametrize("collation", [CP1251, 255])
-def test_members_are_numbers_in_a_key_and_names_in_a_row_where_they_are_decoded(collation: int) -> None:
-    """A name of a character set that is not decoded would find no row, and no row on both servers is the same."""
+def test_enum_members_are_numbers_in_keys_and_names_in_rows(collation: int) -> None:
+    """A name in an undecoded character set would match no row, and two empty results would compare as equal."""
     labels = ["да".encode("cp1251" if collation == CP1251 else "utf-8"), b"no", b""]
     members = smith.packed(3) + b"".join(smith.packed(len(label)) + label for label in labels)
     more = smith.names("e", "s", "v") + smith.optional(8, b"\1\0") + UTF8
@@ -389,6 +391,6 @@ def test_members_are_numbers_in_a_key_and_names_in_a_row_where_they_are_decoded(
     assert second.after == {"e": "no" if known else 2, "s": "да,no" if known else 3, "v": 9}
 
 
-def test_a_plan_says_what_its_keys_mean() -> None:
+def test_plan_signature_identifies_the_key_format() -> None:
     assert pair_plan(0).signature == pair_plan(0).signature
     assert len({plan.signature for plan in (pair_plan(0), pair_plan(1), pair_plan(0, 1), pair_plan(1, 0))}) == 4

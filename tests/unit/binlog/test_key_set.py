@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Sets of keys that do not fit into memory: each key once, nothing lost, nothing left."""
+"""Key sets that exceed memory: each key is returned once, none is lost, and no files are left behind."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def files(directory: Path) -> list[Path]:
     st.lists(st.tuples(st.integers(0, 2), st.lists(st.binary(min_size=1, max_size=6), max_size=30)), max_size=30),
     st.integers(0, 3000),
 )
-def test_as_python_s_own_sets(tmp_path: Path, steps: list[tuple[int, list[bytes]]], most_bytes: int) -> None:
+def test_key_set_matches_builtin_set(tmp_path: Path, steps: list[tuple[int, list[bytes]]], most_bytes: int) -> None:
     with KeyStore(str(tmp_path / "keys"), most_bytes) as store:
         sets = [store.new() for _number in range(3)]
         plain: list[set[bytes]] = [set(), set(), set()]
@@ -44,7 +44,7 @@ def test_as_python_s_own_sets(tmp_path: Path, steps: list[tuple[int, list[bytes]
 
 
 def test_memory_is_bounded(tmp_path: Path) -> None:
-    """These keys would take more than 18 MB; allowed are 8."""
+    """These keys would take more than 18 MB; the limit is 8."""
     most = 8 << 20
     tracemalloc.start()
     try:
@@ -58,10 +58,10 @@ def test_memory_is_bounded(tmp_path: Path) -> None:
         tracemalloc.stop()
     assert peak < 1.5 * most
     whole = 200_000 * 90
-    assert whole > 2 * most, "or nothing had to be written"
+    assert whole > 2 * most, "otherwise nothing would have to be spilled"
 
 
-def test_what_a_key_weighs_is_not_less_than_what_it_takes() -> None:
+def test_memory_estimate_is_an_upper_bound() -> None:
     tracemalloc.start()
     try:
         with KeyStore("/nonexistent", 1 << 40) as store:
@@ -75,8 +75,8 @@ def test_what_a_key_weighs_is_not_less_than_what_it_takes() -> None:
         tracemalloc.stop()
 
 
-def test_a_set_that_has_the_same_keys_again_is_not_written(tmp_path: Path) -> None:
-    """What was guessed too high is weighed before anything is written."""
+def test_repeated_keys_cause_no_spill(tmp_path: Path) -> None:
+    """An overestimate is recomputed before anything is spilled."""
     with KeyStore(str(tmp_path), 40_000) as store:
         found = store.new()
         for number in range(100):
@@ -84,7 +84,7 @@ def test_a_set_that_has_the_same_keys_again_is_not_written(tmp_path: Path) -> No
         assert files(tmp_path) == [] and found.at_most == 200
 
 
-def test_the_files_are_for_nobody_else_and_gone_afterwards(tmp_path: Path) -> None:
+def test_spill_files_are_private_and_removed(tmp_path: Path) -> None:
     place = tmp_path / "keys"
     with KeyStore(str(place), 0) as store:
         found = store.new()
@@ -98,16 +98,16 @@ def test_the_files_are_for_nobody_else_and_gone_afterwards(tmp_path: Path) -> No
     assert list(place.iterdir()) == []
 
 
-def test_not_too_many_files(tmp_path: Path) -> None:
+def test_number_of_runs_is_bounded(tmp_path: Path) -> None:
     with KeyStore(str(tmp_path), 0) as store:
         found = store.new()
         for number in range(100):
             found.add([b"%d" % number, b"x"])
-            assert len(files(tmp_path)) <= key_set._MOST_RUNS + 1
+            assert len(files(tmp_path)) <= key_set._MAX_RUNS + 1
         assert len(list(found)) == 101
 
 
-def test_no_room_is_said_and_nothing_stays_behind(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_full_disk_is_reported_and_leaves_no_files(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     with KeyStore(str(tmp_path), 0) as store:
         found, other = store.new(), store.new()
         found.add([b"a"])
@@ -126,7 +126,7 @@ def test_no_room_is_said_and_nothing_stays_behind(tmp_path: Path, monkeypatch: p
         assert list(other) == [b"a"] and not other.failed
 
 
-def test_a_directory_that_cannot_be_made(tmp_path: Path) -> None:
+def test_uncreatable_directory_fails_the_set(tmp_path: Path) -> None:
     (tmp_path / "file").write_bytes(b"")
     with KeyStore(str(tmp_path / "file" / "keys"), 0) as store:
         found = store.new()
@@ -135,7 +135,7 @@ def test_a_directory_that_cannot_be_made(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("damage", ["gone", "cut"])
-def test_a_file_that_is_not_what_was_written(tmp_path: Path, damage: str) -> None:
+def test_corrupt_spill_file_is_detected(tmp_path: Path, damage: str) -> None:
     with KeyStore(str(tmp_path), 0) as store:
         found = store.new()
         found.add([b"aaa", b"bbb"])
@@ -148,4 +148,4 @@ def test_a_file_that_is_not_what_was_written(tmp_path: Path, damage: str) -> Non
             list(found)
         found.add([b"c"])
         found.settle()
-        assert found.failed, "it is of no use any more, and says so"
+        assert found.failed, "the set is unusable and reports it"

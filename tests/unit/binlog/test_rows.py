@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Row events decoded: every column type, every form of event, and bytes that are none."""
+"""The row decoder: every column type, every event variant, and malformed input."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.events im
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.rows import (
     Change,
     Decoder,
-    Logged,
+    LoggedStatement,
     without_secrets,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
@@ -31,7 +31,7 @@ BINARY = smith.optional(2, smith.packed(63))
 LATIN1 = smith.optional(2, smith.packed(8))
 
 
-def decoded(table: bytes, *row_events: tuple[int, bytes]) -> list[Change | Logged]:
+def decoded(table: bytes, *row_events: tuple[int, bytes]) -> list[Change | LoggedStatement]:
     decoder = Decoder()
     found = list(decoder.feed(Kind.TABLE_MAP, table, smith.FORM))
     for kind, body in row_events:
@@ -48,7 +48,7 @@ def after_of(fields: list[smith.Field], values: list[Any], more: bytes = b"") ->
 
 
 def only(field: smith.Field, value: Any, more: bytes = b"") -> Any:
-    """One value, between two others that show where it began and ended."""
+    """Decode one value, placed between two others that verify its boundaries."""
     fence = smith.integer(3, 4)
     found = after_of([fence, field, fence], [-1, value, 2], more)
     assert (found["@1"], found["@3"]) == (-1, 2)
@@ -122,12 +122,12 @@ def test_each_type(field: smith.Field, value: Any, more: bytes, expected: Any) -
 
 
 @given(st.integers(1, 0xFFFFFFFF))
-def test_every_moment(epoch: int) -> None:
+def test_timestamp_formatting_for_any_second(epoch: int) -> None:
     expected = datetime.datetime.fromtimestamp(epoch, datetime.UTC).strftime("%Y-%m-%d %H:%M:%S")
     assert only(smith.timestamp2(0), (epoch, 0)) == expected
 
 
-def test_a_text_that_is_none_stays_bytes() -> None:
+def test_undecodable_text_stays_bytes() -> None:
     field = smith.Field(15, b"\x0a\0", lambda value: smith.counted(1, value))
     assert only(field, b"\xff\xfe", UTF8) == b"\xff\xfe"
     assert only(smith.varchar(10), "abc", smith.optional(2, smith.packed(28))) == b"abc", "gbk is not decoded"
@@ -146,7 +146,7 @@ def test_every_decimal(form: tuple[int, int], data: st.DataObject) -> None:
 
 
 @pytest.mark.parametrize("digits", range(1, 66))
-def test_the_edges_of_every_decimal(digits: int) -> None:
+def test_decimal_boundary_values(digits: int) -> None:
     for scale in range(min(30, digits) + 1):
         for value in (10**digits - 1, -(10**digits) + 1, 10 ** (digits - 1), 1, -1, 0):
             with decimal.localcontext(prec=80):
@@ -183,11 +183,11 @@ def test_every_json_document(value: Any, large: bool) -> None:
         (b"\xfcabc", '"base64:type252:YWJj"'),
     ],
 )  # fmt: skip
-def test_what_json_has_no_word_for(opaque: bytes, expected: str) -> None:
+def test_opaque_json_values(opaque: bytes, expected: str) -> None:
     assert json_binary.text_of(smith.json_document(opaque)) == expected
 
 
-def test_numbers_of_json_are_what_they_are() -> None:
+def test_json_numbers_are_exact() -> None:
     assert json_binary.text_of(smith.json_document([1.0, 1e300, -0.0])) == "[1.0, 1e300, -0.0]"
     assert json_binary.text_of(b"") == "null"
 
@@ -214,13 +214,13 @@ def test_numbers_of_json_are_what_they_are() -> None:
         "time",
     ],
 )  # fmt: skip
-def test_json_that_is_none(document: bytes) -> None:
+def test_malformed_json_is_an_error(document: bytes) -> None:
     with pytest.raises(HaError, match="binlog_event_malformed"):
         json_binary.text_of(document)
 
 
-def test_a_json_that_holds_itself_ends() -> None:
-    """Two entries, each the array itself: without a bound 2**100 values."""
+def test_self_referencing_json_terminates() -> None:
+    """Two entries that both point to the array itself: 2**100 values without a limit."""
     itself = b"\x02" + (2).to_bytes(2, "little") + (10).to_bytes(2, "little") + b"\x02\0\0" * 2
     started = time.monotonic()
     with pytest.raises(HaError, match="binlog_event_malformed"):
@@ -231,7 +231,7 @@ def test_a_json_that_holds_itself_ends() -> None:
 # Tables
 
 
-def test_what_full_metadata_tells() -> None:
+def test_full_metadata_is_decoded() -> None:
     fields = [smith.integer(8, 8), smith.varchar(40), smith.ENUM, smith.char(10), smith.integer(3, 4), smith.blob(2)]
     more = (
         smith.optional(1, smith.high_first([True, False]))
@@ -254,7 +254,7 @@ def test_what_full_metadata_tells() -> None:
     assert (table.schema, table.table, table.table_id) == ("bank", "t", 7)
 
 
-def test_what_is_not_told_is_said() -> None:
+def test_missing_metadata_is_listed() -> None:
     fields = [smith.integer(8, 8), smith.varchar(40), smith.ENUM]
     assert tables.decode_table(smith.table_map(fields), smith.FORM).unknown == (
         "signedness", "charsets", "members", "names",
@@ -270,7 +270,7 @@ def test_each_column_may_have_its_own_collation() -> None:
 
 
 def test_which_columns_have_a_signedness_and_a_collation() -> None:
-    """As mysqld 9.7.4 counts them: YEAR has a sign, VECTOR a collation; JSON, GEOMETRY and BIT have neither."""
+    """As in mysqld 9.7.4: YEAR has a sign, VECTOR a collation; JSON, GEOMETRY and BIT have neither."""
     fields = [
         smith.integer(3, 4), smith.YEAR, smith.bit(3), smith.DATE, smith.JSON, smith.blob(4, 255), smith.ENUM,
         smith.integer(3, 4), smith.blob(4, 242), smith.varchar(5),
@@ -304,18 +304,18 @@ def test_which_columns_have_a_signedness_and_a_collation() -> None:
         "signedness", "members", "cut",
     ],
 )  # fmt: skip
-def test_a_table_that_is_none(fields: list[smith.Field], more: bytes) -> None:
+def test_malformed_table_map_is_an_error(fields: list[smith.Field], more: bytes) -> None:
     with pytest.raises(HaError, match="binlog_event_malformed"):
         decoded(smith.table_map(fields, more))
 
 
 @pytest.mark.parametrize("code", [7, 11, 12])
-def test_times_of_before_5_6_are_refused(code: int) -> None:
+def test_pre_5_6_temporal_types_are_refused(code: int) -> None:
     with pytest.raises(HaError, match=r"before MySQL 5\.6.*binlog_rows_unsupported"):
         decoded(smith.table_map([smith.Field(code, b"", bytes)]))
 
 
-def test_no_codec_is_named_twice_and_all_exist() -> None:
+def test_collation_ranges_are_disjoint_and_codecs_exist() -> None:
     for number in range(1, 400):
         codec = charsets.codec_of(number)
         assert codec is None or charsets.decoder(codec)(b"") == ""
@@ -347,15 +347,15 @@ def test_each_operation_and_many_rows_in_one_event() -> None:
     ]
 
 
-def test_an_older_form_and_extra_data() -> None:
+def test_v1_row_events_and_extra_data() -> None:
     expected = {"id": 1, "v": "a"}
     for kind, extra in ((Kind.WRITE_ROWS_V1, None), (Kind.WRITE_ROWS, b"\0\3abc"), (Kind.WRITE_ROWS, b"")):
         (found,) = decoded(PAIR_MAP, (kind, smith.rows(2, pair(1, "a"), extra=extra)))
         assert isinstance(found, Change) and found.after == expected
 
 
-def test_columns_that_are_not_logged_are_not_there() -> None:
-    """binlog_row_image=MINIMAL: the key before, what was set after."""
+def test_unlogged_columns_are_absent() -> None:
+    """binlog_row_image=MINIMAL: the before image has the key, the after image the assigned columns."""
     (found,) = decoded(
         PAIR_MAP,
         (
@@ -375,12 +375,12 @@ def test_columns_that_are_not_logged_are_not_there() -> None:
     assert isinstance(found, Change) and found.key is None
 
 
-def test_the_event_that_ends_an_empty_statement_is_nothing() -> None:
+def test_dummy_end_of_statement_event_yields_nothing() -> None:
     assert decoded(PAIR_MAP, (Kind.WRITE_ROWS, smith.rows(0, b"", number=0xFFFFFF, held=[[]]))) == []
 
 
-def test_a_table_number_is_what_it_was_last() -> None:
-    """Table numbers are given anew; what one meant before must not be read with."""
+def test_table_id_uses_the_latest_table_map() -> None:
+    """Table IDs are reused; an earlier mapping must not be applied."""
     decoder = Decoder()
     other = smith.table_map([smith.integer(8, 8)], smith.names("n"), table="other")
     body = smith.rows(2, pair(1, "a"))
@@ -406,19 +406,19 @@ def test_a_table_number_is_what_it_was_last() -> None:
     ],
     ids=["no map", "width", "short", "long", "half an update", "no column", "cut"],
 )
-def test_rows_that_are_none(kind: int, body: bytes) -> None:
+def test_malformed_row_event_is_an_error(kind: int, body: bytes) -> None:
     with pytest.raises(HaError, match="binlog_event_malformed"):
         decoded(PAIR_MAP, (kind, body))
 
 
-def test_a_set_beyond_its_members() -> None:
+def test_set_bits_beyond_its_members_are_an_error() -> None:
     with pytest.raises(HaError, match="binlog_event_malformed"):
         only(smith.SET, 4, smith.optional(5, b"\1" + smith.text("a")))
     with pytest.raises(HaError, match="binlog_event_malformed"):
         only(smith.ENUM, 4, smith.optional(6, b"\1" + smith.text("a")))
 
 
-def test_a_difference_of_json_is_refused() -> None:
+def test_partial_json_update_is_refused() -> None:
     with pytest.raises(HaError, match="binlog_rows_unsupported"):
         decoded(PAIR_MAP, (Kind.PARTIAL_UPDATE_ROWS, smith.rows(2, b"")))
 
@@ -447,16 +447,16 @@ EVERYTHING_ROWS = smith.rows(len(EVERYTHING), smith.image(EVERYTHING, VALUES) * 
 
 @settings(max_examples=2000, deadline=None)
 @given(st.data())
-def test_broken_bytes_are_refused_and_nothing_else_happens(data: st.DataObject) -> None:
+def test_corrupt_bytes_raise_only_clean_errors(data: st.DataObject) -> None:
     bodies = [bytearray(EVERYTHING_MAP), bytearray(EVERYTHING_ROWS)]
     assert len(decoded(bytes(bodies[0]), (Kind.WRITE_ROWS, bytes(bodies[1])))) == 2
     for _number in range(data.draw(st.integers(1, 4))):
         body = bodies[data.draw(st.integers(0, 1))]
-        how = data.draw(st.integers(0, 2))
+        options = data.draw(st.integers(0, 2))
         place = data.draw(st.integers(0, len(body) - 1))
-        if how == 0:
+        if options == 0:
             body[place] = data.draw(st.integers(0, 255))
-        elif how == 1:
+        elif options == 1:
             del body[place:]
             body += b"\0"
         else:
@@ -469,7 +469,7 @@ def test_broken_bytes_are_refused_and_nothing_else_happens(data: st.DataObject) 
 
 @settings(max_examples=500, deadline=None)
 @given(st.binary(max_size=200))
-def test_bytes_that_never_were_json(data: bytes) -> None:
+def test_arbitrary_bytes_as_json_raise_only_clean_errors(data: bytes) -> None:
     try:
         json_binary.text_of(data)
     except HaError as error:
@@ -479,20 +479,20 @@ def test_bytes_that_never_were_json(data: bytes) -> None:
 # Statements
 
 
-def query(text: str, kind: int = Kind.QUERY) -> list[Change | Logged]:
+def query(text: str, kind: int = Kind.QUERY) -> list[Change | LoggedStatement]:
     head = b"\0" * 8 + b"\4" + b"\0" * 4 + (b"\0" * 13 if kind == Kind.EXECUTE_LOAD_QUERY else b"")
     return list(Decoder().feed(kind, head + b"bank\0" + text.encode(), smith.FORM))
 
 
-def test_statements_are_told_by_their_text() -> None:
-    assert query("CREATE TABLE t (a INT)") == [Logged("bank", "CREATE TABLE", "CREATE TABLE t (a INT)")]
+def test_statements_are_returned_with_their_text() -> None:
+    assert query("CREATE TABLE t (a INT)") == [LoggedStatement("bank", "CREATE TABLE", "CREATE TABLE t (a INT)")]
     assert query("LOAD DATA INFILE 'x'", Kind.EXECUTE_LOAD_QUERY) == [
-        Logged("bank", "LOAD DATA", "LOAD DATA INFILE 'x'")
+        LoggedStatement("bank", "LOAD DATA", "LOAD DATA INFILE 'x'")
     ]
     for control in ("BEGIN", "COMMIT", "SAVEPOINT `a`", "XA START X'61',X'',1", "XA END X'61',X'',1"):
         assert query(control) == []
-    assert [each.verb for each in query("ROLLBACK TO `a`") if isinstance(each, Logged)] == ["ROLLBACK TO"]
-    assert list(Decoder().feed(Kind.INCIDENT, b"\1\0", smith.FORM)) == [Logged("", "INCIDENT", "")]
+    assert [each.verb for each in query("ROLLBACK TO `a`") if isinstance(each, LoggedStatement)] == ["ROLLBACK TO"]
+    assert list(Decoder().feed(Kind.INCIDENT, b"\1\0", smith.FORM)) == [LoggedStatement("", "INCIDENT", "")]
 
 
 @pytest.mark.parametrize(
@@ -508,18 +508,18 @@ def test_statements_are_told_by_their_text() -> None:
         "CREATE PROCEDURE p() ALTER USER u IDENTIFIED BY 'canary'",
     ],
 )
-def test_no_hash_is_passed_on(text: str) -> None:
+def test_password_hashes_are_redacted(text: str) -> None:
     assert without_secrets(text) == ""
     (found,) = query(text)
-    assert isinstance(found, Logged) and "canary" not in repr(found) and found.verb is not None
+    assert isinstance(found, LoggedStatement) and "canary" not in repr(found) and found.verb is not None
 
 
 @pytest.mark.parametrize("text", ["CREATE TABLE t (password TEXT)", "DROP USER u", "GRANT SELECT ON *.* TO u"])
-def test_what_is_no_secret_is_kept(text: str) -> None:
+def test_statements_without_secrets_are_kept(text: str) -> None:
     assert without_secrets(text) == text
 
 
-def test_json_of_a_line_is_json() -> None:
+def test_output_line_is_valid_json() -> None:
     (change,) = decoded(EVERYTHING_MAP, (Kind.WRITE_ROWS, smith.rows(len(EVERYTHING), smith.image(EVERYTHING, VALUES))))
     held = json.loads(rows_json.line_of("u:1", change))
     assert held["gtid"] == "u:1" and held["kind"] == "row" and held["key"] == {"c0": 1} and held["before"] is None

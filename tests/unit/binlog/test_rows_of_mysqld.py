@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Rows of every type as mysqld 9.7.4 wrote them, against what its SELECT said (``fixtures/README.md``)."""
+"""Rows of every type written by mysqld 9.7.4, checked against its SELECT results (``fixtures/README.md``)."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from .samples import FIXTURES, opened, whole
 DATA = gzip.decompress((FIXTURES / "types.binlog.gz").read_bytes())
 LINES = gzip.decompress((FIXTURES / "types.jsonl.gz").read_bytes()).splitlines(keepends=True)
 PLAIN = [each for each in whole(DATA) if not each.compression]
-"""Transactions with full and with minimal metadata; behind them the same compressed."""
+"""Transactions with full and with minimal metadata; the same ones follow, compressed."""
 needs_zstd = pytest.mark.skipif(files._zstd is None, reason="neither libzstd.so.1 nor Python 3.14")
 
 
@@ -35,7 +35,7 @@ def decoded(compressed: bool) -> list[Change]:
     ]
 
 
-def test_every_value_is_what_the_server_said() -> None:
+def test_every_value_matches_select() -> None:
     found = [rows_json.line_of("", change) for change in decoded(False)]
     assert len(found) > 40 and len({json.loads(line)["operation"] for line in found}) == 2
     for line, expected in zip(found, LINES, strict=False):
@@ -44,11 +44,11 @@ def test_every_value_is_what_the_server_said() -> None:
 
 
 @needs_zstd
-def test_compressed_ones_too() -> None:
+def test_compressed_values_match_select() -> None:
     assert [rows_json.line_of("", change) for change in decoded(True)] == LINES
 
 
-def test_what_the_tables_say() -> None:
+def test_table_metadata_is_decoded() -> None:
     seen = {change.table.unknown: change.table for change in decoded(False)}
     assert set(seen) == {(), ("members", "names")}
     full = seen[()]
@@ -74,7 +74,7 @@ BODIES = bodies()
 
 @settings(max_examples=1000, deadline=None)
 @given(st.data())
-def test_broken_bytes_of_a_real_server_are_refused_and_nothing_else_happens(data: st.DataObject) -> None:
+def test_corrupted_server_events_raise_only_clean_errors(data: st.DataObject) -> None:
     decoder = Decoder()
     broken = data.draw(st.integers(0, 1))
     try:

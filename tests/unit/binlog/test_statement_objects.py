@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Which objects a logged statement names, and that what is not understood is said to be so."""
+"""The objects that a logged statement names, and the error for statements that cannot be parsed."""
 
 from __future__ import annotations
 
@@ -51,25 +51,25 @@ def test_ddl_names_its_tables(text: str, expected: list[str]) -> None:
         "ALTER TABLE t RENAME = 'u'",
     ],
 )  # fmt: skip
-def test_what_is_not_understood_is_not_called_the_same(text: str) -> None:
+def test_unparsed_statement_is_not_comparable(text: str) -> None:
     with pytest.raises(Unfit):
         objects_of(logged(text))
 
 
-def test_the_reason_shows_no_value() -> None:
-    with pytest.raises(Unfit, match=r"^what UPDATE T did is not compared$"):
+def test_reason_contains_no_value() -> None:
+    with pytest.raises(Unfit, match=r"^the effect of UPDATE T is not compared$"):
         objects_of(logged("UPDATE t SET secret = 'canary'", "UPDATE T"))
 
 
-def test_the_reason_shows_no_literal_either() -> None:
-    with pytest.raises(Unfit, match=r"^what SET did is not compared$"):
+def test_reason_contains_no_literal() -> None:
+    with pytest.raises(Unfit, match=r"^the effect of SET is not compared$"):
         objects_of(logged("/* c */ SET 'canary' = 1", ""))
 
 
 @pytest.mark.parametrize(
     ("text", "found"),
     [
-        # Names are read as MySQL reads them, and what looks like a key word may be one.
+        # Names are parsed as MySQL parses them, and a word that looks like a keyword may be a name.
         ("ALTER TABLE shop.2024_orders ADD x INT", [("shop", "2024_orders")]),
         ("ALTER TABLE online ADD x INT", [("s", "online")]),
         ("RENAME TABLE online TO u", [("s", "online"), ("s", "u")]),
@@ -78,13 +78,13 @@ def test_the_reason_shows_no_literal_either() -> None:
         ("CREATE DATABASE IF NOT EXISTS 2024_x", [("2024_x", "")]),
     ],
 )
-def test_a_name_is_never_another_one(text: str, found: list[tuple[str, str]]) -> None:
+def test_names_are_parsed_exactly(text: str, found: list[tuple[str, str]]) -> None:
     assert [tuple(each) for each in objects_of({"text": text, "verb": "", "schema": "s"})] == found
 
 
 @pytest.mark.parametrize(
     "text", ['ALTER TABLE "t" ADD x INT', "DROP TABLE a, shop.", "DROP TABLE a b", "DROP TABLE 2024"]
 )
-def test_a_name_that_is_not_understood_is_none(text: str) -> None:
+def test_unparsable_name_is_refused(text: str) -> None:
     with pytest.raises(Unfit):
         objects_of({"text": text, "verb": "", "schema": "s"})

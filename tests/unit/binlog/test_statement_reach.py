@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What a statement that was logged as text may have changed."""
+"""The scope of a statement logged as text: the tables that it may have changed."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def shown(found: Reach) -> list[str]:
         "CREATE OR REPLACE VIEW v AS SELECT * FROM account", "DROP VIEW v", "create tablespace x",
     ],
 )  # fmt: skip
-def test_no_row(text: str) -> None:
+def test_statement_that_changes_no_rows_has_empty_scope(text: str) -> None:
     assert reach(text, databases=None) == Reach("")
 
 
@@ -60,8 +60,8 @@ def test_no_row(text: str) -> None:
         ("INSERT INTO other.2026_t VALUES (1)", "other.2026_t"),
     ],
 )
-def test_a_write_reaches_the_schemas_of_all_it_used(text: str, named: str) -> None:
-    """A trigger of this table may write to another one, which the text does not name."""
+def test_dml_scope_is_all_schemas_used(text: str, named: str) -> None:
+    """A trigger on this table may write to another table that the text does not name."""
     found = reach(text, databases=("bank", "other"))
     assert (found.why, shown(found)) == (STATEMENT, [named, "bank.", "other."])
     for untold in (None, ()):
@@ -76,7 +76,7 @@ def test_a_write_reaches_the_schemas_of_all_it_used(text: str, named: str) -> No
         "HANDLER t",
     ],
 )  # fmt: skip
-def test_what_is_not_known_may_be_anything(text: str) -> None:
+def test_unknown_statement_scope_is_everything(text: str) -> None:
     found = reach(text)
     assert found.everything and found.why == STATEMENT
 
@@ -106,7 +106,7 @@ def test_what_is_not_known_may_be_anything(text: str) -> None:
         ("TRUNCATE 'x'", ["everything"]),
     ],
 )
-def test_a_definition_reaches_what_it_names(text: str, expected: list[str]) -> None:
+def test_ddl_scope_is_the_named_tables(text: str, expected: list[str]) -> None:
     found = reach(text)
     assert (found.why, shown(found)) == (DDL, expected)
 
@@ -137,7 +137,7 @@ def test_a_definition_reaches_what_it_names(text: str, expected: list[str]) -> N
         ("TRUNCATE /* a */ shop # b\n . -- c\n t", ["shop.t"]),
     ],
 )
-def test_a_name_is_read_whole_or_not_at_all(text: str, expected: list[str]) -> None:
+def test_names_are_parsed_fully_or_not_at_all(text: str, expected: list[str]) -> None:
     assert shown(reach(text)) == expected
 
 
@@ -154,7 +154,7 @@ def test_a_name_is_read_whole_or_not_at_all(text: str, expected: list[str]) -> N
         ("CREATE TABLE IF NOT EXISTS `if` (a INT)", ["bank.if"]),
     ],
 )
-def test_a_word_that_may_be_a_name_is_one_where_a_name_stands(text: str, expected: list[str]) -> None:
+def test_nonreserved_keyword_is_a_name_in_name_position(text: str, expected: list[str]) -> None:
     assert shown(reach(text)) == expected
 
 
@@ -174,11 +174,11 @@ def test_a_word_that_may_be_a_name_is_one_where_a_name_stands(text: str, expecte
         ("ALTER TABLE t COMMENT 'it''s', RENAME TO u", ["bank.t", "bank.u"]),
     ],
 )
-def test_comments_hide_nothing_and_add_nothing(text: str, expected: list[str]) -> None:
+def test_comments_do_not_change_the_scope(text: str, expected: list[str]) -> None:
     assert shown(reach(text)) == expected
 
 
-def test_without_a_schema_of_the_session_a_name_alone_says_nothing() -> None:
+def test_unqualified_name_without_default_schema_is_unresolved() -> None:
     for text in ("TRUNCATE t", "DROP TABLE other.u, t", "ALTER TABLE other.t RENAME u"):
         assert shown(reach(text, schema="")) == ["everything"]
     assert shown(reach("DROP TABLE other.u", schema="")) == ["other.u"]
@@ -186,7 +186,7 @@ def test_without_a_schema_of_the_session_a_name_alone_says_nothing() -> None:
 
 
 class Written(NamedTuple):
-    """A table, and how a statement names it. ``plain``: nothing in the text is a word of statements."""
+    """A table and its spelling in a statement. ``plain``: the spelling contains no SQL keyword."""
 
     named: str
     text: str
@@ -234,8 +234,8 @@ def written(draw: st.DrawFn) -> Written:
     ),
     st.lists(written(), min_size=3, max_size=3),
 )  # fmt: skip
-def test_every_table_is_reached_however_it_is_written(form: tuple[str, int], tables: list[Written]) -> None:
-    """A name that looks like a word of the statement may make it reach more."""
+def test_scope_includes_every_table_in_any_spelling(form: tuple[str, int], tables: list[Written]) -> None:
+    """A name that looks like a keyword may widen the scope."""
     text, number = form
     found = reach(text.format(*(each.text for each in tables)))
     assert found.everything or {each.named for each in tables[:number]} <= set(shown(found))
@@ -249,17 +249,17 @@ def test_every_table_is_reached_however_it_is_written(form: tuple[str, int], tab
         "CREATE TABLE t SELECT f() FROM u", "CREATE TABLE t AS TABLE v", "CREATE TABLE t (a INT) VALUES ROW(f())",
     ],
 )  # fmt: skip
-def test_a_table_made_by_a_select_reaches_what_that_called(text: str) -> None:
+def test_create_table_select_scope_includes_schemas_used(text: str) -> None:
     assert shown(reach(text, databases=("bank", "other"))) == ["bank.t", "bank.", "other."]
     assert shown(reach(text, databases=None)) == ["everything"]
 
 
-def test_the_values_of_a_partition_are_no_rows() -> None:
+def test_partition_values_are_not_a_query() -> None:
     text = "CREATE TABLE t (a INT) PARTITION BY LIST (a) (PARTITION p VALUES IN (1))"
     assert shown(reach(text, databases=("bank", "other"))) == ["bank.t"]
 
 
-def test_names_that_may_be_other_ones_are_not_believed() -> None:
+def test_ambiguous_names_are_not_trusted() -> None:
     text = "DROP TABLE `näme`"
     assert shown(reach(text, client=255)) == ["bank.näme"]
     for client in (8, 28, None):
@@ -269,7 +269,7 @@ def test_names_that_may_be_other_ones_are_not_believed() -> None:
     )
 
 
-def test_no_value_is_shown() -> None:
+def test_verb_contains_no_value() -> None:
     for text in ("INSERT INTO t VALUES ('canary')", "CALL p('canary')", "'canary'", "DROP TABLE 'canary'"):
         assert "canary" not in repr(reach(text))
 
@@ -285,8 +285,8 @@ def queries(name: str) -> list[Query]:
     return found
 
 
-def test_what_mysqld_logs() -> None:
-    """As 9.7.4 says which schemas a statement used, and in which character set it came."""
+def test_scope_of_statements_logged_by_mysqld() -> None:
+    """Uses the schemas and client character set as 9.7.4 logs them."""
     found = {query.text.split("(")[0][:24]: query for query in queries("plain")}
     assert found["INSERT INTO entry"].databases == ("bank",)
     assert found["UPDATE entry SET cents=@x"[:24]].databases == ("bank",)
@@ -300,7 +300,7 @@ def test_what_mysqld_logs() -> None:
             assert not reach_of(query).everything or "näme" in query.text
 
 
-def test_the_status_variables() -> None:
+def test_status_variables_are_decoded() -> None:
     kind, body = filesmith.query("X", databases=("a", "b"))
     assert decode_query(body, rowsmith.FORM, kind).databases == ("a", "b")
     charsets = bytes([4]) + (45).to_bytes(2, "little") + bytes(4)

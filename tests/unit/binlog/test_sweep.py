@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""One pass over a file: the same events as event by event, and the same places where it cannot go on."""
+"""The single-pass event scanner yields the same events, and stops at the same offsets, as ``BinlogFile``."""
 
 from __future__ import annotations
 
@@ -16,15 +16,15 @@ from . import filesmith
 from .samples import NAMES, content, event_offsets, opened
 
 
-def swept(data: bytes) -> tuple[list[sweep.Swept], sweep.Sweep]:
-    one = sweep.Sweep(opened(data))
+def scan_events(data: bytes) -> tuple[list[sweep.ScannedEvent], sweep.EventScanner]:
+    one = sweep.EventScanner(opened(data))
     return list(one), one
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_the_same_events_as_one_by_one(name: str) -> None:
+def test_scanner_matches_the_file_reader(name: str) -> None:
     data = content(name)
-    found, one = swept(data)
+    found, one = scan_events(data)
     expected = [(each.kind, each.offset, each.end, each.header.flags) for each in opened(data).events()]
     assert [(each.kind, each.offset, each.end, each.flags) for each in found] == expected
     assert one.whole == found[-1].end
@@ -34,40 +34,40 @@ def test_the_same_events_as_one_by_one(name: str) -> None:
     file = opened(data)
     file.prelude()
     plain = [each for each in found if each.kind not in (Kind.FORMAT_DESCRIPTION, Kind.TRANSACTION_PAYLOAD)]
-    if name != "relay":  # where the description changes within
+    if name != "relay":  # a relay log changes format within the file
         for each in plain:
             ((kind, body, _form),) = file.contents(each.offset, each.end)
             assert (kind, body) == (each.kind, each.data[each.base :])
 
 
 @pytest.mark.parametrize("piece", [7, 19, 64, 1000])
-def test_events_across_pieces(monkeypatch: pytest.MonkeyPatch, piece: int) -> None:
+def test_events_spanning_chunks(monkeypatch: pytest.MonkeyPatch, piece: int) -> None:
     data = content("plain")
-    whole = [(each.kind, each.data) for each in swept(data)[0]]
-    monkeypatch.setattr(files, "_PIECE", piece)
-    assert [(each.kind, each.data) for each in swept(data)[0]] == whole
+    whole = [(each.kind, each.data) for each in scan_events(data)[0]]
+    monkeypatch.setattr(files, "_CHUNK", piece)
+    assert [(each.kind, each.data) for each in scan_events(data)[0]] == whole
 
 
 @given(st.data())
-def test_a_file_that_ends_anywhere(data: st.DataObject) -> None:
+def test_truncation_at_any_byte(data: st.DataObject) -> None:
     whole = content("tagged")
     offsets = event_offsets(whole)
     cut = data.draw(st.integers(4, len(whole)))
-    found, one = swept(whole[:cut])
+    found, one = scan_events(whole[:cut])
     assert [each.end for each in found] == [end for end in offsets[1:] if end <= cut]
     assert (one.stop is None) == (cut in offsets)
 
 
 @given(st.data())
-def test_a_bit_that_is_wrong_ends_it_there(data: st.DataObject) -> None:
+def test_flipped_bit_stops_at_its_event(data: st.DataObject) -> None:
     whole = bytearray(content("plain"))
     place = data.draw(st.integers(4, len(whole) - 1))
     offsets = event_offsets(bytes(whole))
     event = max(offset for offset in offsets if offset <= place)
     whole[place] ^= 1 << data.draw(st.integers(0, 7))
-    found, one = swept(bytes(whole))
+    found, one = scan_events(bytes(whole))
     assert event in (4, *(each.end for each in found))
-    in_use = event == 4 and 21 <= place < 23  # a flag that the description's checksum leaves out
+    in_use = event == 4 and 21 <= place < 23  # a flag that the FORMAT_DESCRIPTION checksum excludes
     assert in_use or (one.stop is not None and one.stop.offset == event)
 
 
@@ -80,13 +80,15 @@ def log(*, checksum: bool = True) -> filesmith.Log:
 
 @pytest.mark.parametrize("checksum", [True, False])
 @pytest.mark.parametrize("piece", [40, 1 << 18])
-def test_passing_over(monkeypatch: pytest.MonkeyPatch, checksum: bool, piece: int) -> None:
-    """Where the next transaction begins it goes on; where none does, it goes on as it was."""
-    monkeypatch.setattr(files, "_PIECE", piece)
+def test_skip_to_accepts_only_transaction_boundaries(
+    monkeypatch: pytest.MonkeyPatch, checksum: bool, piece: int
+) -> None:
+    """It skips to an offset where a transaction starts, and ignores any other offset."""
+    monkeypatch.setattr(files, "_CHUNK", piece)
     data = bytes(log(checksum=checksum).data)
-    begins = [each.offset for each in swept(data)[0] if each.kind == Kind.GTID]
+    begins = [each.offset for each in scan_events(data)[0] if each.kind == Kind.GTID]
     for target, arrives in ((begins[30], True), (len(data), True), (begins[30] + 1, False), (len(data) + 1, False)):
-        one = sweep.Sweep(opened(data))
+        one = sweep.EventScanner(opened(data))
         seen = []
         for each in one:
             seen.append(each.offset)
@@ -100,25 +102,25 @@ def test_passing_over(monkeypatch: pytest.MonkeyPatch, checksum: bool, piece: in
         assert one.stop is None and one.whole == len(data)
 
 
-def test_another_description_within() -> None:
+def test_second_format_description_within_a_file() -> None:
     """As in a relay log, and in an archive of transactions from several files."""
     first, second = filesmith.Log(), filesmith.Log(checksum=False)
     first.transaction((int(Kind.ROWS_QUERY), b"\1a"))
     inner = filesmith.payload(filesmith.query("BEGIN"), (int(Kind.XID), bytes(8)))
     second.put(*inner)
     data = bytes(first.data + second.data[4:])
-    one = sweep.Sweep(opened(data))
+    one = sweep.EventScanner(opened(data))
     insides = [list(one.contents(each)) for each in one if each.kind == Kind.TRANSACTION_PAYLOAD]
     assert one.stop is None
     assert [[kind for kind, _body, _form in inside] for inside in insides] == [[Kind.QUERY, Kind.XID]]
 
 
-def test_reading_goes_on_behind_what_was_looked_into() -> None:
+def test_scan_continues_after_reading_a_payload() -> None:
     made = filesmith.Log()
     for _number in range(3):
         made.put(*filesmith.payload(filesmith.query("BEGIN"), (int(Kind.XID), bytes(8))))
         made.transaction()
-    one = sweep.Sweep(opened(bytes(made.data)))
+    one = sweep.EventScanner(opened(bytes(made.data)))
     kinds = []
     for each in one:
         kinds.append(each.kind)
@@ -128,19 +130,19 @@ def test_reading_goes_on_behind_what_was_looked_into() -> None:
 
 
 @pytest.mark.parametrize("checksum", [True, False])
-def test_a_large_compressed_transaction_is_not_held_whole(monkeypatch: pytest.MonkeyPatch, checksum: bool) -> None:
+def test_large_compressed_transaction_is_streamed(monkeypatch: pytest.MonkeyPatch, checksum: bool) -> None:
     monkeypatch.setattr(sweep, "_LARGE", 100)
     made = filesmith.Log(checksum=checksum)
     inside = [filesmith.query("BEGIN"), (int(Kind.ROWS_QUERY), bytes(200)), (int(Kind.XID), bytes(8))]
     for _number in range(2):
         begin = made.put(*filesmith.payload(*inside))
         made.transaction()
-    one = sweep.Sweep(opened(bytes(made.data)))
+    one = sweep.EventScanner(opened(bytes(made.data)))
     found = [(each.kind, each.data, len(list(one.contents(each)))) for each in one if each.kind == 40]
     assert found == [(Kind.TRANSACTION_PAYLOAD, b"", 3)] * 2
     assert one.stop is None and one.whole == len(made.data)
     made.data[begin + 150] ^= 1
-    seen, one = swept(bytes(made.data))
+    seen, one = scan_events(bytes(made.data))
     assert (one.stop is not None and one.stop.offset == begin) == checksum
     assert [each.kind for each in seen].count(Kind.TRANSACTION_PAYLOAD) == (1 if checksum else 2)
 
@@ -148,18 +150,18 @@ def test_a_large_compressed_transaction_is_not_held_whole(monkeypatch: pytest.Mo
 @pytest.mark.parametrize(
     ("data", "why"),
     [
-        (filesmith.Log(description=False).data + filesmith.header(16, 8) + bytes(8), "no FORMAT_DESCRIPTION"),
+        (filesmith.Log(description=False).data + filesmith.header(16, 8) + bytes(8), "no preceding FORMAT_DESCRIPTION"),
         (filesmith.Log().data + bytes(30), "type 0"),
         (filesmith.Log().data + filesmith.header(16, -10), "of type 16 and 9 bytes"),
         (filesmith.Log().data + filesmith.header(16, 2) + bytes(2), "too short for a checksum"),
-        (filesmith.Log().data + b"abc", "3 bytes of an event header"),
+        (filesmith.Log().data + b"abc", "incomplete event header (3 bytes)"),
     ],
 )
-def test_why_it_stops(data: bytearray, why: str) -> None:
-    _found, one = swept(bytes(data))
+def test_stop_reason(data: bytearray, why: str) -> None:
+    _found, one = scan_events(bytes(data))
     assert one.stop is not None and why in one.stop.why
 
 
 def test_an_empty_file() -> None:
     for data in (b"", b"\xfe", b"\xfebin"):
-        assert list(sweep.Sweep(BinlogFile("x", io.BytesIO(data)))) == []
+        assert list(sweep.EventScanner(BinlogFile("x", io.BytesIO(data)))) == []

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Reading a log from its end finds what reading it from its beginning finds, wherever the other server stopped."""
+"""Reading a binlog from its end finds the same transactions as a full read, for any position of the other server."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def written(tmp_path: Path, name: str) -> str:
 
 
 @pytest.mark.parametrize("window", [64, 300, 1 << 16])
-def test_everything_behind_what_the_other_server_has(
+def test_tail_has_everything_the_other_server_lacks(
     name: str, window: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(tail, "_FIRST_WINDOW", window)
@@ -39,7 +39,7 @@ def test_everything_behind_what_the_other_server_has(
         assert found.transactions == tuple(everything[-len(found.transactions) :])
 
 
-def test_a_small_tail_of_a_large_log_is_all_that_is_read(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_only_the_tail_of_a_large_binlog_is_read(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(tail, "_FIRST_WINDOW", 512)
     everything = whole(content("plain"))
     has = union(each.gtid.as_set() for each in everything[:-1] if each.gtid)
@@ -48,7 +48,7 @@ def test_a_small_tail_of_a_large_log_is_all_that_is_read(tmp_path: Path, monkeyp
     assert len(found.transactions) < len(everything)
 
 
-def test_how_the_file_ends_is_said_the_same_way(name: str, tmp_path: Path) -> None:
+def test_ending_matches_a_full_read(name: str, tmp_path: Path) -> None:
     file = opened(content(name))
     everything = list(file.transactions())
     found = tail.read_tail(written(tmp_path, name), lambda gtid: gtid == everything[-1].gtid)
@@ -56,8 +56,8 @@ def test_how_the_file_ends_is_said_the_same_way(name: str, tmp_path: Path) -> No
     assert found.previous == opened(content(name)).prelude().previous_gtids
 
 
-def test_bytes_of_a_row_that_look_like_an_event_are_none(tmp_path: Path) -> None:
-    """A whole GTID event, copied to another place: its checksum is right, and it names another place."""
+def test_row_data_resembling_an_event_is_ignored(tmp_path: Path) -> None:
+    """A GTID event copied to another offset has a valid checksum but records the wrong position."""
     data = content("plain")
     first = whole(data)[0]
     event = data[first.start : first.start + 200]
@@ -67,7 +67,7 @@ def test_bytes_of_a_row_that_look_like_an_event_are_none(tmp_path: Path) -> None
     assert file.transaction_after(first.start) == (first.start, first.gtid)
 
 
-def test_a_torn_file_is_read_to_its_last_whole_transaction(tmp_path: Path) -> None:
+def test_torn_file_is_read_to_its_last_complete_transaction(tmp_path: Path) -> None:
     everything = whole(content("killed"))
     path = tmp_path / "torn.binlog"
     path.write_bytes(content("killed")[:-7])
@@ -76,7 +76,7 @@ def test_a_torn_file_is_read_to_its_last_whole_transaction(tmp_path: Path) -> No
     assert found.ending.how == "torn"
 
 
-def test_in_use_says_who_did_not_end_by_itself(tmp_path: Path) -> None:
+def test_in_use_flag_shows_an_unclean_shutdown(tmp_path: Path) -> None:
     assert tail.in_use(written(tmp_path, "killed")) is True
     assert tail.in_use(written(tmp_path, "plain")) is False
     empty = tmp_path / "empty.binlog"
@@ -84,8 +84,8 @@ def test_in_use_says_who_did_not_end_by_itself(tmp_path: Path) -> None:
     assert tail.in_use(str(empty)) is None
 
 
-def test_statements_that_the_engine_prepared_have_an_xid() -> None:
-    """CREATE TABLE does (atomic DDL), CREATE DATABASE does, a row transaction does; a MyISAM one does not."""
+def test_prepared_statements_have_an_xid() -> None:
+    """CREATE TABLE (atomic DDL), CREATE DATABASE and row transactions have one; MyISAM transactions do not."""
     plain = [each for each in whole(content("plain")) if each.ends == "query"]
     assert plain
     assert all(each.xid for each in plain), [(each.xid, each.statements) for each in plain]
@@ -93,7 +93,7 @@ def test_statements_that_the_engine_prepared_have_an_xid() -> None:
     assert [each for each in whole(content("special")) if each.ends == "commit" and not each.xid]
 
 
-def test_the_reader_can_begin_at_every_transaction(name: str, tmp_path: Path) -> None:
+def test_reader_can_start_at_every_transaction(name: str, tmp_path: Path) -> None:
     everything = whole(content(name))
     with BinlogFile.open(written(tmp_path, name)) as file:
         file.prelude()
@@ -102,7 +102,7 @@ def test_the_reader_can_begin_at_every_transaction(name: str, tmp_path: Path) ->
 
 
 @pytest.mark.parametrize("window", [64, 1 << 16])
-def test_whose_transactions_are_the_last(
+def test_ends_with_own_checks_the_origin_of_the_last_transactions(
     tmp_path: Path, name: str, window: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(tail, "_FIRST_WINDOW", window)
@@ -113,7 +113,7 @@ def test_whose_transactions_are_the_last(
     assert not tail.ends_with_own(path, "00000000-0000-0000-0000-000000000000")
 
 
-def test_in_a_log_without_transactions_nothing_is_its_own(tmp_path: Path) -> None:
+def test_ends_with_own_is_false_for_an_empty_binlog(tmp_path: Path) -> None:
     path = tmp_path / "begun.binlog"
     path.write_bytes(content("plain")[: opened(content("plain")).prelude().end])
     assert not tail.ends_with_own(str(path), UUID)

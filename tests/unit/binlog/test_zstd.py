@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Decompressing by the system's library, as Python's own does from 3.14 on."""
+"""Decompression with the system's libzstd behaves like Python 3.14's own module."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def by_library(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def frame() -> tuple[Payload, bytes]:
-    """The payload of a transaction that mysqld compressed."""
+    """Return the payload of a transaction that mysqld compressed."""
     first = whole(content("compressed"))[0]
     for event in opened(content("compressed")).events():
         if event.offset > first.start and event.kind == 40:
@@ -46,7 +46,7 @@ def unpacked(data: bytes, size: int, piece: int) -> bytes:
         out += more
 
 
-def test_what_mysqld_compressed_is_read_in_pieces_of_any_size() -> None:
+def test_payload_is_read_in_chunks_of_any_size() -> None:
     payload, body = frame()
     packed = body[payload.offset : payload.offset + payload.size]
     plain = unpacked(packed, payload.uncompressed_size, 1 << 20)
@@ -55,8 +55,8 @@ def test_what_mysqld_compressed_is_read_in_pieces_of_any_size() -> None:
         assert unpacked(packed, payload.uncompressed_size, piece) == plain
 
 
-def test_a_payload_of_several_frames_is_read_to_its_end() -> None:
-    """mysqld writes one, and reads as many as there are."""
+def test_multi_frame_payload_is_read_to_its_end() -> None:
+    """mysqld writes one frame but reads any number."""
     payload, body = frame()
     packed = body[payload.offset :][: payload.size]
     size = payload.uncompressed_size
@@ -65,15 +65,15 @@ def test_a_payload_of_several_frames_is_read_to_its_end() -> None:
     assert unpacked(packed * 3, 3 * size, 7) == once * 3
 
 
-def test_a_payload_that_ends_before_what_it_announces_is_told() -> None:
-    """Were it taken for its end, the events behind would be missing in silence."""
+def test_payload_shorter_than_declared_is_an_error() -> None:
+    """Treating it as the end would silently drop the remaining events."""
     payload, body = frame()
     packed = body[payload.offset :][: payload.size]
-    with pytest.raises(HaError, match="lack 5 bytes"):
+    with pytest.raises(HaError, match="5 bytes too short"):
         unpacked(packed, payload.uncompressed_size + 5, 1 << 20)
 
 
-def test_input_that_comes_byte_by_byte() -> None:
+def test_input_fed_byte_by_byte() -> None:
     payload, body = frame()
     packed = body[payload.offset : payload.offset + payload.size]
     decompressor = zstd.LibraryZstd(LIBRARY).ZstdDecompressor()
@@ -85,8 +85,8 @@ def test_input_that_comes_byte_by_byte() -> None:
     assert decompressor.decompress(b"more", 10) == b""
 
 
-def test_output_that_comes_little_by_little() -> None:
-    """All of the input is in, and there is no room for what comes of it: then none is asked for."""
+def test_output_read_in_small_chunks() -> None:
+    """While output is still pending for the input already supplied, no more input is requested."""
     payload, body = frame()
     packed = body[payload.offset : payload.offset + payload.size]
     decompressor = zstd.LibraryZstd(LIBRARY).ZstdDecompressor()
@@ -99,7 +99,7 @@ def test_output_that_comes_little_by_little() -> None:
     assert out == unpacked(packed, payload.uncompressed_size, 1 << 20)
 
 
-def test_rows_inside_are_decoded() -> None:
+def test_compressed_rows_are_decoded() -> None:
     file = opened(content("compressed"))
     first = next(each for each in file.transactions() if each.compression == "zstd")
     found = [each for each in changes.changes(file, first.start, first.end) if isinstance(each, Change)]
@@ -111,7 +111,7 @@ def test_rows_inside_are_decoded() -> None:
 
 @settings(max_examples=300, deadline=None)
 @given(st.data())
-def test_broken_frames_are_refused_and_nothing_else_happens(data: Any) -> None:
+def test_corrupt_frames_raise_only_clean_errors(data: Any) -> None:
     payload, body = frame()
     packed = bytearray(body[payload.offset : payload.offset + payload.size])
     packed[data.draw(st.integers(0, len(packed) - 1))] ^= data.draw(st.integers(1, 255))
@@ -121,6 +121,6 @@ def test_broken_frames_are_refused_and_nothing_else_happens(data: Any) -> None:
         assert error.code == "binlog_event_malformed"
 
 
-def test_where_there_is_no_library(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_libzstd(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(zstd, "_LIBRARY", "libno-such-thing.so.1")
     assert zstd._library() is None
