@@ -8,49 +8,50 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: mysql_rejoin
-short_description: Bring a deposed primary back, with what only it has found, archived and undone
+short_description: Rejoin an old primary, archiving and removing its errant transactions
 version_added: 0.1.0
 description:
   - >-
-    After a failover the old primary may hold transactions that no other server has, committed by its own crash
-    recovery or waiting in its binary log. This module finds them, archives them, chooses a way back, and says why.
+    After a failover the old primary may have transactions that no other server has, either committed by its crash
+    recovery or still unacknowledged in its binlog. This module finds and archives them, chooses one of the following
+    rejoin methods, and reports the reasons.
   - >-
-    Nothing extra: it follows the primary by auto-position and is registered again.
+    No extra transactions: the server replicates from the primary with auto-positioning and is registered again.
   - >-
-    Rewind: mysqld has not been started since it died, and what only it has still waits at the end of the last file of
-    its binary log. That end is cut off, and crash recovery rolls the transactions back, whatever the size of the data.
-    Only when the promotion was proven, semi-sync had not degraded, and every transaction that is cut was only
-    prepared. Afterwards the service C(lossless-mysql-ha-rejoin) compares it with the primary.
+    Rewind: mysqld has not been started since it crashed, and the extra transactions are still unacknowledged at the end
+    of its last binlog file. The file is truncated and crash recovery rolls them back, regardless of the data size. This
+    requires that the promotion was proven, semi-sync had not degraded, and every truncated transaction was only
+    prepared. The service C(lossless-mysql-ha-rejoin) then compares the server with the primary.
   - >-
-    Discard: a replica that was ahead of the new primary, and has applied none of it. Its relay logs are archived and
-    deleted, and it keeps its data. This is the usual way for a delayed replica.
+    Discard: a replica was ahead of the new primary but has applied none of the extra transactions. Its relay logs are
+    archived and deleted, and it keeps its data. This is the usual method for a delayed replica.
   - >-
-    Clone: when none of these is possible. Everything on it is replaced by a copy of another server.
+    Clone: used if no other method is possible. All data on the server is replaced by a copy of another server.
   - >-
-    Transactions that a client may have been told OK for are never undone by themselves: the module archives them,
-    stops, and names them. A person gives them up with O(given_up).
+    Transactions that may have been acknowledged to a client are never removed automatically. The module archives them,
+    fails, and reports their GTIDs. An operator can accept their loss with O(given_up).
   - >-
-    Runs on the host of the server that returns, as root: it reads files of the data directory. One run does what can be
-    done now; V(start_needed) in RV(state) says that mysqld has to be started before the next one. The playbook
-    C(rejoin) does all of it.
+    Run it as root on the host of the rejoining server, because it reads files in the data directory. One run does what
+    is possible now; if RV(state) is V(start_needed), start mysqld and run it again. The playbook C(rejoin) performs the
+    whole sequence.
   - >-
-    Until it is verified, the server neither acknowledges nor is a candidate.
+    Until it is verified, the server neither acknowledges transactions nor is a failover candidate.
 options:
   name:
     description:
-      - The server that returns, as it is called in O(members).
+      - The name of the rejoining server in O(members).
     type: str
     required: true
   way:
     description:
-      - V(auto) takes the best way that is possible. V(rewind) and V(clone) allow only that one, besides having nothing
-        extra.
+      - The rejoin method. V(auto) chooses the best one. V(rewind) and V(clone) allow only that method; a server
+        without extra transactions can always rejoin.
     type: str
     choices: [auto, rewind, clone]
     default: auto
   given_up:
     description:
-      - A GTID set. Transactions that a person gives up although a client may have been told OK for them.
+      - The GTID set that an operator accepts as lost, although it may have been acknowledged to clients.
     type: str
     default: ""
   datadir:
@@ -60,22 +61,22 @@ options:
     default: /var/lib/mysql
   log_bin_index:
     description:
-      - The index file of the binary log, as C(SELECT @@log_bin_index) shows it.
+      - The binlog index file, as shown by C(SELECT @@log_bin_index).
     type: path
     default: /var/lib/mysql/binlog.index
   archive_directory:
     description:
-      - Where transactions are archived before they are undone; see M(lossless.mysql_ha.mysql_binlog_archive).
+      - Where transactions are archived before they are removed; see M(lossless.mysql_ha.mysql_binlog_archive).
     type: path
     default: /var/lib/lossless-mysql-ha/archive
   patience:
     description:
-      - Seconds to wait for the peers' answers.
+      - Timeout in seconds for the peers to respond.
     type: float
     default: 30.0
   receiver_timeout:
     description:
-      - Seconds for a replica to connect to its source, and for the comparison after a rewind.
+      - Timeout in seconds for a replica to connect to its source, and for the comparison after a rewind.
     type: float
     default: 60.0
 extends_documentation_fragment:
@@ -87,12 +88,12 @@ extends_documentation_fragment:
   - lossless.mysql_ha.clone
 notes:
   - "Grants: those of the account C(lossless_admin); see M(lossless.mysql_ha.mysql_account)."
-  - In check mode it looks and decides, archives and cuts nothing, and returns what it would do.
+  - In check mode the module archives and truncates nothing, and returns what it would do.
   - >-
     Refuses with C(may_be_acknowledged) (the promotion was not proven, or semi-sync had degraded), C(already_started)
     (O(way=rewind), and mysqld has been started since), C(successor_does_not_answer), C(too_few_peers_answer),
     C(another_server), and with the reasons against a rewind when O(way=rewind).
-  - The role server installs a restart gate, which does the same by itself before mysqld starts after a crash.
+  - The role C(server) installs a pre-start check (restart gate) that does the same automatically after a crash.
 seealso:
   - module: lossless.mysql_ha.mysql_binlog_archive
   - module: lossless.mysql_ha.mysql_replication
@@ -102,7 +103,7 @@ author:
 """
 
 EXAMPLES = r"""
-- name: Bring the old primary back
+- name: Rejoin the old primary
   lossless.mysql_ha.mysql_rejoin:
     name: "{{ inventory_hostname }}"
     cluster: ledger
@@ -114,7 +115,7 @@ EXAMPLES = r"""
   become: true
   register: returned
 
-- name: Give up what the business has looked at, and let it be cloned
+- name: Accept reviewed transactions as lost and clone the server
   lossless.mysql_ha.mysql_rejoin:
     name: "{{ inventory_hostname }}"
     cluster: ledger
@@ -130,28 +131,28 @@ EXAMPLES = r"""
 RETURN = r"""
 state:
   description: >-
-    V(rejoined), it follows and is registered; V(start_needed), mysqld has to be started, then run again; V(primary), no
-    other server is primary, and there is nothing to come back to.
+    V(rejoined), the server replicates and is registered; V(start_needed), start mysqld and run the module again;
+    V(primary), no other server is primary, so there is nothing to rejoin.
   returned: success
   type: str
   sample: start_needed
 way:
-  description: How it comes back, V(none) (nothing extra), V(rewind), V(discard) or V(clone).
+  description: The rejoin method, V(none) (no extra transactions), V(rewind), V(discard) or V(clone).
   returned: success
   type: str
   sample: rewind
 primary:
-  description: The server that it comes back to.
+  description: The primary that the server rejoins.
   returned: success
   type: str
   sample: db2
 surplus:
-  description: What only this server had, as a GTID set.
+  description: The unacknowledged or errant transactions that only this server had, as a GTID set.
   returned: success
   type: str
   sample: 3e11fa47-71ca-11e1-9e33-c80aa9429562:101
 transactions:
-  description: How many transactions these are.
+  description: The number of transactions in RV(surplus).
   returned: success
   type: int
   sample: 1
@@ -161,13 +162,13 @@ archive:
   type: str
   sample: /var/lib/lossless-mysql-ha/archive/ledger-3e11fa47-0c6f7e1f5b0b7a11
 why:
-  description: The reasons against a better way, each with C(code), C(message), C(evidence) and C(next_step).
+  description: The reasons against a better method, each with C(code), C(message), C(evidence) and C(next_step).
   returned: success
   type: list
   elements: dict
   sample: []
 steps:
-  description: What was, or in check mode would be, done, in sentences.
+  description: What was done, or would be done in check mode, as sentences.
   returned: success
   type: list
   elements: str
@@ -178,11 +179,11 @@ code:
   type: str
   sample: may_be_acknowledged
 evidence:
-  description: On failure, what it rests on; on a refusal C(reasons) holds all reasons.
+  description: On failure, the supporting facts; on a refusal C(reasons) lists all reasons.
   returned: failure
   type: dict
 next_step:
-  description: On failure, what to do now.
+  description: On failure, the recommended action.
   returned: failure
   type: str
 """
@@ -192,10 +193,10 @@ import time
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import ansible as glue
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.rewind import Evidence
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.rewind import ArchiveSettings
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.run import WAYS, Rejoin, Request
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.stopped_server import Place
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.verdict import Patience
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.stopped_server import ServerPaths
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.verdict import PeerTimeouts
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import Means
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import Wish
 
@@ -216,8 +217,8 @@ SPEC = dict(
 )
 
 
-def work(params, check_mode, warn):
-    """One run; see ``rejoin/run.py``."""
+def run_rejoin(params, check_mode, warn):
+    """Run one rejoin pass; see ``rejoin/run.py``."""
     members = glue.members(params)
     ca = params["replication_ca"] or ""
     rejoin = Rejoin(
@@ -225,11 +226,11 @@ def work(params, check_mode, warn):
         glue.login(params),
         Request(
             params["name"],
-            Place(params["datadir"], params["log_bin_index"]),
-            Evidence(params["cluster"], socket.gethostname(), params["archive_directory"]),
+            ServerPaths(params["datadir"], params["log_bin_index"]),
+            ArchiveSettings(params["cluster"], socket.gethostname(), params["archive_directory"]),
             params["way"],
             GtidSet.parse(params["given_up"]),
-            Patience(params["patience"], 0.0),
+            PeerTimeouts(params["patience"], 0.0),
         ),
         Wish(
             members,
@@ -249,7 +250,7 @@ def work(params, check_mode, warn):
 
 
 def main():
-    glue.run(SPEC, work)
+    glue.run(SPEC, run_rejoin)
 
 
 if __name__ == "__main__":

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Telling the primary's table ``rejoin`` how a returning server stands: it is what everybody else goes by.
+"""Record the state of a rejoining server in the primary's ``rejoin`` table, which all other components rely on.
 
-Said first before the log is cut, so that there is no moment in which a rewound server looks like any other replica: a
-convergence that meets it waits until it has been compared.
+The first row is written before the binlog is truncated, so a rewound server never looks like an ordinary replica: a
+convergence run that finds it waits until it has been compared with the primary.
 """
 
 from __future__ import annotations
@@ -17,10 +17,10 @@ WITHIN = 5.0
 
 
 def announce(row: Rejoin, primary: Member, login: Login, *, within: float = WITHIN) -> None:
-    """Write the row on the primary. Its commit waits for acknowledgements like any other.
+    """Write the row on the primary. The commit waits for semi-sync acknowledgements like any other.
 
-    :param login: an account of the duty ``keeper``, or one that may do more.
-    :raises HaError: it was not written, or nobody knows.
+    :param login: an account with the ``keeper`` duty, or a more privileged one.
+    :raises HaError: the row was not written, or the outcome is unknown.
     """
     session = Session.connect(primary.name, primary.host, primary.port, login, within=CONNECT_WITHIN)
     try:
@@ -29,6 +29,6 @@ def announce(row: Rejoin, primary: Member, login: Login, *, within: float = WITH
         session.close()
 
 
-def row_of(done: record.Record, state: str, why: str) -> Rejoin:
-    """The row that says of a rewound server how it stands."""
-    return Rejoin(done.server_uuid, done.term, state, done.gtids, done.archive, why)
+def build_row(rewind_record: record.Record, state: str, why: str) -> Rejoin:
+    """Build the ``rejoin`` table row for a rewound server."""
+    return Rejoin(rewind_record.server_uuid, rewind_record.term, state, rewind_record.gtids, rewind_record.archive, why)

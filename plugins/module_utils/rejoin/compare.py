@@ -1,16 +1,16 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Whether every row that an archive names is the same on a returning server and on the primary.
+"""Check that every row in a rejoin archive is identical on the rejoining server and on the primary.
 
-An archive names rows by their images; here each is looked for on both servers, as it was before and after each change:
-by a key where the table has one, else by all of its columns. Rows that foreign keys changed with them are looked for
-too (``foreign_keys``), for the log may lack them. Of DDL the definitions are compared. What cannot be compared makes
+The archive identifies rows by their before and after images. Both images are looked up on both servers: by key if the
+table has one, otherwise by all columns. Rows changed through foreign key cascades are looked up too (``foreign_keys``),
+because the binlog may not contain them. For DDL, the definitions are compared. Anything that cannot be compared makes
 the verdict ``unknown``, never ``equal``.
 
-In each round the rows are read on the primary first, then the returning server executes all that the primary had
-executed, and only then its rows are read. When a row is the same, when it differs, and why: ``consistency/recheck.py``,
-whose rounds these are. A row that never rests is ``unknown``: nobody is kept waiting for it by a lock.
+Each round reads the rows on the primary, waits until the rejoining server has applied everything that the primary had
+executed, and only then reads the rows there. ``consistency/recheck.py`` uses the same rounds and explains when a row
+counts as equal or different. A row that changes continuously is ``unknown``: the comparison takes no locks.
 
-The servers answer with digests (``compare_plan``); values are only read of rows that differ, and only when asked for.
+The servers return digests (``compare_plan``). Values are read only for rows that differ, and only on request.
 """
 
 from __future__ import annotations
@@ -36,25 +36,26 @@ from ..rows.settle import ROW_CONFIRMED_BY, ROW_PAUSES, Answer, Open, Settling
 from ..server.executed import executed, wait_executed
 from ..server.session import Session, StatementFailed, identifier
 from . import compare_plan as plan
-from .foreign_keys import Children
+from .foreign_keys import CascadeWalker
 
 EQUAL, DIFFERENT, UNKNOWN = "equal", "different", "unknown"
 
 KEYED_BATCH = 200
 COUNTED_BATCH = 20
-MOST_PENDING = 4000
-MOST_SEEN = 200_000
-MOST_LISTED = 100
-_CLOCKS = 300
-"""Seconds by which the clocks of two servers may differ."""
-_NO_SUCH = frozenset({1049, 1146})
+MAX_PENDING = 4000
+MAX_SEEN = 200_000
+MAX_LISTED = 100
+_MAX_CLOCK_SKEW = 300
+"""Maximum clock skew between two servers, in seconds."""
+_ER_NO_SUCH_OBJECT = frozenset({1049, 1146})
 _INTERRUPTED = 3024
 
 
 @dataclasses.dataclass(frozen=True)
 class Limits:
-    """Seconds. ``within``: for everything; ``statement``: for one; ``catch_up``: for the replica to be where the
-    primary was, each time."""
+    """Timeouts in seconds. ``within``: the whole comparison; ``statement``: one statement; ``catch_up``: each wait for
+    the replica to reach the primary's GTID position.
+    """
 
     within: float = 600.0
     statement: float = 30.0
@@ -63,14 +64,14 @@ class Limits:
 
 @dataclasses.dataclass(frozen=True)
 class Difference:
-    """Something that is not the same.
+    """One difference between the two servers.
 
-    :param what: ``row`` (both have it), ``only_on_primary``, ``only_on_returning`` (a row, a table, a schema),
-        ``count`` (rows of a table without a key, or too many to tell them one by one), ``columns``, ``keys`` or
+    :param what: ``row`` (present on both), ``only_on_primary``, ``only_on_returning`` (a row, table or schema),
+        ``count`` (rows of a table without a key, or too many rows to list individually), ``columns``, ``keys`` or
         ``definition`` (of a table).
-    :param row: the digest of the row's key, by which the same row has the same name everywhere; empty for a table.
-    :param columns: which columns differ.
-    :param values: by column, ``{"primary", "returning"}``, the beginning of each; only when asked for.
+    :param row: the digest of the row's key, which identifies the row on every server; empty for a table.
+    :param columns: the columns that differ.
+    :param values: ``{"primary", "returning"}`` by column, with a prefix of each value; only on request.
     """
 
     schema: str
@@ -83,17 +84,17 @@ class Difference:
 
 @dataclasses.dataclass(frozen=True)
 class Comparison:
-    """What came of it.
+    """Result of the comparison.
 
-    :param verdict: ``equal``: everything that the archive names was compared, and is the same; ``different``;
-        ``unknown``: no difference, and something was not compared.
-    :param changes: row changes of the archive; ``statements``: statements.
-    :param rows: different rows that were looked for on both servers.
-    :param found: how many of the primary's rows answered. 0 is right where all that was archived were inserts.
-    :param tables: tables that rows were looked for in.
-    :param difference_count: all differences; ``differences`` lists at most ``MOST_LISTED``.
-    :param not_compared: what could not be compared, and how often.
-    :param for_good: some of that can never be compared, however often it is tried.
+    :param verdict: ``equal``: everything in the archive was compared and is identical; ``different``; ``unknown``: no
+        difference was found, but something could not be compared.
+    :param changes: number of row changes in the archive; ``statements``: number of statements.
+    :param rows: number of distinct rows looked up on both servers.
+    :param found: how many of them exist on the primary. 0 is expected if the archive contains only inserts.
+    :param tables: number of tables in which rows were looked up.
+    :param difference_count: total number of differences; ``differences`` lists at most ``MAX_LISTED``.
+    :param not_compared: what could not be compared, with counts.
+    :param for_good: permanent: something can never be compared, so retrying will not help.
     """
 
     verdict: str
@@ -110,15 +111,15 @@ class Comparison:
 
     @property
     def why(self) -> str:
-        """In a sentence, without a value."""
-        done = f"{self.rows} rows of {self.tables} tables and {self.statements} statements compared"
+        """Summarize the result in one sentence that contains no row values."""
+        summary = f"{self.rows} rows of {self.tables} tables and {self.statements} statements compared"
         if self.verdict == EQUAL:
-            return f"{done}, all the same"
+            return f"{summary}, all identical"
         if self.verdict == DIFFERENT:
             first = self.differences[0]
             where = f"{first.schema}.{first.table}".rstrip(".")
-            return f"{done}, {self.difference_count} differences, the first in {where}: {first.what}"
-        return f"{done}, not all of them: {'; '.join(self.not_compared)}"
+            return f"{summary}, {self.difference_count} differences, the first in {where}: {first.what}"
+        return f"{summary}, comparison incomplete: {'; '.join(self.not_compared)}"
 
     def as_result(self) -> dict[str, Any]:
         return {
@@ -128,8 +129,8 @@ class Comparison:
         }
 
 
-class _Stopped(Exception):
-    """The comparison cannot go on; the message says why."""
+class _Aborted(Exception):
+    """The comparison cannot continue; the message gives the reason."""
 
 
 def compare(
@@ -142,24 +143,25 @@ def compare(
     clock: Callable[[], float] = time.monotonic,
     sleep: Callable[[float], None] = time.sleep,
 ) -> Comparison:
-    """Compare every row that the archive in ``directory`` names.
+    """Compare every row referenced by the archive in ``directory``.
 
-    The returning server must replicate from the primary. The account needs SELECT on the tables (duty ``reconcile``).
+    The rejoining server must replicate from the primary. The account needs SELECT on the tables (duty ``reconcile``).
 
-    :param reveal: read the values of rows that differ, too.
-    :raises HaError: ``archive_damaged``, ``rows_unreadable``. What a server does not answer makes ``unknown``.
+    :param reveal: also read the values of rows that differ.
+    :raises HaError: ``archive_damaged``, ``rows_unreadable``. A failed query does not raise; the verdict is
+        ``unknown``.
     """
     manifest = archive.load(directory)
-    told = archive.objects(directory, manifest)
+    entries = archive.objects(directory, manifest)
     undecoded = len((manifest.get("rows") or {}).get("undecoded", ()))
-    work = _Comparing(returning, primary, limits, reveal, clock, sleep)
-    work.hidden = hidden_cascades(os.path.join(directory, archive.LOG_NAME))
-    work.since = min((float(each.get("timestamp") or 0) for each in manifest["transactions"]), default=0.0)
-    return work.run(told, undecoded)
+    comparer = _Comparer(returning, primary, limits, reveal, clock, sleep)
+    comparer.cascading_tables = hidden_cascades(os.path.join(directory, archive.LOG_NAME))
+    comparer.since = min((float(each.get("timestamp") or 0) for each in manifest["transactions"]), default=0.0)
+    return comparer.run(entries, undecoded)
 
 
 class _Table:
-    """A table that is compared: as both servers have it, and the rows that are looked for next."""
+    """A table under comparison: its layout on both servers, and the pending row lookups."""
 
     def __init__(self, named: Named, layout: Layout) -> None:
         self.named = named
@@ -171,19 +173,19 @@ class _Table:
     def batch(self) -> int:
         return KEYED_BATCH if self.layout.key else COUNTED_BATCH
 
-    def want(self, lookup: Lookup) -> bool:
-        """Whether it is new. Rows that change often are named often; of the last many, each is looked for once."""
+    def add_lookup(self, lookup: Lookup) -> bool:
+        """Queue a lookup and return whether it is new. Hot rows recur often, so recent lookups are deduplicated."""
         digest = hashlib.blake2b(repr(tuple(lookup)).encode("utf-8", "backslashreplace"), digest_size=16).digest()
         if digest in self.seen:
             return False
-        if len(self.seen) >= MOST_SEEN:
+        if len(self.seen) >= MAX_SEEN:
             self.seen.clear()
         self.seen.add(digest)
         self.pending[lookup] = None
         return True
 
 
-class _Comparing:
+class _Comparer:
     def __init__(
         self,
         returning: Session,
@@ -207,32 +209,32 @@ class _Comparing:
         self._not_compared: dict[str, int] = {}
         self._for_good = False
         self._changes = self._statements = self._rows = self._found = 0
-        self._children: Optional[Children] = None
-        self.hidden: Optional[frozenset[Named]] = frozenset()
-        """Tables whose foreign keys may have changed rows that are not archived; None: any."""
+        self._children: Optional[CascadeWalker] = None
+        self.cascading_tables: Optional[frozenset[Named]] = frozenset()
+        """Tables whose foreign key cascades may have changed rows that are not in the archive; None: any table."""
         self.since = 0.0
-        """When the first archived transaction was written."""
+        """Timestamp of the first archived transaction."""
 
-    def run(self, told: Iterable[Mapping[str, Any]], undecoded: int) -> Comparison:
+    def run(self, entries: Iterable[Mapping[str, Any]], undecoded: int) -> Comparison:
         if undecoded:
-            self._never("transactions whose rows could not be decoded", undecoded)
+            self._skip_permanently("transactions whose rows could not be decoded", undecoded)
         try:
             with ExitStack() as stack:
                 for session in (self._primary, self._returning):
                     stack.enter_context(reading(session, statement=self._limits.statement))
-                self._all(told)
-        except _Stopped as error:
-            self._lack(str(error))
+                self._compare_all(entries)
+        except _Aborted as error:
+            self._skip(str(error))
         except StatementFailed as error:
-            self._lack(f"a server did not answer: {error.code} {error.errno or ''}".rstrip())
+            self._skip(f"a query failed: {error.code} {error.errno or ''}".rstrip())
         except HaError as error:
             if error.code == "rows_unreadable":
                 raise
             if error.code == "packet_too_small":
-                self._lack(error.message)
+                self._skip(error.message)
                 return self._result()
-            # An archive of before there were decoded rows is decoded now, and could not be to its end.
-            self._never(f"rows behind one that could not be decoded: {error.code}")
+            # A format 1 archive has no decoded rows. It was decoded just now, and decoding failed partway.
+            self._skip_permanently(f"rows after one that could not be decoded: {error.code}")
         return self._result()
 
     def _result(self) -> Comparison:
@@ -251,10 +253,10 @@ class _Comparing:
             seconds=round(self._clock() - self._started, 3),
         )
 
-    def _all(self, told: Iterable[Mapping[str, Any]]) -> None:
-        if self.hidden is None or self.hidden:
+    def _compare_all(self, entries: Iterable[Mapping[str, Any]]) -> None:
+        if self.cascading_tables is None or self.cascading_tables:
             self._follow_foreign_keys()
-        for each in told:
+        for each in entries:
             if each.get("kind") == ROW:
                 self._changes += 1
                 self._row(each)
@@ -265,29 +267,29 @@ class _Comparing:
             if table is not None:
                 self._flush(table)
 
-    # Asking
+    # Queries
 
-    def _left(self) -> float:
+    def _time_left(self) -> float:
         return self._started + self._limits.within - self._clock()
 
-    def _within(self) -> float:
-        left = self._left()
+    def _statement_timeout(self) -> float:
+        left = self._time_left()
         if left <= 0:
-            raise _Stopped(f"not done within {self._limits.within:g} s")
+            raise _Aborted(f"timed out after {self._limits.within:g} s")
         return min(left, self._limits.statement)
 
     def _query(self, session: Session, sql: str, values: Sequence[Any] = ()) -> list[dict[str, Any]]:
-        return session.query(sql, values, within=self._within())
+        return session.query(sql, values, within=self._statement_timeout())
 
     def _catch_up(self) -> None:
-        """The returning server executes what the primary has executed by now."""
-        gtids = executed(self._primary, within=self._within())
-        patience = min(self._limits.catch_up, self._left())
+        """Wait until the rejoining server has applied the primary's current ``gtid_executed``."""
+        gtids = executed(self._primary, within=self._statement_timeout())
+        patience = min(self._limits.catch_up, self._time_left())
         if not wait_executed(self._returning, gtids, patience=patience, statement=self._limits.statement):
-            raise _Stopped(f"{self._returning.name} did not catch up within {patience:g} s")
+            raise _Aborted(f"{self._returning.name} did not catch up within {patience:g} s")
 
     def _rounds(self, read: Callable[[Session], Answer], settling: Settling[str]) -> None:
-        """Rounds until each difference is confirmed or gone; see the module's docstring for the order of reading."""
+        """Repeat until each difference is confirmed or gone. The module docstring explains the read order."""
         for pause in ROW_PAUSES:
             if pause:
                 self._pause(pause)
@@ -298,8 +300,8 @@ class _Comparing:
                 return
 
     def _pause(self, seconds: float) -> None:
-        if self._left() < seconds:
-            raise _Stopped(f"not done within {self._limits.within:g} s")
+        if self._time_left() < seconds:
+            raise _Aborted(f"timed out after {self._limits.within:g} s")
         self._sleep(seconds)
 
     # Rows
@@ -307,7 +309,7 @@ class _Comparing:
     def _row(self, change: Mapping[str, Any]) -> None:
         named = Named(str(change["schema"]), str(change["table"]))
         if change.get("masked"):
-            self._never(f"rows of {named.schema}.{named.table}, whose values are not archived")
+            self._skip_permanently(f"rows of {named.schema}.{named.table}, whose values are not archived")
             return
         if named not in self._tables:
             self._tables[named] = self._table(named)
@@ -316,23 +318,23 @@ class _Comparing:
             return
         try:
             for lookup in plan.lookups(change, table.layout):
-                self._want(named, lookup)
-            if self._children is not None and (self.hidden is None or named in self.hidden):
+                self._add_lookup(named, lookup)
+            if self._children is not None and (self.cascading_tables is None or named in self.cascading_tables):
                 self._children.of(change, table.layout)
         except Unfit as error:
-            self._never(f"{named.schema}.{named.table}: {error}")
+            self._skip_permanently(f"{named.schema}.{named.table}: {error}")
         if len(table.pending) >= table.batch:
             self._flush(table)
-        elif sum(len(each.pending) for each in self._tables.values() if each) >= MOST_PENDING:
+        elif sum(len(each.pending) for each in self._tables.values() if each) >= MAX_PENDING:
             for each in self._tables.values():
                 if each is not None:
                     self._flush(each)
 
-    def _want(self, named: Named, lookup: Lookup) -> None:
+    def _add_lookup(self, named: Named, lookup: Lookup) -> None:
         table = self._tables[named]
         if table is not None:
             fits(table.layout, lookup)
-            self._rows += table.want(lookup)
+            self._rows += table.add_lookup(lookup)
 
     def _layout(self, named: Named) -> Optional[Layout]:
         if named not in self._tables:
@@ -341,37 +343,39 @@ class _Comparing:
         return None if table is None else table.layout
 
     def _follow_foreign_keys(self) -> None:
-        """Those of today. A table that was altered since may have had others, so all of it is compared."""
+        """Load the current foreign keys. A table altered since may have had other ones, so compare it in full."""
         keys = foreign_keys(self._query(self._primary, FOREIGN_KEYS))
-        self._children = Children(
-            Cascades(keys), lambda sql, values: self._query(self._primary, sql, values), self._layout, self._want
+        self._children = CascadeWalker(
+            Cascades(keys), lambda sql, values: self._query(self._primary, sql, values), self._layout, self._add_lookup
         )
-        for row in self._query(self._primary, ALTERED_SINCE, (int(self.since) - _CLOCKS,)):
+        for row in self._query(self._primary, ALTERED_SINCE, (int(self.since) - _MAX_CLOCK_SKEW,)):
             named = Named(str(row["schema"]), str(row["table"]))
             if self._layout(named) is not None:
-                self._as_one(named, None)
+                self._compare_by_digest(named, None)
 
-    def _as_one(self, named: Named, wanted: Optional[Lookup]) -> None:
-        """All rows that a lookup finds, or the whole table, by one digest."""
+    def _compare_by_digest(self, named: Named, lookups: Optional[Lookup]) -> None:
+        """Compare all rows matched by a lookup, or the whole table, with a single digest."""
         layout = self._layout(named)
         if layout is None:
             return
-        sql, values = plan.all_query(named.schema, named.table, layout, wanted)
+        sql, values = plan.digest_query(named.schema, named.table, layout, lookups)
         settling: Settling[str] = Settling(ROW_CONFIRMED_BY)
         try:
-            self._rounds(lambda session: plan.one_answer(self._query(session, sql, values)[0]), settling)
+            self._rounds(lambda session: plan.parse_digest(self._query(session, sql, values)[0]), settling)
         except StatementFailed as error:
             if error.code != "sql_error":
                 raise
-            self._never(f"{named.schema}.{named.table}: rows that foreign keys may have changed are too many to read")
+            self._skip_permanently(
+                f"{named.schema}.{named.table}: too many rows to read that foreign keys may have changed"
+            )
             return
         if settling.different:
-            self._differ(Difference(named.schema, named.table, "count"))
+            self._record_difference(Difference(named.schema, named.table, "count"))
         elif settling.restless:
-            self._lack(f"{named.schema}.{named.table}: rows that kept changing")
+            self._skip(f"{named.schema}.{named.table}: rows that kept changing")
 
     def _table(self, named: Named) -> Optional[_Table]:
-        """The table, if both servers have the same one; what else there is is noted."""
+        """Return the table if its layout is identical on both servers; otherwise record the difference."""
         seen: dict[str, Optional[Layout]] = {}
 
         def read(session: Session) -> Answer:
@@ -385,30 +389,30 @@ class _Comparing:
         there, here = seen["there"], seen["here"]
         what, columns = layout_difference(there, here)
         if what and settling.different:
-            self._differ(Difference(named.schema, named.table, what, columns=columns))
+            self._record_difference(Difference(named.schema, named.table, what, columns=columns))
         elif what:
-            self._lack(f"{named.schema}.{named.table}: its definition keeps changing")
+            self._skip(f"{named.schema}.{named.table}: its definition keeps changing")
         elif there is not None:
             return _Table(named, there)
-        # Neither has it: a table that the archive made, and that was undone.
+        # Neither server has the table: an archived transaction created it and was rolled back.
         return None
 
     def _flush(self, table: _Table) -> None:
-        wanted = list(table.pending)
+        lookups = list(table.pending)
         table.pending.clear()
-        for start in range(0, len(wanted), table.batch):
-            self._batch(table, wanted[start : start + table.batch])
+        for start in range(0, len(lookups), table.batch):
+            self._batch(table, lookups[start : start + table.batch])
 
-    def _batch(self, table: _Table, wanted: Sequence[Lookup]) -> None:
+    def _batch(self, table: _Table, lookups: Sequence[Lookup]) -> None:
         named = table.named
         settling: Settling[str] = Settling(ROW_CONFIRMED_BY)
         try:
-            sql, values = plan.rows_query(named.schema, named.table, table.layout, wanted)
+            sql, values = plan.rows_query(named.schema, named.table, table.layout, lookups)
             first = True
 
             def read(session: Session) -> Answer:
                 nonlocal first
-                found = plan.answer(self._query(session, sql, values))
+                found = plan.parse_rows(self._query(session, sql, values))
                 if first:
                     self._found += len(found)
                     first = False
@@ -416,28 +420,28 @@ class _Comparing:
 
             self._rounds(read, settling)
         except plan.TooMany:
-            # Many rows may reference one.
-            if len(wanted) == 1:
-                self._as_one(named, wanted[0])
-            for half in (wanted[: len(wanted) // 2], wanted[len(wanted) // 2 :]) if len(wanted) > 1 else ():
+            # Many child rows may reference one parent row.
+            if len(lookups) == 1:
+                self._compare_by_digest(named, lookups[0])
+            for half in (lookups[: len(lookups) // 2], lookups[len(lookups) // 2 :]) if len(lookups) > 1 else ():
                 self._batch(table, half)
             return
         except Unfit as error:
-            self._lack(f"{named.schema}.{named.table}: {error}")
+            self._skip(f"{named.schema}.{named.table}: {error}")
             return
         except StatementFailed as error:
             if error.code != "sql_error":
                 raise
-            why = "took too long to read" if error.errno == _INTERRUPTED else f"error {error.errno} when it was read"
-            self._lack(f"{named.schema}.{named.table}: {why}")
+            why = "the read timed out" if error.errno == _INTERRUPTED else f"the read failed with error {error.errno}"
+            self._skip(f"{named.schema}.{named.table}: {why}")
             return
         if settling.restless:
-            self._lack(f"{named.schema}.{named.table}: rows that kept changing", len(settling.restless))
+            self._skip(f"{named.schema}.{named.table}: rows that kept changing", len(settling.restless))
         if settling.different:
-            self._tell(table, wanted, settling.different)
+            self._report_rows(table, lookups, settling.different)
 
-    def _tell(self, table: _Table, wanted: Sequence[Lookup], different: Mapping[str, Open]) -> None:
-        there, here = self._details(table, wanted)
+    def _report_rows(self, table: _Table, lookups: Sequence[Lookup], different: Mapping[str, Open]) -> None:
+        there, here = self._details(table, lookups)
         for identity, each in different.items():
             if not table.layout.key:
                 what = "count"
@@ -446,33 +450,35 @@ class _Comparing:
             else:
                 what = "row"
             theirs, ours = there.get(identity, {}), here.get(identity, {})
-            places = [
-                place for place in range(len(table.layout.columns)) if theirs.get(f"d{place}") != ours.get(f"d{place}")
+            indexes = [
+                index for index in range(len(table.layout.columns)) if theirs.get(f"d{index}") != ours.get(f"d{index}")
             ]
-            names = [table.layout.columns[place].name for place in places]
+            names = [table.layout.columns[index].name for index in indexes]
             shown = {
-                name: {"primary": theirs.get(f"v{place}"), "returning": ours.get(f"v{place}")}
-                for name, place in zip(names, places)
+                name: {"primary": theirs.get(f"v{index}"), "returning": ours.get(f"v{index}")}
+                for name, index in zip(names, indexes)
                 if self._reveal
             }
             columns = tuple(names) if what == "row" else ()
-            self._differ(Difference(table.named.schema, table.named.table, what, identity[:32], columns, shown))
+            self._record_difference(
+                Difference(table.named.schema, table.named.table, what, identity[:32], columns, shown)
+            )
 
     def _details(
-        self, table: _Table, wanted: Sequence[Lookup]
+        self, table: _Table, lookups: Sequence[Lookup]
     ) -> tuple[dict[str, dict[str, Any]], dict[str, dict[str, Any]]]:
-        """The columns of these rows on the primary and on the returning server; a difference counts without them."""
-        if not table.layout.key or len(self._differences) >= MOST_LISTED:
+        """Read per-column digests from the primary and the rejoining server. A difference counts even without them."""
+        if not table.layout.key or len(self._differences) >= MAX_LISTED:
             return {}, {}
         sql, values = plan.details_query(
-            table.named.schema, table.named.table, table.layout, wanted, reveal=self._reveal
+            table.named.schema, table.named.table, table.layout, lookups, reveal=self._reveal
         )
         try:
             there, here = (
                 {str(row["identity"]): row for row in self._query(session, sql, values)}
                 for session in (self._primary, self._returning)
             )
-        except (StatementFailed, _Stopped):
+        except (StatementFailed, _Aborted):
             return {}, {}
         return there, here
 
@@ -485,7 +491,7 @@ class _Comparing:
                     self._definitions.add(named)
                     self._definition(named)
         except statement_objects.Unfit as error:
-            self._never(str(error))
+            self._skip_permanently(str(error))
 
     def _definition(self, named: Named) -> None:
         what = f"TABLE {identifier(named.schema)}.{identifier(named.table)}"
@@ -493,7 +499,7 @@ class _Comparing:
             what = f"DATABASE {identifier(named.schema)}"
 
         def read(session: Session) -> Answer:
-            shown = plan.definition(self._shown(session, f"SHOW CREATE {what}"))
+            shown = plan.definition(self._show_create(session, f"SHOW CREATE {what}"))
             return {} if shown is None else {"definition": shown}
 
         settling: Settling[str] = Settling(ROW_CONFIRMED_BY)
@@ -502,30 +508,30 @@ class _Comparing:
             kind = "definition"
             if each.there is None or each.here is None:
                 kind = "only_on_returning" if each.there is None else "only_on_primary"
-            self._differ(Difference(named.schema, named.table, kind))
+            self._record_difference(Difference(named.schema, named.table, kind))
         if settling.restless:
-            self._lack(f"{named.schema}.{named.table}: its definition keeps changing")
+            self._skip(f"{named.schema}.{named.table}: its definition keeps changing")
 
-    def _shown(self, session: Session, sql: str) -> Optional[str]:
+    def _show_create(self, session: Session, sql: str) -> Optional[str]:
         try:
             row = self._query(session, sql)[0]
         except StatementFailed as error:
-            if error.errno in _NO_SUCH:
+            if error.errno in _ER_NO_SUCH_OBJECT:
                 return None
             raise
         return next(str(value) for name, value in row.items() if name.startswith("Create "))
 
-    # Noting
+    # Recording results
 
-    def _never(self, why: str, count: int = 1) -> None:
+    def _skip_permanently(self, why: str, count: int = 1) -> None:
         self._for_good = True
-        self._lack(why, count)
+        self._skip(why, count)
 
-    def _lack(self, why: str, count: int = 1) -> None:
-        if why in self._not_compared or len(self._not_compared) < MOST_LISTED:
+    def _skip(self, why: str, count: int = 1) -> None:
+        if why in self._not_compared or len(self._not_compared) < MAX_LISTED:
             self._not_compared[why] = self._not_compared.get(why, 0) + count
 
-    def _differ(self, difference: Difference) -> None:
+    def _record_difference(self, difference: Difference) -> None:
         self._difference_count += 1
-        if len(self._differences) < MOST_LISTED:
+        if len(self._differences) < MAX_LISTED:
             self._differences.append(difference)

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What is asked of two servers to compare the rows that an archive names, and what the answers mean. Pure.
+"""Build the queries that compare archived rows on two servers, and interpret the results. Pure.
 
-The servers are asked for digests, not for values: of each row that a predicate finds, the digest of its key and the
-digest of all its columns; where a table has no key, the digest of all columns and how many rows have it. Either way an
-answer is a mapping from an identity to what must be the same, and the two servers' mappings are compared. Nothing is
-matched with the archive's own values: these only say where to look.
+The queries return digests, not values: for each matching row, the digest of its key and the digest of all its columns.
+For a table without a key they return the digest of all columns and the number of rows with that digest. Either way the
+result maps an identity to a value that must be equal on both servers. The archived values only locate the rows; they
+are never compared with the servers' values.
 """
 
 from __future__ import annotations
@@ -19,33 +19,33 @@ from ..rows.layout import Layout
 from ..rows.lookup import Lookup, Statement, Unfit, predicate, quoted
 from ..rows.settle import Answer
 
-MOST_GROUPS = 5000
-"""Rows of a server's answer at most."""
+MAX_RESULT_ROWS = 5000
+"""Maximum number of rows in one result set."""
 
 
 class TooMany(Unfit):
-    """More rows than are told one by one."""
+    """Too many rows to compare individually."""
 
 
-# Where to look
+# Row lookups
 
 
 def lookups(change: Mapping[str, Any], layout: Layout) -> list[Lookup]:
-    """Where a row change of an archive says that rows are or were: as before it, and as after it.
+    """Return the lookups for the before and after images of an archived row change.
 
-    :raises Unfit: it names columns that the table does not have, or not enough of them.
+    :raises Unfit: the images have columns that the table lacks, or lack columns that the lookup needs.
     """
     before, after = change.get("before"), change.get("after")
     images = [image for image in (before, {**(before or {}), **after} if after else None) if image]
     if not images:
-        raise Unfit("an archived row without its values")
+        raise Unfit("an archived row has no values")
     found: list[Lookup] = []
     for image in images:
         named = by_name(image, layout)
         columns = layout.key or tuple(column.name for column in layout.columns if not column.generated)
-        lacking = [name for name in columns if name not in named]
-        if lacking:
-            raise Unfit(f"archived rows do not hold {', '.join(lacking)}")
+        missing = [name for name in columns if name not in named]
+        if missing:
+            raise Unfit(f"archived rows do not contain {', '.join(missing)}")
         lookup = Lookup(columns, tuple(value_of(named[name]) for name in columns))
         if lookup not in found:
             found.append(lookup)
@@ -53,69 +53,74 @@ def lookups(change: Mapping[str, Any], layout: Layout) -> list[Lookup]:
 
 
 def by_name(image: Mapping[str, Any], layout: Layout) -> Mapping[str, Any]:
-    """``@1`` is the first column: right as long as the table has as many as the log had."""
+    """Map ``@1``, ``@2``, ... to column names. Valid only while the table has as many columns as in the binlog."""
     if not all(re.fullmatch(r"@\d+", name) for name in image):
         return image
     if len(image) != len(layout.columns):
         raise Unfit(f"archived rows have {len(image)} columns without names, and the table has {len(layout.columns)}")
-    return {column.name: image[f"@{place}"] for place, column in enumerate(layout.columns, 1)}
+    return {column.name: image[f"@{index}"] for index, column in enumerate(layout.columns, 1)}
 
 
-# What is asked
+# Queries
 
 
-def rows_query(schema: str, table: str, layout: Layout, wanted: Sequence[Lookup]) -> Statement:
-    """Answers ``identity`` and ``content`` of each row found; ``answer`` reads it.
+def rows_query(schema: str, table: str, layout: Layout, row_lookups: Sequence[Lookup]) -> Statement:
+    """Build the query for ``identity`` and ``content`` of each matching row; ``parse_rows`` reads its result.
 
-    :raises Unfit: they cannot be looked for.
+    :raises Unfit: the rows cannot be looked up.
     """
     if layout.key:
-        condition, values = predicate(layout, wanted, "=")
-        shown = f"{digest(layout.key_columns)} AS identity, {digest(layout.columns)} AS content"
-        return _select(shown, schema, table, condition, values)
-    condition, values = predicate(layout, wanted, "<=>")
-    shown = f"{digest(layout.columns)} AS identity, COUNT(*) AS content"
-    return _select(shown, schema, table, f"{condition} GROUP BY 1", values)
+        condition, values = predicate(layout, row_lookups, "=")
+        selected = f"{digest(layout.key_columns)} AS identity, {digest(layout.columns)} AS content"
+        return _select(selected, schema, table, condition, values)
+    condition, values = predicate(layout, row_lookups, "<=>")
+    selected = f"{digest(layout.columns)} AS identity, COUNT(*) AS content"
+    return _select(selected, schema, table, f"{condition} GROUP BY 1", values)
 
 
-def all_query(schema: str, table: str, layout: Layout, wanted: Optional[Lookup]) -> Statement:
-    """Answers one digest of all rows that a lookup finds, or of the whole table; ``one_answer`` reads it."""
-    condition, values = predicate(layout, [wanted], "=") if wanted else ("TRUE", ())
+def digest_query(schema: str, table: str, layout: Layout, row_lookups: Optional[Lookup]) -> Statement:
+    """Build the query for one digest of all matching rows, or of the whole table; ``parse_digest`` reads it."""
+    condition, values = predicate(layout, [row_lookups], "=") if row_lookups else ("TRUE", ())
     sql = f"SELECT {aggregate(compared(layout), multiset=True)} FROM {quoted(schema)}.{quoted(table)} WHERE {condition}"
     return sql if values else sql.replace("%%", "%"), values
 
 
-def one_answer(row: Mapping[str, Any]) -> Answer:
+def parse_digest(row: Mapping[str, Any]) -> Answer:
     return {"all": f"{row['number']} {row['digest']} {row['total']}"}
 
 
-def details_query(schema: str, table: str, layout: Layout, wanted: Sequence[Lookup], *, reveal: bool) -> Statement:
-    """Answers of each row found ``identity``, the digest ``d0``, ``d1`` of each column, and with ``reveal`` also its
-    beginning, ``v0``, ``v1``. Only for a table with a key."""
-    condition, values = predicate(layout, wanted, "=")
-    shown = [f"{digest(layout.key_columns)} AS identity"]
-    shown += [f"{column_digest(column)} AS d{place}" for place, column in enumerate(layout.columns)]
+def details_query(schema: str, table: str, layout: Layout, row_lookups: Sequence[Lookup], *, reveal: bool) -> Statement:
+    """Build the query for ``identity`` and the column digests ``d0``, ``d1``, ... of each matching row.
+
+    With ``reveal`` it also returns value prefixes ``v0``, ``v1``, ... The table must have a key.
+    """
+    condition, values = predicate(layout, row_lookups, "=")
+    selected = [f"{digest(layout.key_columns)} AS identity"]
+    selected += [f"{column_digest(column)} AS d{index}" for index, column in enumerate(layout.columns)]
     if reveal:
-        shown += [f"{shown_value(column)} AS v{place}" for place, column in enumerate(layout.columns)]
-    return _select(", ".join(shown), schema, table, condition, values)
+        selected += [f"{shown_value(column)} AS v{index}" for index, column in enumerate(layout.columns)]
+    return _select(", ".join(selected), schema, table, condition, values)
 
 
-def _select(shown: str, schema: str, table: str, condition: str, values: tuple[Any, ...]) -> Statement:
-    sql = f"SELECT {shown} FROM {quoted(schema)}.{quoted(table)} WHERE {condition} LIMIT {MOST_GROUPS + 1}"
+def _select(selected: str, schema: str, table: str, condition: str, values: tuple[Any, ...]) -> Statement:
+    sql = f"SELECT {selected} FROM {quoted(schema)}.{quoted(table)} WHERE {condition} LIMIT {MAX_RESULT_ROWS + 1}"
     return sql if values else sql.replace("%%", "%"), values
 
 
-# What the answers mean
+# Results
 
 
-def answer(rows: Sequence[Mapping[str, Any]]) -> Answer:
-    """:raises Unfit: too many rows, or one that the server could not make a digest of."""
-    if len(rows) > MOST_GROUPS:
-        raise TooMany(f"more than {MOST_GROUPS} rows answer")
+def parse_rows(rows: Sequence[Mapping[str, Any]]) -> Answer:
+    """Map each row's identity to its content.
+
+    :raises Unfit: too many rows, or a row whose digest the server could not compute.
+    """
+    if len(rows) > MAX_RESULT_ROWS:
+        raise TooMany(f"more than {MAX_RESULT_ROWS} rows match")
     found = {}
     for row in rows:
         if row["identity"] is None or row["content"] is None:
-            raise Unfit("a row is too large for its digest")
+            raise Unfit("a row is too large to compute its digest")
         found[str(row["identity"])] = str(row["content"])
     return found
 
@@ -123,6 +128,6 @@ def answer(rows: Sequence[Mapping[str, Any]]) -> Answer:
 # Definitions
 
 
-def definition(shown: Optional[str]) -> Optional[str]:
-    """What SHOW CREATE says, in a form in which two versions say the same."""
-    return None if shown is None else as_now(shown)
+def definition(selected: Optional[str]) -> Optional[str]:
+    """Normalize SHOW CREATE output so that it is comparable across MySQL versions."""
+    return None if selected is None else as_now(selected)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The configuration file of the restart gate and of what follows it: one private JSON object."""
+"""Configuration file of the pre-start check and the rejoin service: one JSON object, readable only by its owner."""
 
 from __future__ import annotations
 
@@ -10,21 +10,24 @@ from ..config_file import MEMBER_OPTIONAL, MEMBER_REQUIRED, NUMBER, Document, Ki
 from ..server.session import Login
 from ..server.state import Member
 from . import record
-from .rewind import Evidence
-from .stopped_server import Place
-from .verdict import Patience
+from .rewind import ArchiveSettings
+from .stopped_server import ServerPaths
+from .verdict import PeerTimeouts
 
 PATH = "/etc/lossless-mysql-ha/rejoin.json"
 OF_A_GROUP = "/etc/lossless-mysql-ha/group.json"
-"""Where this is, the server belongs to an InnoDB Cluster, and terms say nothing about it."""
+"""If this file exists, the server belongs to an InnoDB Cluster, and terms do not apply to it."""
 
 
 @dataclasses.dataclass(frozen=True)
 class Config:
-    """``name``: this server among ``members``. ``login``: reads at its peers. ``keeper``: writes down there how it came
-    back. ``socket``: of this server, for its ``root``.
+    """Validated configuration.
 
-    ``password``: of the replicas' accounts, whose names are ``prefix`` and their server_id.
+    :param name: this server's name in ``members``.
+    :param login: the account that reads the state of the peers.
+    :param keeper: the account that writes the rejoin result on the primary.
+    :param socket: this server's Unix socket, used by the ``root`` account.
+    :param password: the password of the replication accounts, each named ``prefix`` plus the server_id.
     """
 
     cluster: str
@@ -37,17 +40,17 @@ class Config:
     prefix: str
     password: str = dataclasses.field(repr=False)
     replication_ca: str
-    place: Place
+    paths: ServerPaths
     archives: str
     records: str
-    patience: Patience
+    patience: PeerTimeouts
 
     @property
     def peers(self) -> tuple[Member, ...]:
         return tuple(member for member in self.members if member.name != self.name)
 
-    def evidence(self, host: str) -> Evidence:
-        return Evidence(self.cluster, host, self.archives, self.records)
+    def archive_settings(self, host: str) -> ArchiveSettings:
+        return ArchiveSettings(self.cluster, host, self.archives, self.records)
 
 
 _REQUIRED: Mapping[str, Kind] = {
@@ -70,26 +73,26 @@ _OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
     "root": (str, "root"),
     "archive_directory": (str, "/var/lib/lossless-mysql-ha/archive"),
     "record_directory": (str, record.DIRECTORY),
-    "patience": (NUMBER, Patience.whole),
-    "settle": (NUMBER, Patience.settle),
+    "patience": (NUMBER, PeerTimeouts.whole),
+    "settle": (NUMBER, PeerTimeouts.settle),
 }
 
 
 def load(path: str = PATH) -> Config:
-    """Read and check the file.
+    """Read and validate the file.
 
-    :raises HaError: ``config_unreadable``, ``config_not_private``, ``config_invalid`` (with the line).
+    :raises HaError: ``config_unreadable``, ``config_not_private``, ``config_invalid`` (with the line number).
     """
-    return parse(read_private(path, "Run the role server: it writes this file."), path)
+    return parse(read_private(path, "Run the role lossless.mysql_ha.server, which writes this file."), path)
 
 
 def parse(text: str, path: str = PATH) -> Config:
-    """The configuration in a text. Pure. Errors as ``load``; they never quote a value."""
-    document = Document(text, path, "Correct the variables of the role server and run it again.")
+    """Parse the configuration text. Pure. Raises like ``load``; the errors never quote a value."""
+    document = Document(text, path, "Correct the variables of the role lossless.mysql_ha.server and run it again.")
     values = document.fields(document.data, (), _REQUIRED, _OPTIONAL)
     members = [Member(**each) for each in document.members(values["members"], MEMBER_REQUIRED, MEMBER_OPTIONAL)]
     if values["name"] not in [member.name for member in members]:
-        raise document.invalid(("name",), "this server is none of the members")
+        raise document.invalid(("name",), "this server is not listed in members")
     for key in ("patience", "settle"):
         if values[key] < 0:
             raise document.invalid((key,), f"{key} must not be negative")
@@ -106,8 +109,8 @@ def parse(text: str, path: str = PATH) -> Config:
         prefix=values["replication_user_prefix"],
         password=values["replication_password"],
         replication_ca=values["replication_ca"],
-        place=Place(values["data_directory"], values["log_bin_index"]),
+        paths=ServerPaths(values["data_directory"], values["log_bin_index"]),
         archives=values["archive_directory"],
         records=values["record_directory"],
-        patience=Patience(float(values["patience"]), float(values["settle"])),
+        patience=PeerTimeouts(float(values["patience"]), float(values["settle"])),
     )

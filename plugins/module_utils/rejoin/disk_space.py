@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Room on the disks of a server that is about to start.
+"""Wait for free disk space before mysqld starts.
 
-On a full disk mysqld stands still in the middle of its start and looks again only each minute, or it ends for want of
-its temporary tablespace. So it starts as soon as there is room.
+On a full disk mysqld either stalls during startup and retries only once a minute, or exits because it cannot create its
+temporary tablespace. Waiting here lets it start as soon as space is available.
 """
 
 from __future__ import annotations
@@ -13,19 +13,21 @@ import time
 from typing import Callable, Iterable, Optional
 
 NEEDED = 16 << 20
-"""Bytes: a new binary log, and InnoDB's temporary tablespace, which is made anew at each start with 12 MiB."""
+"""Bytes needed for a new binlog file and InnoDB's temporary tablespace (12 MiB, recreated at every start)."""
 WITHIN = 60.0
-"""Seconds after which mysqld starts all the same: no longer than it would stand still itself."""
-_MADE_ANEW = ("ibtmp1", "#innodb_temp/*.ibt")
+"""Seconds after which mysqld is started anyway: no longer than it would stall by itself."""
+_RECREATED_AT_START = ("ibtmp1", "#innodb_temp/*.ibt")
 """InnoDB's temporary tablespaces. After a crash they may be what fills the disk, and only a start removes them."""
-_LOOK_AGAIN = 0.5
+_POLL_INTERVAL = 0.5
 
 
 def free(directory: str) -> Optional[int]:
-    """Bytes that mysqld, which is not root, will find there when it starts; None where the file system does not say."""
+    """Return the bytes available to mysqld (not root) at startup, or None if the file system does not report them."""
     try:
         found = os.statvfs(directory)
-        removed = [path for name in _MADE_ANEW for path in glob.glob(os.path.join(glob.escape(directory), name))]
+        removed = [
+            path for name in _RECREATED_AT_START for path in glob.glob(os.path.join(glob.escape(directory), name))
+        ]
         freed = sum(os.stat(path).st_blocks * 512 for path in removed)
     except OSError:
         return None
@@ -34,21 +36,21 @@ def free(directory: str) -> Optional[int]:
 
 def wait(
     directories: Iterable[str],
-    say: Callable[[str], None],
+    log: Callable[[str], None],
     *,
     left: Callable[[str], Optional[int]] = free,
     clock: Callable[[], float] = time.monotonic,
     sleep: Callable[[float], None] = time.sleep,
 ) -> None:
-    """Until each of them has room, or the time is up."""
-    ends = clock() + WITHIN
+    """Wait until every directory has enough free space, or until the timeout."""
+    deadline = clock() + WITHIN
     for directory in directories:
-        told = False
+        logged = False
         while (found := left(directory)) is not None and found < NEEDED:
-            if clock() >= ends:
-                say(f"{directory}: still full after {WITHIN:g} s; mysqld starts, and waits for room itself")
+            if clock() >= deadline:
+                log(f"{directory}: still full after {WITHIN:g} s; starting mysqld, which will wait for disk space")
                 return
-            if not told:
-                say(f"{directory}: {found} bytes are free; mysqld starts when there are {NEEDED}")
-                told = True
-            sleep(_LOOK_AGAIN)
+            if not logged:
+                log(f"{directory}: {found} bytes are free; waiting for {NEEDED} bytes before starting mysqld")
+                logged = True
+            sleep(_POLL_INTERVAL)

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The errant transactions of a running server: which they are, whether a client may have been told OK, their archives.
+"""Find and archive the errant transactions of a running server, and check whether they may have been acknowledged.
 
-A former primary has them in its binlog. A replica that was ahead of the new primary may have them in its relay logs
-only; if it has applied none, deleting the relay logs is enough.
+An old primary has them in its binlog. A replica that was ahead of the new primary may have them only in its relay logs;
+if it has applied none of them, deleting the relay logs is enough.
 """
 
 from __future__ import annotations
@@ -16,9 +16,9 @@ from ..server.state import ServerState
 from ..topology.lineage import abandoned
 from ..topology.observe import Members
 from . import peers
-from .plan import Successor, promised, surplus
-from .rewind import Evidence, archive_surplus
-from .stopped_server import Place
+from .plan import NewPrimary, acknowledgement_risks, surplus
+from .rewind import ArchiveSettings, archive_transactions
+from .stopped_server import ServerPaths
 from .verdict import Replica
 
 STATEMENT_WITHIN = 10.0
@@ -26,7 +26,7 @@ STATEMENT_WITHIN = 10.0
 
 @dataclasses.dataclass(frozen=True)
 class Errant:
-    """``applied``: in the data and the binlog. ``unapplied``: in the relay logs only."""
+    """Errant GTIDs. ``applied``: in the data and the binlog. ``unapplied``: only in the relay logs."""
 
     applied: GtidSet
     unapplied: GtidSet
@@ -36,46 +36,53 @@ class Errant:
         return self.applied | self.unapplied
 
 
-def find(state: ServerState, knows: Successor) -> Errant:
-    """Pure. ``state`` has to be read before ``knows``, or what arrives in between would look errant."""
-    gtids = surplus(state.received, knows.executed, knows.server_uuid)
-    gtids = gtids | abandoned(state.received, knows.executed, knows.promotions)
+def find(state: ServerState, new_primary: NewPrimary) -> Errant:
+    """Return the server's errant GTIDs. Pure.
+
+    Read ``state`` before ``new_primary``, or transactions replicated in between would look errant.
+    """
+    gtids = surplus(state.received, new_primary.executed, new_primary.server_uuid)
+    gtids = gtids | abandoned(state.received, new_primary.executed, new_primary.promotions)
     return Errant(gtids & state.executed, gtids - state.executed)
 
 
 def is_registered(state: ServerState, found: Replica) -> bool:
-    """Whether its acknowledgement counts."""
+    """Return whether the server is a registered semi-sync replica, whose acknowledgements count."""
     return any(m.server_uuid == state.server_uuid for m in found.term.acknowledgers)
 
 
 def can_discard(errant: Errant, state: ServerState, found: Replica) -> bool:
-    """Whether deleting the relay logs removes them all, and the primary can send the rest again. Pure."""
+    """Return whether deleting the relay logs removes all errant GTIDs, and the primary can resend the rest. Pure."""
     return not errant.applied and not is_registered(state, found) and found.primary.purged <= state.executed
 
 
-def doubts(errant: Errant, state: ServerState, pool: Members, found: Replica) -> tuple[Reason, ...]:
-    """Why a client may have been told OK for any of them. Each server on which some began is judged as a primary.
+def find_acknowledgement_risks(errant: Errant, state: ServerState, pool: Members, found: Replica) -> tuple[Reason, ...]:
+    """Return the reasons why a client may have received a commit acknowledgement for an errant transaction.
 
-    :raises HaError: the primary could not be asked.
+    Each server on which one of them originated is evaluated as an old primary.
+
+    :raises HaError: the primary could not be queried.
     """
     since = state.term.term if state.term else 0
     reasons: list[Reason] = []
     for origin in sorted(errant.gtids.uuids):
-        knows = peers.successor(pool, found, origin, within=STATEMENT_WITHIN, since=since)
-        reasons += [reason for reason in promised(knows) if reason not in reasons]
+        new_primary = peers.successor(pool, found, origin, within=STATEMENT_WITHIN, since=since)
+        reasons += [reason for reason in acknowledgement_risks(new_primary) if reason not in reasons]
     return tuple(reasons)
 
 
-def archive(errant: Errant, session: Session, place: Place, evidence: Evidence, *, now: float, apply: bool) -> str:
-    """Archive them; returns the directory, or both where binlog and relay logs each hold a part.
+def archive(
+    errant: Errant, session: Session, paths: ServerPaths, archive_settings: ArchiveSettings, *, now: float, apply: bool
+) -> str:
+    """Archive the errant transactions. Return the directory, or two if binlog and relay logs each contain some.
 
     :raises HaError: as ``archive.archive``.
     """
-    paths = []
+    directories = []
     if errant.applied:
-        paths.append(archive_surplus(errant.applied, place, evidence, now=now, apply=apply))
+        directories.append(archive_transactions(errant.applied, paths, archive_settings, now=now, apply=apply))
     if errant.unapplied:
         index = session.one("SELECT @@GLOBAL.relay_log_index AS path", within=STATEMENT_WITHIN)["path"]
-        relay_logs = Place(place.data_directory, str(index))
-        paths.append(archive_surplus(errant.unapplied, relay_logs, evidence, now=now, apply=apply))
-    return ", ".join(paths)
+        relay_logs = ServerPaths(paths.data_directory, str(index))
+        directories.append(archive_transactions(errant.unapplied, relay_logs, archive_settings, now=now, apply=apply))
+    return ", ".join(directories)

@@ -1,17 +1,20 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""After mysqld has started: this server follows the primary again, if it may. If it was rewound, it is compared first.
+"""The rejoin service: after mysqld starts, resume replication from the primary if that is safe.
 
-Started by the server's unit (``ExecStartPost=``), as a unit of its own, so that it keeps nobody waiting and is tried
-again while the peers do not answer. What it finds is one of these:
+The mysqld unit starts it (``ExecStartPost=``) as a separate unit, so it does not delay startup and is retried while the
+peers are unreachable. The cases:
 
-* it takes writes: nothing to do here;
-* it is the primary of the newest term: it takes writes again as soon as that is safe (``reopen.py``);
-* it has transactions that the primary lacks: they are archived, and it stays alone, until it is cloned;
-* it has them in its relay logs only, and no client was told OK: they are archived, the relay logs deleted; it follows;
-* it has none: it follows, by auto-position. It acknowledges if it is registered, which a deposed server is not.
+* The server is writable: nothing to do.
+* It is the primary of the newest term: it resumes writes as soon as that is safe (``reopen.py``).
+* It has transactions that the primary lacks: they are archived, and it does not replicate until it is cloned.
+* It has such transactions only in its relay logs, and none was acknowledged to a client: they are archived, the relay
+  logs are deleted, and it replicates.
+* It has none: it replicates with auto-positioning. It acknowledges only if it is a registered semi-sync replica, which
+  a demoted primary is not.
 
-A server that was rewound is then compared: it has nothing that the primary has not, and every row that the archived
-tail names is the same on both. Until the primary's table ``rejoin`` says so it neither acknowledges nor is a candidate.
+A rewound server is then verified: it must have no GTID that the primary lacks, and every row in the rejoin archive must
+be identical on both. Until the primary's ``rejoin`` table records that, it neither acknowledges nor is a failover
+candidate.
 """
 
 from __future__ import annotations
@@ -35,7 +38,7 @@ from ..server.session import Login, Session
 from ..server.state import DIFFERENT, ON, PENDING, TO_BE_CLONED, VERIFIED, Member, Rejoin, ServerState
 from ..topology.observe import Members
 from . import config, errant, peers, record, reopen
-from .announce import announce, row_of
+from .announce import announce, build_row
 from .compare import DIFFERENT as NOT_EQUAL
 from .compare import EQUAL, UNKNOWN, compare
 from .config import Config
@@ -45,187 +48,204 @@ from .verdict import Replica, Unknown, Verdict
 STATEMENT_WITHIN = 10.0
 CONNECTED_WITHIN = 30.0
 STALLED_AFTER = 60.0
-"""Seconds for which its applier may do no work. How long it has to catch up in all depends on how long it was away."""
+"""Seconds the applier may make no progress. There is no total limit: catch-up time depends on the downtime."""
 LOCKED_WITHIN = 5
-"""Short: whoever holds the lock may be waiting for this unit to look again."""
+"""Short, because the lock holder may be waiting for this service's next check."""
 _CLONE_ENDS_BEFORE = 60.0
-"""Seconds before a start in which a clone that ended may be what led to it, where the process cannot be looked at."""
+"""If the process start time is unavailable, a clone that ended this many seconds before the start may have caused it.
+"""
 _START_TICKS = 19
-"""The field ``starttime`` of /proc/PID/stat, counted from behind the command's name."""
+"""Index of ``starttime`` in /proc/PID/stat, counted from the field after the command name."""
 EXIT_AGAIN = 75
-"""EX_TEMPFAIL of sysexits.h: the unit tries again."""
+"""EX_TEMPFAIL from sysexits.h: systemd restarts the unit."""
 
 _VERDICTS = {EQUAL: VERIFIED, NOT_EQUAL: DIFFERENT, UNKNOWN: PENDING}
 
-Say = Callable[[str], None]
+Log = Callable[[str], None]
 
 
-class Returning:
-    """One server that has started. ``own``: connections to itself through its socket, one of them with the lock."""
+class RejoinService:
+    """One run of the rejoin service. It connects to the local server, and takes its lock, through the Unix socket."""
 
-    def __init__(self, given: Config, say: Say, *, now: Callable[[], float], host: str) -> None:
-        self._given = given
-        self._say = say
+    def __init__(self, settings: Config, log: Log, *, now: Callable[[], float], host: str) -> None:
+        self._settings = settings
+        self._log = log
         self._now = now
         self._host = host
-        self._peers = Members(given.peers, given.login, connect_within=peers.LOOK_WITHIN)
-        here = Login(given.root, unix_socket=given.socket)
-        self._here = Members([Member(given.name, "localhost", 0)], here, connect_within=STATEMENT_WITHIN)
+        self._peers = Members(settings.peers, settings.login, connect_within=peers.POLL_TIMEOUT)
+        local_login = Login(settings.root, unix_socket=settings.socket)
+        self._local = Members([Member(settings.name, "localhost", 0)], local_login, connect_within=STATEMENT_WITHIN)
 
     def close(self) -> None:
-        self._here.close()
+        self._local.close()
         self._peers.close()
 
     @property
     def _session(self) -> Session:
-        return self._here.session(self._given.name)
+        return self._local.session(self._settings.name)
 
     def run(self) -> int:
-        """:returns: the exit code: 0, or ``EXIT_AGAIN``."""
+        """Run the service and return the exit code: 0, or ``EXIT_AGAIN``."""
         state = read_state(self._session, within=STATEMENT_WITHIN)
         if state.writable:
-            self._say("this server takes writes: nothing to do")
+            self._log("this server is writable: nothing to do")
             return 0
-        if reopen.primary_again(state):
-            opening = reopen.Reopening(self._given, self._peers, lambda: self._session, self._say)
-            if opening.run():
+        if reopen.is_still_primary(state):
+            resumer = reopen.WriteResumer(self._settings, self._peers, lambda: self._session, self._log)
+            if resumer.run():
                 return 0
             state = read_state(self._session, within=STATEMENT_WITHIN)
         found = self._ask(state)
         if isinstance(found, Unknown):
-            self._say(f"{found.reason.message}; asked again later")
+            self._log(f"{found.reason.message}; will retry")
             return EXIT_AGAIN
         if not isinstance(found, Replica):
-            self._say("no other server is primary; mysql_replication (playbook lossless.mysql_ha.site) registers one")
+            self._log("no other server is primary; run the playbook lossless.mysql_ha.site to register one")
             return 0
         if not any(member.server_uuid == state.server_uuid for member in found.term.members):
-            self._say("this server is not in the term row: mysql_replication seeds and registers new members")
+            self._log("this server is not in the membership record; the playbook lossless.mysql_ha.site adds members")
             return 0
-        if _just_cloned(self._session, state, self._given.place.data_directory):
-            self._say("this server was cloned a moment ago: whoever did that lets it follow")
+        if _just_cloned(self._session, state, self._settings.paths.data_directory):
+            self._log("this server was just cloned: the run that cloned it will start replication")
             return 0
         pending = self._pending(state)
-        if pending is not None and _follows_already(state, found.primary.server_uuid, False):
-            # A convergence has attached it, and holds the lock until it is verified.
+        if pending is not None and _already_replicating(state, found.primary.server_uuid, False):
+            # A convergence run has started replication on it, and holds the lock until it is verified.
             return 0 if self._verify(pending, found) else EXIT_AGAIN
-        # A failover may be about to freeze it, or a convergence to clone it: what was seen before its lock is taken may
-        # not be true any more.
-        locks = Locks(self._here, self._given.cluster, within=STATEMENT_WITHIN)
-        locks.take([self._given.name], 1, wait=LOCKED_WITHIN)
+        # A failover may be about to stop its receiver, or a convergence run to clone it, so the state read before
+        # taking the lock may be stale.
+        locks = Locks(self._local, self._settings.cluster, within=STATEMENT_WITHIN)
+        locks.take([self._settings.name], 1, wait=LOCKED_WITHIN)
         try:
             again = self._ask(state)
             if not isinstance(again, Replica) or again.term != found.term:
-                self._say("the primary changed meanwhile; looked at again")
+                self._log("the primary has changed in the meantime; will retry")
                 return EXIT_AGAIN
-            follows = self._return(again)
+            follows = self._rejoin(again)
         finally:
             locks.release()
         if not follows:
             return 0
-        # A primary that has died meanwhile is waited for in vain, and the failover from it needs the lock.
+        # Wait without the lock: if the primary has just died, this wait is futile and the failover needs the lock.
         repoint.wait_connected(self._session, again.primary.server_uuid, within=CONNECTED_WITHIN)
-        self._say(follows)
+        self._log(follows)
         pending = self._pending(state)
         return 0 if pending is None or self._verify(pending, again) else EXIT_AGAIN
 
     def _ask(self, state: ServerState) -> Verdict:
-        return peers.ask(self._peers, state.server_uuid, self._given.patience, self._say, held=state.term)
+        return peers.ask(self._peers, state.server_uuid, self._settings.patience, self._log, own_term=state.term)
 
-    def _return(self, found: Replica) -> str:
-        """:returns: what is to be said once it is connected; empty where it follows nobody."""
-        # What this server has is read before what the primary has, or what arrives in between would look like surplus.
+    def _rejoin(self, found: Replica) -> str:
+        """Start replication if possible. Return the line to log once connected; empty if it does not replicate."""
+        # Read this server's GTIDs before the primary's, or transactions replicated in between would look errant.
         state = read_state(self._session, within=STATEMENT_WITHIN)
         primary = read_state(self._peers.session(found.primary.name), within=STATEMENT_WITHIN)
         found = dataclasses.replace(found, primary=primary)
         extra = errant.find(state, peers.successor(self._peers, found, state.server_uuid, within=STATEMENT_WITHIN))
         gap = primary.purged - state.received
-        if extra.gtids and not self._undo(state, found, extra):
+        if extra.gtids and not self._handle_errant(state, found, extra):
             return ""
         if gap:
-            self._say(f"{primary.name} has no more binary logs of {gap}: this server has to be cloned (mysql_rejoin)")
+            self._log(f"cannot replicate: {primary.name} has purged the binlogs with {gap}. {self._clone_hint}")
         else:
-            return self._follow(state, found)
+            return self._start_replication(state, found)
         return ""
 
-    # --- with surplus ------------------------------------------------------------------------------------------------
-    def _undo(self, state: ServerState, found: Replica, extra: errant.Errant) -> bool:
-        """Archive its errant transactions. Whether they are gone as well, so that it can follow."""
-        given, gtids = self._given, extra.gtids
-        made = errant.archive(
-            extra, self._session, given.place, given.evidence(self._host), now=self._now(), apply=True
+    @property
+    def _clone_hint(self) -> str:
+        return (
+            f"Clone this server: ansible-playbook lossless.mysql_ha.rejoin -e mysql_ha_returning={self._settings.name}"
         )
-        if errant.can_discard(extra, state, found) and not errant.doubts(extra, state, self._peers, found):
+
+    # --- with errant transactions ------------------------------------------------------------------------------------
+    def _handle_errant(self, state: ServerState, found: Replica, extra: errant.Errant) -> bool:
+        """Archive the errant transactions. Return whether they were also discarded, so replication can start."""
+        settings, gtids = self._settings, extra.gtids
+        archived = errant.archive(
+            extra, self._session, settings.paths, settings.archive_settings(self._host), now=self._now(), apply=True
+        )
+        if errant.can_discard(extra, state, found) and not errant.find_acknowledgement_risks(
+            extra, state, self._peers, found
+        ):
             repoint.discard_relay_logs(self._session, within=STATEMENT_WITHIN)
-            self._say(f"this server had received {gtids}, which was never acknowledged: archived in {made}, discarded")
+            self._log(f"discarded {gtids} from the relay logs (never acknowledged to a client); archived in {archived}")
             return True
-        self._say(f"this server has {gtids}, which the primary lacks: archived in {made}. It follows nobody")
+        self._log(f"not replicating: this server has {gtids}, which the primary lacks; archived in {archived}")
         if extra.applied:
-            why = "mysqld has committed it; run mysql_rejoin (playbook rejoin), which clones this server"
-            self._tell(Rejoin(state.server_uuid, found.term.term, TO_BE_CLONED, str(gtids), made, why), found.primary)
+            why = "mysqld has committed these transactions; run the playbook lossless.mysql_ha.rejoin to clone it"
+            self._announce(
+                Rejoin(state.server_uuid, found.term.term, TO_BE_CLONED, str(gtids), archived, why), found.primary
+            )
         return False
 
-    # --- without -----------------------------------------------------------------------------------------------------
-    def _follow(self, state: ServerState, found: Replica) -> str:
+    # --- without errant transactions ---------------------------------------------------------------------------------
+    def _start_replication(self, state: ServerState, found: Replica) -> str:
         primary, pending = found.primary, self._pending(state)
         if pending is not None:
-            self._tell(row_of(pending, PENDING, "rewound; not compared yet"), primary)
+            self._announce(build_row(pending, PENDING, "rewound; not compared yet"), primary)
         acknowledge = errant.is_registered(state, found) and pending is None
-        if not _follows_already(state, primary.server_uuid, acknowledge):
+        if not _already_replicating(state, primary.server_uuid, acknowledge):
             self._attach(state, primary, acknowledge=acknowledge)
-        return f"follows {primary.name}" + (", and acknowledges" if acknowledge else "")
+        return f"replicating from {primary.name}" + (" as a semi-sync replica" if acknowledge else "")
 
     def _pending(self, state: ServerState) -> Optional[record.Record]:
-        return still_pending(record.read(self._given.records), state.server_uuid, _cloned_at(self._session))
+        return still_pending(record.read(self._settings.records), state.server_uuid, _cloned_at(self._session))
 
     def _attach(self, state: ServerState, primary: ServerState, *, acknowledge: bool) -> None:
         repoint.repoint(
             self._session,
             state,
             self._peers.member(primary.name),
-            replication_user(self._given.prefix, state.server_id),
-            self._given.password,
-            ca=self._given.replication_ca,
+            replication_user(self._settings.prefix, state.server_id),
+            self._settings.password,
+            ca=self._settings.replication_ca,
             acknowledge=acknowledge,
             within=CONNECTED_WITHIN,
             stall=STALLED_AFTER,
         )
 
     def _verify(self, pending: record.Record, found: Replica) -> bool:
-        """Whether it could be judged. Without the lock: it may take its time, and nothing counts on this server yet."""
+        """Compare this server with the primary, and return whether a verdict was reached.
+
+        Runs without the lock: it may be slow, and nothing depends on this server yet.
+        """
         reach("verify:before")
         primary = found.primary
-        there = self._peers.session(primary.name)
-        repoint.wait_executed(self._session, _executed(there), within=STATEMENT_WITHIN, stall=STALLED_AFTER)
-        extra = surplus(_executed(self._session), _executed(there), primary.server_uuid)
+        primary_session = self._peers.session(primary.name)
+        repoint.wait_executed(self._session, _executed(primary_session), within=STATEMENT_WITHIN, stall=STALLED_AFTER)
+        extra = surplus(_executed(self._session), _executed(primary_session), primary.server_uuid)
         if extra:
             verdict, why = DIFFERENT, f"it has {extra}, which {primary.name} lacks"
         else:
-            compared = compare(pending.archive, self._session, there)
+            compared = compare(pending.archive, self._session, primary_session)
             verdict, why = _VERDICTS[compared.verdict], compared.why
             if verdict == PENDING and compared.for_good:
                 verdict = TO_BE_CLONED
         if verdict == PENDING:
-            self._say(f"not known to be the same as {primary.name}: {why}; compared again later")
-            self._tell(row_of(pending, PENDING, why), primary)
+            self._log(f"comparison with {primary.name} is inconclusive: {why}; will retry")
+            self._announce(build_row(pending, PENDING, why), primary)
             return False
         if verdict == DIFFERENT:
             repoint.stop_receiver(self._session, within=STATEMENT_WITHIN)
-            self._say(f"NOT the same as {primary.name}: {why}. It follows nobody; clone it (mysql_rejoin)")
+            self._log(f"this server DIFFERS from {primary.name}: {why}. Receiver stopped. {self._clone_hint}")
         if verdict == TO_BE_CLONED:
-            self._say(f"cannot be compared with {primary.name}: {why}. It does not count; clone it (mysql_rejoin)")
-        self._tell(row_of(pending, verdict, why), primary)
-        record.write(dataclasses.replace(pending, state=verdict, why=why), self._given.records)
+            self._log(f"cannot compare with {primary.name}, so it stays unregistered: {why}. {self._clone_hint}")
+        self._announce(build_row(pending, verdict, why), primary)
+        record.write(dataclasses.replace(pending, state=verdict, why=why), self._settings.records)
         if verdict == VERIFIED:
-            self._say(f"verified: {why}. {pending.gtids} are undone; their events are in {pending.archive}")
+            self._log(f"verified: {why}. {pending.gtids} were rolled back; their events are in {pending.archive}")
         return True
 
-    def _tell(self, row: Rejoin, primary: ServerState) -> None:
-        """The primary's table says it to everybody."""
-        announce(row, self._peers.member(primary.name), self._given.keeper, within=STATEMENT_WITHIN)
+    def _announce(self, row: Rejoin, primary: ServerState) -> None:
+        """Write the row to the primary's ``rejoin`` table."""
+        announce(row, self._peers.member(primary.name), self._settings.keeper, within=STATEMENT_WITHIN)
 
 
-def _follows_already(state: ServerState, primary_uuid: str, acknowledge: bool) -> bool:
-    """Somebody was faster. An acknowledger that reconnects is counted twice for a moment, so it is left alone."""
+def _already_replicating(state: ServerState, primary_uuid: str, acknowledge: bool) -> bool:
+    """Return whether another run has already set up replication as desired.
+
+    It is then left alone, because a semi-sync replica that reconnects is briefly counted twice.
+    """
     applier = state.applier
     return (
         state.follows(primary_uuid)
@@ -235,23 +255,27 @@ def _follows_already(state: ServerState, primary_uuid: str, acknowledge: bool) -
     )
 
 
-def still_pending(done: Optional[record.Record], server_uuid: str, cloned_at: float) -> Optional[record.Record]:
-    """What a server was rewound for and not compared yet; nothing when all its data have been replaced since."""
-    if done is None or not done.pending or done.server_uuid != server_uuid:
+def still_pending(
+    rewind_record: Optional[record.Record], server_uuid: str, cloned_at: float
+) -> Optional[record.Record]:
+    """Return the record of a rewind that is not verified yet; None if a clone has replaced the data since."""
+    if rewind_record is None or not rewind_record.pending or rewind_record.server_uuid != server_uuid:
         return None
-    return done if done.at > cloned_at else None
+    return rewind_record if rewind_record.at > cloned_at else None
 
 
 def _just_cloned(session: Session, state: ServerState, data_directory: str) -> bool:
-    """Whether this start is the end of a clone: that is written down after the restart. A later start is none, however
-    soon it comes."""
+    """Return whether this start is the restart that completes a clone.
+
+    MySQL records the end of a clone after that restart, so a later start never qualifies, however soon it follows.
+    """
     row = session.one("SELECT @@GLOBAL.pid_file AS path", within=STATEMENT_WITHIN)
     began = _process_began(os.path.join(data_directory, str(row["path"])))
     return _cloned_at(session) >= (state.clock - state.uptime - _CLONE_ENDS_BEFORE if began is None else began)
 
 
 def _process_began(pid_file: str) -> Optional[float]:
-    """When the process that wrote this file began, in seconds since the epoch; None when that cannot be seen."""
+    """Return the start time of the process in the PID file, in seconds since the epoch; None if unavailable."""
     try:
         with open(pid_file, encoding="ascii") as stream:
             pid = int(stream.read())
@@ -263,7 +287,7 @@ def _process_began(pid_file: str) -> Optional[float]:
 
 
 def _cloned_at(session: Session) -> float:
-    """When this server last became a copy, in seconds since the epoch; 0: never."""
+    """Return when the last clone to this server completed, in seconds since the epoch; 0 if never."""
     row = session.one(
         "SELECT UNIX_TIMESTAMP(END_TIME) AS ended FROM performance_schema.clone_status"
         " WHERE STATE = 'Completed' AND DESTINATION = 'LOCAL INSTANCE'",
@@ -277,28 +301,28 @@ def _executed(session: Session) -> GtidSet:
 
 
 def main(arguments: Optional[Sequence[str]] = None) -> int:
-    parser = argparse.ArgumentParser(description="Let this server follow the primary again after a start.")
+    parser = argparse.ArgumentParser(description="Resume replication from the primary after mysqld has started.")
     parser.add_argument("--config", default=config.PATH)
-    given = parser.parse_args(arguments)
-    if not os.path.exists(given.config):
-        _say(f"{given.config} is not there: nothing is done")
+    options = parser.parse_args(arguments)
+    if not os.path.exists(options.config):
+        _log(f"{options.config} does not exist: nothing to do")
         return 0
     try:
-        loaded = config.load(given.config)
+        loaded = config.load(options.config)
     except HaError as error:
-        _say(str(error))
+        _log(str(error))
         return 78
-    returning = Returning(loaded, _say, now=time.time, host=socket.gethostname())
+    service = RejoinService(loaded, _log, now=time.time, host=socket.gethostname())
     try:
-        return returning.run()
+        return service.run()
     except HaError as error:
-        _say(str(error))
+        _log(str(error))
         return EXIT_AGAIN
     finally:
-        returning.close()
+        service.close()
 
 
-def _say(line: str) -> None:
+def _log(line: str) -> None:
     sys.stdout.write(f"lossless-mysql-ha rejoin: {line}\n")
     sys.stdout.flush()
 

@@ -1,21 +1,25 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The restart gate: runs before mysqld starts (``ExecStartPre=``), and decides what crash recovery may commit.
+"""The pre-start check ("restart gate"): runs as ``ExecStartPre=`` and decides what crash recovery may commit.
 
-A server that did not end by itself may hold transactions that wait for an acknowledgement. Started as it is, crash
-recovery commits them. If another server was promoted meanwhile nobody wants them, and once they are committed only a
-clone takes them away. So the peers are asked first:
+A server that did not shut down cleanly may have transactions that were waiting for a semi-sync acknowledgement. Crash
+recovery would commit them. If another server was promoted in the meantime they are errant, and once they are committed
+only a clone removes them. The check therefore queries the peers first. The cases:
 
-* the last that it logged came from another server: it was a replica, on which no client waits, and starts at once;
-* another server is primary, proven, and this one has surplus: it is archived and cut off; mysqld starts without it;
-* another one is primary and this one has nothing that it lacks: it starts;
-* it is still the primary: it starts, read-only as its option file says; what it recovers counts as acknowledged only
-  once k acknowledgers hold it, which is seen to before it takes writes (``reopen.py``). A failover may be about to
-  begin: that is waited for, for some seconds, unless k acknowledgers hold all that is in the log. Then whoever is
-  elected has it as well, and nothing that recovery commits can be surplus;
-* nobody to ask, or not proven: the end of the log is kept as it is, and mysqld starts, harmless.
+* The last logged transaction came from another server: this was a replica, no client was waiting, and it starts at
+  once.
+* Another server is primary by a proven promotion, and this one has unacknowledged transactions: they are archived and
+  truncated from the binlog, and mysqld starts without them.
+* Another server is primary and has all of this server's transactions: it starts.
+* It is still the primary: it starts read-only, as set in its option file. Recovered transactions count as acknowledged
+  only once k semi-sync replicas have them, which is ensured before writes resume (``reopen.py``). A failover may be
+  about to start, so the check waits a few seconds, unless k semi-sync replicas have everything in the binlog. In that
+  case any promoted replica has it too, and crash recovery cannot commit anything errant.
+* The peers are unreachable, or the promotion was not proven: a copy of the binlog's tail is saved, and mysqld starts
+  read-only without replication.
 
-A full disk is waited for first (``disk_space.py``). The gate ends in bounded time and always with 0: a server that
-does not start helps nobody, and one that starts is read-only and follows nobody. Each line goes to the journal.
+On a full disk the check first waits for space (``disk_space.py``). It finishes in bounded time and always exits with 0:
+blocking the start would not help, and a started server is read-only and does not replicate. Output goes to the systemd
+journal.
 """
 
 from __future__ import annotations
@@ -35,123 +39,131 @@ from ..refusal import Refusal
 from ..server import socket_lock
 from ..server.state import PENDING, Member, Observation
 from ..topology.observe import Members
-from . import announce as telling
+from . import announce as rejoin_table
 from . import config, disk_space, peers, record, rewind, stopped_server
 from .config import Config
-from .plan import Nothing, Rewind, plan_rewind
+from .plan import NothingToRewind, Rewind, plan_rewind
 from .verdict import Replica, StillPrimary, Unknown
 
 STATEMENT_WITHIN = 5.0
 
-Say = Callable[[str], None]
+Log = Callable[[str], None]
 
 
-def pass_through(given: Config, say: Say, *, now: float, host: str) -> None:
-    """Decide, and do what has to be done before mysqld starts.
+def run_check(settings: Config, log: Log, *, now: float, host: str) -> None:
+    """Decide whether to rewind, and do what is needed before mysqld starts.
 
-    :raises HaError: it could not be done; mysqld may start all the same.
+    :raises HaError: the check failed; mysqld may start anyway.
     """
     if os.path.exists(config.OF_A_GROUP):
-        say("it is a member of a group: nothing waits in its log; start")
+        log("Group Replication member: no unacknowledged transactions in the binlog; starting mysqld")
         return
-    place = given.place
-    clean = stopped_server.ended_by_itself(place)
+    paths = settings.paths
+    clean = stopped_server.shut_down_cleanly(paths)
     if clean is None:
-        say("there is no binary log yet: start")
+        log("no binlog yet; starting mysqld")
         return
     if clean:
-        say("mysqld ended by itself: nothing waits in its log; start")
+        log("clean shutdown: no unacknowledged transactions in the binlog; starting mysqld")
         return
-    own = server_uuid(place.data_directory)
-    if stopped_server.ended_as_replica(place, own):
-        say("it was a replica: nothing of its own waits in its log; start")
+    own_uuid = server_uuid(paths.data_directory)
+    if stopped_server.ended_as_replica(paths, own_uuid):
+        log("this server was a replica: no unacknowledged transactions in the binlog; starting mysqld")
         return
-    pool = Members(given.peers, given.login, connect_within=peers.LOOK_WITHIN)
+    pool = Members(settings.peers, settings.login, connect_within=peers.POLL_TIMEOUT)
     try:
-        found = peers.ask(pool, own, given.patience, say, harmless=functools.partial(_all_held, place))
+        found = peers.ask(pool, own_uuid, settings.patience, log, skip_settle=functools.partial(_all_replicated, paths))
         if isinstance(found, StillPrimary):
-            _still_primary(found, say)
+            _log_still_primary(found, log)
         elif isinstance(found, Replica):
-            say(f"{found.primary.name} is primary in term {found.term.term} ({found.term.proof})")
-            knows = peers.successor(pool, found, own, within=STATEMENT_WITHIN)
-            way = plan_rewind(stopped_server.read(place, knows.executed), knows)
-            _go(way, given, own, pool.member(found.primary.name), say, now=now, host=host)
+            log(f"{found.primary.name} is primary in term {found.term.term} ({found.term.proof})")
+            new_primary = peers.successor(pool, found, own_uuid, within=STATEMENT_WITHIN)
+            plan = plan_rewind(stopped_server.read(paths, new_primary.executed), new_primary)
+            _execute_plan(plan, settings, own_uuid, pool.member(found.primary.name), log, now=now, host=host)
         elif isinstance(found, Unknown):
-            say(f"{found.reason.message}: {found.reason.next_step}")
-            rewind.keep_end(given.place, given.records, own, say)
+            log(f"{found.reason.message}: {found.reason.next_step}")
+            rewind.save_binlog_tail(settings.paths, settings.records, own_uuid, log)
     finally:
         pool.close()
 
 
-def _all_held(place: stopped_server.Place, heard: Observation) -> bool:
-    """Whether k acknowledgers hold all that is in the log."""
-    term = heard.term
+def _all_replicated(paths: stopped_server.ServerPaths, observation: Observation) -> bool:
+    """Return whether k semi-sync replicas have received every transaction in the binlog."""
+    term = observation.term
     registered = {member.server_uuid for member in term.acknowledgers} if term else set()
-    received = [state.received for state in heard.states.values() if state.server_uuid in registered]
+    received = [state.received for state in observation.states.values() if state.server_uuid in registered]
     if term is None or not 0 < term.k <= len(received):
         return False
-    # One primary writes one sequence: who holds more holds what the others do.
-    return not stopped_server.lacks(place, sorted(received, key=len, reverse=True)[term.k - 1])
+    # One primary writes one sequence, so a replica that has more transactions has all those of the others.
+    return not stopped_server.has_transactions_outside(paths, sorted(received, key=len, reverse=True)[term.k - 1])
 
 
-def _still_primary(found: StillPrimary, say: Say) -> None:
+def _log_still_primary(found: StillPrimary, log: Log) -> None:
     if found.term is None:
-        say("no member has a term row: nothing is promised yet; start")
+        log("no member has a membership record, so no guarantee applies yet; starting mysqld")
         return
-    say(
-        f"no other server is primary (term {found.term.term}): start, read-only; what is recovered counts as"
-        " acknowledged once the acknowledgers hold it"
+    log(
+        f"no other server is primary (term {found.term.term}); starting mysqld read-only. Recovered transactions"
+        " count as acknowledged once the semi-sync replicas have them"
     )
 
 
-def _go(way: object, given: Config, own: str, primary: Member, say: Say, *, now: float, host: str) -> None:
-    def announce(made: record.Record) -> None:
+def _execute_plan(
+    plan: object, settings: Config, own_uuid: str, primary: Member, log: Log, *, now: float, host: str
+) -> None:
+    def announce(rewind_record: record.Record) -> None:
         try:
-            telling.announce(telling.row_of(made, PENDING, "being rewound; not compared yet"), primary, given.keeper)
+            rejoin_table.announce(
+                rejoin_table.build_row(rewind_record, PENDING, "being rewound; not compared yet"),
+                primary,
+                settings.keeper,
+            )
         except HaError as error:
-            # It says so itself once it has started.
-            say(f"{primary.name} could not be told that this server is being rewound: {error.message}")
+            # The rejoin service writes the row once mysqld has started.
+            log(f"cannot record the rewind on {primary.name}: {error.message}")
 
-    if isinstance(way, Nothing):
-        say("this server has nothing that it lacks: start")
-    elif isinstance(way, Refusal):
-        for reason in way.reasons:
-            say(f"not rewound, {reason.code}: {reason.message}")
-        rewind.keep_end(given.place, given.records, own, say)
-        say(f"start, harmless. {way.reasons[0].next_step}")
-    elif isinstance(way, Rewind):
-        say(f"surplus: {way.surplus} ({len(way.surplus)} transactions that nobody was told OK for)")
-        done = rewind.rewind(way, own, given.place, given.evidence(host), now=now, announce=announce, reach=reach)
-        say(f"archived in {done.archive}; {done.size - done.offset} bytes kept in {done.kept}")
-        say(f"{done.file} cut at {done.offset}: crash recovery rolls them back; start")
+    if isinstance(plan, NothingToRewind):
+        log("the primary has all of this server's transactions; starting mysqld")
+    elif isinstance(plan, Refusal):
+        for reason in plan.reasons:
+            log(f"not rewound, {reason.code}: {reason.message}")
+        rewind.save_binlog_tail(settings.paths, settings.records, own_uuid, log)
+        log(f"starting mysqld read-only, without replication. {plan.reasons[0].next_step}")
+    elif isinstance(plan, Rewind):
+        log(f"unacknowledged transactions: {plan.surplus} ({len(plan.surplus)}, none confirmed to a client)")
+        result = rewind.rewind(
+            plan, own_uuid, settings.paths, settings.archive_settings(host), now=now, announce=announce, reach=reach
+        )
+        log(f"archived in {result.archive}; {result.size - result.offset} bytes saved in {result.kept}")
+        log(f"{result.file} truncated at {result.offset}: crash recovery will roll them back; starting mysqld")
 
 
 def main(arguments: Optional[Sequence[str]] = None) -> int:
-    parser = argparse.ArgumentParser(description="Decide what crash recovery may commit, before mysqld starts.")
+    parser = argparse.ArgumentParser(description="Pre-start check: decide what mysqld's crash recovery may commit.")
     parser.add_argument("--config", default=config.PATH)
-    parser.add_argument("--check", action="store_true", help="only say whether the configuration is right")
-    given = parser.parse_args(arguments)
-    if given.check:
-        return _check(given.config)
-    if not os.path.exists(given.config):
-        _say(f"{given.config} is not there: start")
+    parser.add_argument("--check", action="store_true", help="only validate the configuration file")
+    options = parser.parse_args(arguments)
+    if options.check:
+        return _check(options.config)
+    if not os.path.exists(options.config):
+        _log(f"{options.config} does not exist; starting mysqld")
         return 0
     try:
-        loaded = config.load(given.config)
-        _unlock(loaded.socket, _say)
-        disk_space.wait(dict.fromkeys((loaded.place.data_directory, os.path.dirname(loaded.place.index))), _say)
-        pass_through(loaded, _say, now=time.time(), host=socket.gethostname())
+        loaded = config.load(options.config)
+        _remove_stale_socket_lock(loaded.socket, _log)
+        disk_space.wait(dict.fromkeys((loaded.paths.data_directory, os.path.dirname(loaded.paths.index))), _log)
+        run_check(loaded, _log, now=time.time(), host=socket.gethostname())
     except HaError as error:
-        _say(f"{error}; mysqld starts as it is, read-only")
+        _log(f"{error}; starting mysqld anyway, read-only")
     return 0
 
 
-def _unlock(path: str, say: Say) -> None:
+def _remove_stale_socket_lock(path: str, log: Log) -> None:
     try:
         if socket_lock.remove_stale(path):
-            say(f"{path}.lock was left by a server that is gone: removed, for it could keep this one from starting")
+            log(f"removed stale lock file {path}.lock, which could prevent mysqld from starting")
     except OSError as error:
-        say(f"{path}.lock: {error}")
+        log(f"cannot remove a stale {path}.lock: {error}")
 
 
 def _check(path: str) -> int:
@@ -163,7 +175,7 @@ def _check(path: str) -> int:
     return 0
 
 
-def _say(line: str) -> None:
+def _log(line: str) -> None:
     sys.stdout.write(f"lossless-mysql-ha restart gate: {line}\n")
     sys.stdout.flush()
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Asking the other members on behalf of a server that returns."""
+"""Query the other members on behalf of a rejoining server."""
 
 from __future__ import annotations
 
@@ -11,47 +11,49 @@ from ..server.session import Session
 from ..server.state import Observation, TermRow
 from ..topology.observe import Members
 from . import verdict
-from .plan import PROVEN, Successor
-from .verdict import Again, Patience, Replica, StillPrimary, Verdict
+from .plan import PROVEN, NewPrimary
+from .verdict import PeerTimeouts, PollAgain, Replica, StillPrimary, Verdict
 
-LOOK_WITHIN = 2.0
-LOOK_EVERY = 0.3
+POLL_TIMEOUT = 2.0
+POLL_INTERVAL = 0.3
 
 
 def ask(
     peers: Members,
     own_uuid: str,
-    patience: Patience,
-    say: Callable[[str], None],
+    patience: PeerTimeouts,
+    log: Callable[[str], None],
     *,
-    held: Optional[TermRow] = None,
-    harmless: Callable[[Observation], bool] = lambda _heard: False,
+    own_term: Optional[TermRow] = None,
+    skip_settle: Callable[[Observation], bool] = lambda _observation: False,
     clock: Callable[[], float] = time.monotonic,
     sleep: Callable[[float], None] = time.sleep,
 ) -> Verdict:
-    """Look at the peers until they say enough, or until patience ends. ``say``: why it waits, each reason once.
+    """Poll the peers until they yield a verdict or the timeout expires. Log each reason for waiting once.
 
-    Whom the newest term row registers is asked, too, and stays in ``peers``: this host's file may be older than a
-    member.
+    Members of the newest membership record are polled too, and stay in ``peers``: this host's configuration file may
+    predate a member.
 
-    :param held: the newest term row of the server itself, where that can be asked.
-    :param harmless: whether, by what the peers hold, nothing is lost by not waiting for a failover to show itself.
+    :param own_term: the server's own newest membership record, if it can be read.
+    :param skip_settle: returns whether the peers' GTIDs make it safe not to wait for a possible failover.
     """
     started = clock()
-    said = ""
+    last_reason = ""
     while True:
-        heard = peers.observe(within=LOOK_WITHIN)
-        if heard.term is not None and peers.add(m for m in heard.term.members if m.server_uuid != own_uuid):
+        observation = peers.observe(within=POLL_TIMEOUT)
+        if observation.term is not None and peers.add(m for m in observation.term.members if m.server_uuid != own_uuid):
             continue
-        found = verdict.judge(own_uuid, heard, waited=clock() - started, patience=patience, held=held)
-        if not isinstance(found, Again):
+        found = verdict.judge_peers(
+            own_uuid, observation, waited=clock() - started, patience=patience, own_term=own_term
+        )
+        if not isinstance(found, PollAgain):
             return found
-        if heard.term is not None and heard.term.primary_uuid == own_uuid and harmless(heard):
-            return StillPrimary(heard.term)
-        if found.why != said:
-            said = found.why
-            say(f"waiting: {said}")
-        sleep(LOOK_EVERY)
+        if observation.term is not None and observation.term.primary_uuid == own_uuid and skip_settle(observation):
+            return StillPrimary(observation.term)
+        if found.why != last_reason:
+            last_reason = found.why
+            log(f"waiting: {last_reason}")
+        sleep(POLL_INTERVAL)
 
 
 _OWN_TERM = schema.SELECT_TERM.replace("ORDER BY", "WHERE primary_uuid = %s ORDER BY")
@@ -60,17 +62,17 @@ _UNPROVEN = schema.SELECT_TERM.replace("ORDER BY revision DESC", "WHERE term > %
 
 def successor(
     peers: Members, found: Replica, own_uuid: str, *, within: float, since: Optional[int] = None
-) -> Successor:
-    """What the primary has, and knows of the server that returns.
+) -> NewPrimary:
+    """Read the primary's GTIDs and what it has recorded about the rejoining server.
 
-    :param since: a term after which every promotion counts, also if the server was primary again later.
-    :raises HaError: it could not be asked.
+    :param since: consider every promotion after this term, even if the server was primary again later.
+    :raises HaError: the primary could not be queried.
     """
     primary = found.primary
     session = peers.session(primary.name)
     before = _row(session, _OWN_TERM, (own_uuid,), within)
     last = before.term if before else 0
-    return Successor(
+    return NewPrimary(
         primary.name,
         primary.server_uuid,
         found.term,

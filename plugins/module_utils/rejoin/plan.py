@@ -1,20 +1,21 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Whether a stopped server may be rewound, and to where. Pure.
+"""Decide whether a stopped server can be rewound, and at which binlog offset. Pure.
 
-A transaction that waits for its acknowledgement is prepared in the storage engine and written to the binary log. Crash
-recovery commits what is prepared and in the log, and rolls back what is prepared and not in it. So a server that died
-with such transactions, and has not been started since, loses exactly those that are cut off the end of its log. That is
-done only when everything that is cut
+A transaction that waits for its semi-sync acknowledgement is prepared in the storage engine and written to the binlog.
+Crash recovery commits prepared transactions that are in the binlog and rolls back those that are not. So a server that
+crashed with such transactions, and has not been started since, loses exactly those that are truncated from its binlog.
+Truncation is allowed only if the truncated part
 
-* is known to be nobody's: the successor was promoted with a proof, and semi-sync had not degraded, so no client was
-  told OK for what the successor lacks;
-* can be rolled back: prepared under an XID, and in the log's last file, for an older file is closed only when no commit
-  waits; a statement without an XID, or an XA transaction, has taken effect already;
-* is all of the surplus: nothing that the successor lacks stays behind the cut, nothing that it has is cut.
+* was never acknowledged: the promotion was proven and semi-sync had not degraded, so no client received OK for a
+  transaction that the new primary lacks;
+* can be rolled back: it was prepared under an XID, and it is in the last binlog file (a file is closed only when no
+  commit is waiting). A statement without an XID, or an XA transaction, has already taken effect;
+* is exactly the unacknowledged transactions: nothing that the new primary lacks remains, and nothing that it has is
+  removed.
 
-Whether the server was started since is seen by the same facts: mysqld begins a new file whenever it starts, and then
-the surplus lies in an earlier one. What these facts cannot show, a start that died before it had begun its file, shows
-afterwards: a rewound server counts only once it has been compared with its successor (``follow.py``).
+The same facts show whether the server has been started since: mysqld opens a new file at every start, which leaves
+these transactions in an earlier one. They cannot reveal a start that crashed before opening its file. That is detected
+afterwards: a rewound server is registered only after it has been compared with the new primary (``follow.py``).
 """
 
 from __future__ import annotations
@@ -30,18 +31,22 @@ from ..server.state import Heartbeat, TermRow
 from ..topology.testimony import degraded
 
 DURABLE: Mapping[str, str] = {"sync_binlog": "1", "innodb_flush_log_at_trx_commit": "1"}
-"""Two-phase commit is only as good as its fsyncs."""
+"""Settings without which two-phase commit is not crash-safe."""
 
 PROVEN = "proven"
-_NAMED = 20
-"""Transactions that a reason names."""
+_MAX_LISTED = 20
+"""Maximum number of transactions listed in a reason."""
+_CLONE_HINT = (
+    "Clone this server: run the playbook lossless.mysql_ha.rejoin with -e mysql_ha_returning=NAME, or mysql_rejoin"
+    " with way=auto."
+)
 
 
 @dataclasses.dataclass(frozen=True)
-class Remains:
-    """What a stopped server left behind.
+class StoppedServer:
+    """The state that a stopped server left on disk.
 
-    :param persisted: what ``mysqld-auto.cnf`` says against the option file, by variable.
+    :param persisted: the variables in ``mysqld-auto.cnf``, which override the option file.
     """
 
     server_uuid: str
@@ -50,14 +55,14 @@ class Remains:
 
 
 @dataclasses.dataclass(frozen=True)
-class Successor:
-    """The primary of the newest term, and what it knows of the server that returns.
+class NewPrimary:
+    """The primary of the newest term, and what it has recorded about the rejoining server.
 
-    :param executed: what it has.
-    :param before: the last term row that named the returning server as primary; None when none did.
-    :param unproven: the first term row after that one whose promotion was not proven; None when all were.
-    :param heartbeat: the returning server's last testimony that reached its successor.
-    :param promotions: ``schema.read_promotions``.
+    :param executed: its ``gtid_executed``.
+    :param before: the last membership record in which the rejoining server was primary; None if it never was.
+    :param unproven: the first later membership record whose promotion was not proven; None if all were.
+    :param heartbeat: the rejoining server's last reported semi-sync state that reached the new primary.
+    :param promotions: the result of ``schema.read_promotions``.
     """
 
     name: str
@@ -71,13 +76,16 @@ class Successor:
 
 
 @dataclasses.dataclass(frozen=True)
-class Nothing:
-    """The log's end holds nothing that the successor lacks."""
+class NothingToRewind:
+    """The new primary has every transaction in the binlog's tail."""
 
 
 @dataclasses.dataclass(frozen=True)
 class Rewind:
-    """Cut ``path`` at ``offset``: ``surplus`` goes, ``transactions`` of it are whole, the rest is torn."""
+    """Plan to truncate ``path`` at ``offset``.
+
+    ``surplus``: the GTIDs that are removed. ``transactions``: the complete ones; any remaining bytes are a torn write.
+    """
 
     path: str
     offset: int
@@ -87,143 +95,155 @@ class Rewind:
     term: int
 
 
-Way = Union[Nothing, Rewind, Refusal]
+RewindPlan = Union[NothingToRewind, Rewind, Refusal]
 
 
-def surplus(held: GtidSet, executed: GtidSet, successor_uuid: str) -> GtidSet:
-    """What a server holds and its successor has not executed, but for what began on the successor: a replica may have
-    that before its source has committed it."""
-    lacking = held - executed
+def surplus(present: GtidSet, executed: GtidSet, successor_uuid: str) -> GtidSet:
+    """Return the GTIDs that a server has and the new primary has not executed.
+
+    GTIDs that originated on the new primary are excluded: a replica may have those before its source commits them.
+    """
+    lacking = present - executed
     return lacking - lacking.of([successor_uuid])
 
 
-def surplus_of(remains: Remains, successor: Successor) -> GtidSet:
-    """The surplus of a stopped server, by its log."""
-    tail = remains.tail
-    held = tail.previous | union(each.gtid.as_set() for each in tail.transactions if each.gtid)
-    return surplus(held, successor.executed, successor.server_uuid)
+def extra_gtids_in_binlog(stopped: StoppedServer, new_primary: NewPrimary) -> GtidSet:
+    """Return the GTIDs in a stopped server's binlog that the new primary lacks."""
+    tail = stopped.tail
+    present = tail.previous | union(each.gtid.as_set() for each in tail.transactions if each.gtid)
+    return surplus(present, new_primary.executed, new_primary.server_uuid)
 
 
-def plan_rewind(remains: Remains, successor: Successor) -> Way:
-    """``Nothing``, the cut, or every reason why it must not be made."""
-    extra = surplus_of(remains, successor)
+def plan_rewind(stopped: StoppedServer, new_primary: NewPrimary) -> RewindPlan:
+    """Return ``NothingToRewind``, the truncation to make, or a refusal with every reason against it."""
+    extra = extra_gtids_in_binlog(stopped, new_primary)
     if not extra:
-        return Nothing()
-    cut = [each for each in remains.tail.transactions if _is_in(each, extra)]
-    reasons = tuple(_reasons(remains, successor, extra, cut))
+        return NothingToRewind()
+    truncated = [each for each in stopped.tail.transactions if _is_in(each, extra)]
+    reasons = tuple(_reasons(stopped, new_primary, extra, truncated))
     if reasons:
         return Refusal(reasons)
-    return Rewind(remains.tail.path, cut[0].start, extra, tuple(cut), successor.server_uuid, successor.term.term)
+    return Rewind(
+        stopped.tail.path, truncated[0].start, extra, tuple(truncated), new_primary.server_uuid, new_primary.term.term
+    )
 
 
 def _is_in(transaction: Transaction, gtids: GtidSet) -> bool:
     return transaction.gtid is None or transaction.gtid.as_set() <= gtids
 
 
-def _reasons(remains: Remains, successor: Successor, extra: GtidSet, cut: list[Transaction]) -> Iterator[Reason]:
-    yield from promised(successor)
-    yield from _where(remains, successor, extra, cut)
-    yield from _what(cut)
-    wrong = {name: value for name, value in remains.persisted.items() if DURABLE.get(name, value) != value}
+def _reasons(
+    stopped: StoppedServer, new_primary: NewPrimary, extra: GtidSet, truncated: list[Transaction]
+) -> Iterator[Reason]:
+    yield from acknowledgement_risks(new_primary)
+    yield from _position_reasons(stopped, new_primary, extra, truncated)
+    yield from _rollback_reasons(truncated)
+    wrong = {name: value for name, value in stopped.persisted.items() if DURABLE.get(name, value) != value}
     if wrong:
         yield Reason(
             "settings_not_durable",
-            "persisted settings say that the log and the engine were not synced at each commit: "
+            "persisted settings show that the binlog and the redo log were not synced at each commit: "
             + ", ".join(f"{name}={value}" for name, value in sorted(wrong.items())),
             {"persisted": wrong},
-            "RESET PERSIST them (drift); this server has to be cloned.",
+            f"Remove these settings (configuration drift) with RESET PERSIST. {_CLONE_HINT}",
         )
 
 
-def promised(successor: Successor) -> Iterator[Reason]:
-    """Everything that leaves it open whether a client was told OK for what the successor lacks; nothing: nobody was.
+def acknowledgement_risks(new_primary: NewPrimary) -> Iterator[Reason]:
+    """Yield each reason why a client may have received OK for a transaction that the new primary lacks.
 
-    Each promotion since counts: a proven one after an unproven one only proves that nothing more was lost.
+    No reasons means that no client did. Every promotion since counts: a proven promotion after an unproven one only
+    proves that nothing more was lost.
     """
-    row = successor.term if successor.term.proof != PROVEN else successor.unproven
+    row = new_primary.term if new_primary.term.proof != PROVEN else new_primary.unproven
     if row is not None:
         yield Reason(
             "promotion_not_proven",
-            f"the promotion of term {row.term} was {row.proof}: clients may have been told OK for what"
-            f" {successor.name} lacks",
+            f"the promotion of term {row.term} was {row.proof}: clients may have received OK for transactions that"
+            f" {new_primary.name} lacks",
             {"term": row.term, "proof": row.proof, "reason": row.reason},
-            "Look at what was archived: it may be business that only this server has. Then clone it.",
+            f"Review the archived transactions: they may be business data that only this server has. {_CLONE_HINT}",
         )
-    before, beat = successor.before, successor.heartbeat
+    before, beat = new_primary.before, new_primary.heartbeat
     if before is None or beat is None:
         yield Reason(
             "semi_sync_unobserved",
-            f"{successor.name} has no testimony of this server's semi-sync",
+            f"{new_primary.name} has no record of this server's last semi-sync state",
             {"heartbeat": beat is not None, "term_row": before is not None},
-            "This server has to be cloned, once a person has looked at what was archived.",
+            f"Review the archived transactions first. {_CLONE_HINT}",
         )
         return
     wrong = degraded(before, beat)
     if wrong:
         yield Reason(
             "semi_sync_degraded",
-            f"before it ended, this server did not wait for {before.k} acknowledgements: {', '.join(wrong)}",
+            f"before it stopped, this server was not waiting for {before.k} acknowledgements: {', '.join(wrong)}",
             {"reasons": list(wrong), "no_tx": beat.no_tx, "no_tx_base": before.no_tx_base, "k": before.k},
-            "Clients may have been told OK for what was archived: look at it. Then clone this server.",
+            f"Review the archived transactions first: clients may have received OK for them. {_CLONE_HINT}",
         )
 
 
-def _where(remains: Remains, successor: Successor, extra: GtidSet, cut: list[Transaction]) -> Iterator[Reason]:
-    """What says that all of the surplus, and nothing else, stands behind the cut."""
-    tail = remains.tail
+def _position_reasons(
+    stopped: StoppedServer, new_primary: NewPrimary, extra: GtidSet, truncated: list[Transaction]
+) -> Iterator[Reason]:
+    """Yield the reasons why truncation would not remove exactly the transactions that the new primary lacks."""
+    tail = stopped.tail
     earlier = tail.previous & extra
     if earlier:
         yield Reason(
             "surplus_in_earlier_file",
-            f"{earlier} stand in a file before {tail.path}: mysqld has been started since, and has committed them",
+            f"{earlier} are in a binlog file before {tail.path}: mysqld has been restarted and has committed them",
             {"gtids": str(earlier), "file": tail.path},
-            "This server has to be cloned.",
+            _CLONE_HINT,
         )
-    others = extra - extra.of([remains.server_uuid])
+    others = extra - extra.of([stopped.server_uuid])
     if others:
         yield Reason(
             "surplus_of_another_origin",
-            f"{others} did not begin on this server: it has committed them as a replica, or they were made by hand",
-            {"gtids": str(others), "server_uuid": remains.server_uuid},
-            "This server has to be cloned.",
+            f"{others} did not originate on this server: it committed them as a replica, or they were injected",
+            {"gtids": str(others), "server_uuid": stopped.server_uuid},
+            _CLONE_HINT,
         )
     if tail.ending.how == "damaged":
         yield Reason(
             "binlog_damaged",
             f"{tail.path}: {tail.ending.why}",
             {"ending": tail.ending.as_result()},
-            "Check the disk. This server has to be cloned.",
+            f"Check the disk. {_CLONE_HINT}",
         )
-    if cut:
-        after = [each for each in tail.transactions if each.start > cut[0].start and each not in cut]
+    if truncated:
+        after = [each for each in tail.transactions if each.start > truncated[0].start and each not in truncated]
         if after:
             yield Reason(
                 "surplus_not_at_the_end",
-                f"{successor.name} has {after[0].gtid}, which stands behind {cut[0].gtid}, which it lacks",
-                {"first_lacking": str(cut[0].gtid), "has": [str(each.gtid) for each in after[:_NAMED]]},
-                "This server has to be cloned.",
+                f"{new_primary.name} has {after[0].gtid} but lacks {truncated[0].gtid}, which was logged before it",
+                {"first_lacking": str(truncated[0].gtid), "has": [str(each.gtid) for each in after[:_MAX_LISTED]]},
+                _CLONE_HINT,
             )
 
 
-def _what(cut: list[Transaction]) -> Iterator[Reason]:
-    """What says that crash recovery rolls all of it back."""
-    unknown = [each for each in cut if not each.contents_known]
+def _rollback_reasons(truncated: list[Transaction]) -> Iterator[Reason]:
+    """Yield the reasons why crash recovery might not roll back all truncated transactions."""
+    unknown = [each for each in truncated if not each.contents_known]
     if unknown:
         yield Reason(
             "contents_unknown",
-            f"{unknown[0].gtid} is compressed, and this host has no libzstd.so.1 to look into it",
-            {"gtids": [str(each.gtid) for each in unknown[:_NAMED]]},
-            "Install the distribution's libzstd, for the next time. This server has to be cloned.",
+            f"cannot inspect {unknown[0].gtid}: it is compressed, and this host has no libzstd.so.1",
+            {"gtids": [str(each.gtid) for each in unknown[:_MAX_LISTED]]},
+            f"Install the distribution's libzstd package to allow future rewinds. {_CLONE_HINT}",
         )
-    settled = [each for each in cut if each.contents_known and not _prepared(each)]
-    if settled:
-        first = settled[0]
+    irreversible = [each for each in truncated if each.contents_known and not _prepared(each)]
+    if irreversible:
+        first = irreversible[0]
         verbs = ", ".join(sorted({statement.verb for statement in first.statements})) or first.ends
         yield Reason(
             "not_only_prepared",
-            f"{first.gtid} ({verbs}) is not undone by crash recovery: it has no XID, or is of XA",
-            {"gtids": [str(each.gtid) for each in settled[:_NAMED]], "ends": sorted({each.ends for each in settled})},
-            "This server has to be cloned.",
+            f"crash recovery cannot roll back {first.gtid} ({verbs}): it has no XID, or is an XA transaction",
+            {
+                "gtids": [str(each.gtid) for each in irreversible[:_MAX_LISTED]],
+                "ends": sorted({each.ends for each in irreversible}),
+            },
+            _CLONE_HINT,
         )
 
 

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What was done to this server's log, on this host: written before it is done, and kept until it is verified.
+"""The local record of a rewind: written before the binlog is truncated, and kept until the server is verified.
 
-One file, replaced as a whole. It outlives mysqld and the data directory, so a rewind that was interrupted anywhere is
-known to have been begun, and the server does not count before it was compared with its successor.
+It is one file, replaced atomically, outside the data directory. A rewind interrupted at any point is therefore known to
+have started, and the server is not registered before it has been compared with the new primary.
 """
 
 from __future__ import annotations
@@ -24,10 +24,14 @@ CUTTING = "cutting"
 
 @dataclasses.dataclass(frozen=True)
 class Record:
-    """``state``: ``cutting`` (begun; whether it was cut, the log shows), or how it ended (``server/state.Rejoin``).
+    """The contents of ``rejoin.json``.
 
-    :param gtids: the surplus. ``archive``: where its events are. ``kept``: the bytes that were cut off, as they stood.
-    :param sha256: of ``kept``.
+    :param state: ``cutting`` (started; the binlog shows whether it was truncated), or the final state
+        (``server/state.Rejoin``).
+    :param gtids: the unacknowledged transactions.
+    :param archive: the rejoin archive with their events.
+    :param kept: the file with an exact copy of the truncated bytes.
+    :param sha256: the checksum of ``kept``.
     """
 
     state: str
@@ -50,7 +54,7 @@ class Record:
 
 
 def read(directory: str = DIRECTORY) -> Optional[Record]:
-    """The record, or None when nothing was ever done.
+    """Return the record, or None if this server was never rewound.
 
     :raises HaError: ``record_unreadable``.
     """
@@ -65,12 +69,13 @@ def read(directory: str = DIRECTORY) -> Optional[Record]:
             "record_unreadable",
             f"cannot read {path}: {error}",
             evidence={"path": path},
-            next_step="It says what was cut from this server's log. Keep it aside, and clone the server.",
+            next_step="This file records what was truncated from the binlog. Move it aside, then clone this server with"
+            " the playbook lossless.mysql_ha.rejoin.",
         ) from error
 
 
 def write(record: Record, directory: str = DIRECTORY) -> None:
-    """Returns when it is on disk.
+    """Write the record and sync it to disk.
 
     :raises HaError: ``record_unwritable``.
     """
@@ -84,5 +89,5 @@ def write(record: Record, directory: str = DIRECTORY) -> None:
             "record_unwritable",
             f"cannot write {path}: {error.strerror or error}",
             evidence={"path": path, "errno": error.errno},
-            next_step="Make room on that file system; nothing was cut.",
+            next_step="Free disk space on that file system. The binlog was not truncated.",
         ) from error

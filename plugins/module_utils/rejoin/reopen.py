@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""The primary was restarted and nobody was promoted meanwhile: it takes writes again, by its own host.
+"""Resume writes on a restarted primary, from its own host, if no other server was promoted in the meantime.
 
-Nobody has to come for that, and no manager has to run. The peers are asked until k acknowledgers are attached; what is
-done then is decided by ``replication/reopen.py``, one step after the other, under the cluster's lock. Until then this
-waits: for replicas that start as well, for a failover that another run has begun, for whoever holds the lock.
+This needs neither an operator nor the manager. The peers are polled until k semi-sync replicas are connected;
+``replication/reopen.py`` then plans each step, under the cluster lock. Until then it waits: for replicas that are also
+starting, for a failover that another run has started, or for the lock.
 """
 
 from __future__ import annotations
@@ -21,23 +21,23 @@ from ..server.session import Login, Session
 from ..server.state import Member, NoAnswer, Observation, ServerState, TermRow
 from ..topology.observe import Members
 from .config import Config
-from .verdict import newest
+from .verdict import newest_term
 
-LOOK_EVERY = 0.2
-LOOK_WITHIN = 0.8
-"""Who gives no answer must not hold up the others."""
+POLL_INTERVAL = 0.2
+POLL_TIMEOUT = 0.8
+"""Short, so that an unreachable peer does not delay the others."""
 STATEMENT_WITHIN = 5.0
 RECEIVED_WITHIN = 600.0
 
 MEANS = Means(statement=STATEMENT_WITHIN, connect=STATEMENT_WITHIN, stall=30.0, receive_within=RECEIVED_WITHIN)
 
 
-def attached(own: ServerState, heard: Observation, term: TermRow) -> list[str]:
-    """The registered acknowledgers that follow this server and acknowledge. Pure."""
+def attached(own: ServerState, observation: Observation, term: TermRow) -> list[str]:
+    """Return the registered semi-sync replicas that replicate from this server with semi-sync active. Pure."""
     registered = {member.server_uuid for member in term.acknowledgers}
     return sorted(
         state.name
-        for state in heard.states.values()
+        for state in observation.states.values()
         if state.server_uuid in registered
         and state.receiver is not None
         and state.follows(own.server_uuid)
@@ -46,83 +46,83 @@ def attached(own: ServerState, heard: Observation, term: TermRow) -> list[str]:
     )
 
 
-class Reopening:
-    """``run`` until this server takes writes, or another one is primary.
+class WriteResumer:
+    """Loop that runs until this server is writable or another server is primary.
 
-    :param session: gives the connection to this server, through its socket.
+    :param session: returns the connection to this server, through its Unix socket.
     """
 
     def __init__(
         self,
-        given: Config,
+        settings: Config,
         peers: Members,
         session: Callable[[], Session],
-        say: Callable[[str], None],
+        log: Callable[[str], None],
         *,
         sleep: Callable[[float], None] = time.sleep,
     ) -> None:
-        self._given = given
+        self._settings = settings
         self._peers = peers
         self._session = session
-        self._say = say
+        self._log = log
         self._sleep = sleep
-        self._said = ""
+        self._last_message = ""
 
     def run(self) -> bool:
-        """:returns: whether this server takes writes; otherwise another one is primary."""
+        """Return True once this server is writable, or False if another server is primary."""
         while True:
             own = read_state(self._session(), within=STATEMENT_WITHIN)
             if own.writable:
-                self._tell("this server takes writes")
+                self._log_once("this server is writable")
                 return True
-            heard = self._peers.observe(within=LOOK_WITHIN)
-            term = newest(own.term, heard.term)
+            observation = self._peers.observe(within=POLL_TIMEOUT)
+            term = newest_term(own.term, observation.term)
             if term is None or term.primary_uuid != own.server_uuid:
                 return False
             if not self._peers.add(m for m in term.members if m.server_uuid != own.server_uuid):
-                self._try(own, heard, term)
-            self._sleep(LOOK_EVERY)
+                self._try_resume(own, observation, term)
+            self._sleep(POLL_INTERVAL)
 
-    def _try(self, own: ServerState, heard: Observation, term: TermRow) -> None:
-        there = attached(own, heard, term)
-        if len(there) < term.k:
-            names = ", ".join(there) or "none"
-            self._tell(f"waiting to take writes again: {term.k} acknowledgements are needed, attached: {names}")
+    def _try_resume(self, own: ServerState, observation: Observation, term: TermRow) -> None:
+        connected = attached(own, observation, term)
+        if len(connected) < term.k:
+            names = ", ".join(connected) or "none"
+            self._log_once(f"waiting to resume writes: {term.k} semi-sync replicas required, connected: {names}")
             return
         try:
-            done = self._open(heard)
+            sentences = self._resume(observation)
         except HaError as error:
-            self._tell(f"not taking writes yet: {error}")
+            self._log_once(f"cannot resume writes yet: {error}")
             return
-        for sentence in done:
-            self._say(sentence)
+        for sentence in sentences:
+            self._log(sentence)
 
-    def _open(self, heard: Observation) -> list[str]:
-        given = self._given
-        own = next(member for member in given.members if member.name == given.name)
+    def _resume(self, observation: Observation) -> list[str]:
+        settings = self._settings
+        own = next(member for member in settings.members if member.name == settings.name)
         members: tuple[Member, ...] = (own, *self._peers.members)
-        silent: dict[str, NoAnswer] = heard.silent
+        silent: dict[str, NoAnswer] = observation.silent
         report = converge(
             members,
-            given.login,
-            Wish(members, user_prefix=given.prefix),
+            settings.login,
+            Wish(members, user_prefix=settings.prefix),
             MEANS,
-            cluster=given.cluster,
-            connect_timeout=LOOK_WITHIN,
+            cluster=settings.cluster,
+            connect_timeout=POLL_TIMEOUT,
             decide=reopen.next_step,
-            logins={own.name: Login(given.root, unix_socket=given.socket)},
+            logins={own.name: Login(settings.root, unix_socket=settings.socket)},
             silent=silent,
         )
         return [step["sentence"] for step in report.steps]
 
-    def _tell(self, what: str) -> None:
-        """Each reason once, until there is another one."""
-        if what != self._said:
-            self._say(what)
-        self._said = what
+    def _log_once(self, message: str) -> None:
+        """Log a message unless it repeats the previous one."""
+        if message != self._last_message:
+            self._log(message)
+        self._last_message = message
 
 
-def primary_again(own: ServerState, heard: Optional[TermRow] = None) -> bool:
-    """Whether the newest term row that is known names this server. Pure."""
-    term = newest(own.term, heard)
+def is_still_primary(own: ServerState, observation: Optional[TermRow] = None) -> bool:
+    """Return whether the newest known membership record names this server as primary. Pure."""
+    term = newest_term(own.term, observation)
     return term is not None and term.primary_uuid == own.server_uuid

@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Cutting the surplus off a stopped server's log: archived, kept, written down, announced, cut. In that order, the
-first three on disk.
+"""Truncate the unacknowledged transactions from a stopped server's binlog.
 
-Run again after a crash anywhere, it goes on: before the cut the log still shows the surplus, and what was archived or
-kept is found whole and not made again; after it the log shows none, and the record says that it has to be verified.
+The order is: archive them, save a copy of the bytes, write the local record, announce the rewind, truncate. The first
+three are synced to disk.
+
+It can be rerun after a crash at any point. Before truncation the binlog still contains the transactions, and a complete
+archive or copy is reused. After truncation it contains none, and the record shows that the server must be verified.
 """
 
 from __future__ import annotations
@@ -23,20 +25,20 @@ from ..errors import HaError
 from ..gtid import GtidSet
 from . import record
 from .plan import Rewind
-from .stopped_server import Place, last_file
+from .stopped_server import ServerPaths, last_file
 
 POINTS = ("archive:before", "archive:after", "keep:after", "record:after", "cut:after")
-"""Where a drill may kill this process."""
+"""Fault points at which a drill may kill this process."""
 
-KEPT_AT_MOST = 1 << 30
-"""Bytes of a log's end that are kept when it may not be cut."""
+MAX_SAVED_BYTES = 1 << 30
+"""Maximum number of bytes saved from the tail of a binlog that must not be truncated."""
 
-_PIECE = 1 << 20
+_CHUNK = 1 << 20
 
 
 @dataclasses.dataclass(frozen=True)
-class Evidence:
-    """Where evidence goes. ``archives``: of transactions; ``records``: the record, and bytes that were cut off."""
+class ArchiveSettings:
+    """Where to archive. ``archives``: directory for transactions; ``records``: for the record and truncated bytes."""
 
     cluster: str
     host: str
@@ -45,65 +47,67 @@ class Evidence:
 
 
 def rewind(
-    way: Rewind,
+    plan: Rewind,
     own_uuid: str,
-    place: Place,
-    evidence: Evidence,
+    paths: ServerPaths,
+    archive_settings: ArchiveSettings,
     *,
     now: float,
     announce: Callable[[record.Record], None] = lambda made: None,
     reach: Callable[[str], None] = lambda point: None,
 ) -> record.Record:
-    """Do it, while mysqld cannot start.
+    """Rewind the server, holding a lock that prevents mysqld from starting.
 
     :param now: seconds since the epoch, for the record.
-    :param announce: tells others what is about to be cut; what it raises stops the rewind.
+    :param announce: publishes what is about to be truncated; an exception from it aborts the rewind.
     :param reach: called at each of ``POINTS``.
-    :raises HaError: ``server_runs``, ``log_changed``, ``no_space``, ``record_unwritable``, and what archiving raises;
-        nothing was cut then.
+    :raises HaError: ``server_runs``, ``log_changed``, ``no_space``, ``record_unwritable``, or an archiving error. The
+        binlog is then not truncated.
     """
-    with stopped(place.data_directory):
+    with block_startup(paths.data_directory):
         reach("archive:before")
-        archived = archive_surplus(way.surplus, place, evidence, now=now)
+        archived = archive_transactions(plan.surplus, paths, archive_settings, now=now)
         reach("archive:after")
-        size = os.path.getsize(way.path)
-        name = f"{own_uuid}-{os.path.basename(way.path)}-{way.offset}.cut"
-        kept = os.path.join(evidence.records, name)
-        digest = keep(way.path, way.offset, size, kept)
+        size = os.path.getsize(plan.path)
+        name = f"{own_uuid}-{os.path.basename(plan.path)}-{plan.offset}.cut"
+        kept = os.path.join(archive_settings.records, name)
+        digest = save_bytes(plan.path, plan.offset, size, kept)
         reach("keep:after")
         made = record.Record(
             state=record.CUTTING,
             server_uuid=own_uuid,
-            successor_uuid=way.successor_uuid,
-            term=way.term,
-            gtids=str(way.surplus),
-            file=way.path,
-            offset=way.offset,
+            successor_uuid=plan.successor_uuid,
+            term=plan.term,
+            gtids=str(plan.surplus),
+            file=plan.path,
+            offset=plan.offset,
             size=size,
             archive=archived,
             kept=kept,
             sha256=digest,
             at=now,
         )
-        record.write(made, evidence.records)
+        record.write(made, archive_settings.records)
         reach("record:after")
         announce(made)
-        cut(way.path, way.offset, size)
+        truncate(plan.path, plan.offset, size)
         reach("cut:after")
         return made
 
 
-def archive_surplus(gtids: GtidSet, place: Place, evidence: Evidence, *, now: float, apply: bool = True) -> str:
-    """Archive what only this server has; returns the archive's directory. Errors as ``archive.archive``."""
+def archive_transactions(
+    gtids: GtidSet, paths: ServerPaths, archive_settings: ArchiveSettings, *, now: float, apply: bool = True
+) -> str:
+    """Archive transactions that only this server has, and return the directory. Raises like ``archive.archive``."""
     request = archive.Request(
-        gtids, place.index, evidence.archives, evidence.cluster, data_directory=place.data_directory
+        gtids, paths.index, archive_settings.archives, archive_settings.cluster, data_directory=paths.data_directory
     )
-    return archive.archive(request, apply=apply, now=now, host=evidence.host).path
+    return archive.archive(request, apply=apply, now=now, host=archive_settings.host).path
 
 
 @contextmanager
-def stopped(data_directory: str) -> Iterator[None]:
-    """As long as this lasts mysqld cannot start: its lock on the system tablespace is held.
+def block_startup(data_directory: str) -> Iterator[None]:
+    """Prevent mysqld from starting by holding its lock on the system tablespace.
 
     :raises HaError: ``server_runs``; ``data_directory_unusable``.
     """
@@ -123,34 +127,35 @@ def stopped(data_directory: str) -> Iterator[None]:
         except OSError as error:
             raise HaError(
                 "server_runs",
-                f"a mysqld runs on {data_directory}: nothing is cut under it",
+                f"cannot truncate the binlog: mysqld is running on {data_directory}",
                 evidence={"path": path},
-                next_step="Nothing to do: a running server has committed what could be cut. See mysql_rejoin.",
+                next_step="A running server has already committed these transactions, so it cannot be rewound. Run the"
+                " playbook lossless.mysql_ha.rejoin, or mysql_rejoin with way=auto.",
             ) from error
         yield
     finally:
         os.close(handle)
 
 
-def keep_end(place: Place, records: str, own: str, say: Callable[[str], None]) -> None:
-    """Keep the end of the log as it is: recovery changes the file, and a clone removes it.
+def save_binlog_tail(paths: ServerPaths, records: str, own_uuid: str, log: Callable[[str], None]) -> None:
+    """Save an exact copy of the binlog's tail: crash recovery modifies the file, and a clone deletes it.
 
-    :raises HaError: as ``keep``.
+    :raises HaError: as ``save_bytes``.
     """
-    path = last_file(place)
+    path = last_file(paths)
     size = os.path.getsize(path)
-    begin = max(0, size - KEPT_AT_MOST)
-    name = f"{own or 'unknown'}-{os.path.basename(path)}-{begin}-{size}.kept"
+    begin = max(0, size - MAX_SAVED_BYTES)
+    name = f"{own_uuid or 'unknown'}-{os.path.basename(path)}-{begin}-{size}.kept"
     target = os.path.join(records, name)
     if os.path.exists(target):
-        say(f"kept already: {target}")
+        log(f"binlog tail already saved in {target}")
         return
-    keep(path, begin, size, target)
-    say(f"the last {size - begin} bytes of {path} are kept in {target}")
+    save_bytes(path, begin, size, target)
+    log(f"saved the last {size - begin} bytes of {path} in {target}")
 
 
-def keep(path: str, begin: int, end: int, target: str) -> str:
-    """Copy the bytes of a file from ``begin`` up to ``end``; return their SHA-256 when they are on disk and read back.
+def save_bytes(path: str, begin: int, end: int, target: str) -> str:
+    """Copy a file's bytes from ``begin`` up to ``end``, sync and verify the copy, and return its SHA-256.
 
     :raises HaError: ``no_space``, ``log_changed``.
     """
@@ -160,26 +165,26 @@ def keep(path: str, begin: int, end: int, target: str) -> str:
         free = shutil.disk_usage(os.path.dirname(target)).free
         if free < end - begin + archive.RESERVE:
             raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC), target)
-        with open(path, "rb") as source, open(partial, "wb", opener=_private) as made:
+        with open(path, "rb") as source, open(partial, "wb", opener=_open_private) as made:
             digest = _copy(source, made, begin, end)
             made.flush()
             os.fsync(made.fileno())
         with open(partial, "rb") as made:
             if _sha256(made) != digest or os.path.getsize(path) != end:
-                raise _changed(path)
+                raise _changed_error(path)
         os.rename(partial, target)
         durable_file.sync_directory(os.path.dirname(target))
     except OSError as error:
         raise HaError(
             "no_space" if error.errno in (errno.ENOSPC, errno.EDQUOT) else "archive_unwritable",
-            f"cannot keep {end - begin} bytes of {path} in {target}: {error.strerror or error}",
+            f"cannot save {end - begin} bytes of {path} in {target}: {error.strerror or error}",
             evidence={"path": target, "bytes": end - begin, "errno": error.errno},
-            next_step="Make room there (never by deleting binary logs by hand); nothing was cut.",
+            next_step="Free disk space there (never by deleting binlogs manually). The binlog was not truncated.",
         ) from error
     return digest
 
 
-def _private(path: str, flags: int) -> int:
+def _open_private(path: str, flags: int) -> int:
     return os.open(path, flags | os.O_NOFOLLOW | os.O_CLOEXEC, 0o600)
 
 
@@ -188,35 +193,35 @@ def _copy(source: BinaryIO, target: BinaryIO, begin: int, end: int) -> str:
     source.seek(begin)
     left = end - begin
     while left:
-        piece = source.read(min(_PIECE, left))
-        if not piece:
-            raise _changed(source.name)
-        digest.update(piece)
-        target.write(piece)
-        left -= len(piece)
+        chunk = source.read(min(_CHUNK, left))
+        if not chunk:
+            raise _changed_error(source.name)
+        digest.update(chunk)
+        target.write(chunk)
+        left -= len(chunk)
     return digest.hexdigest()
 
 
 def _sha256(stream: BinaryIO) -> str:
     digest = hashlib.sha256()
     while True:
-        piece = stream.read(_PIECE)
-        if not piece:
+        chunk = stream.read(_CHUNK)
+        if not chunk:
             return digest.hexdigest()
-        digest.update(piece)
+        digest.update(chunk)
 
 
-def cut(path: str, offset: int, size: int) -> None:
-    """Cut a file off at ``offset``, for good.
+def truncate(path: str, offset: int, size: int) -> None:
+    """Truncate a file at ``offset`` and sync it.
 
-    :param size: what it must have until then.
+    :param size: the size that the file must have before truncation.
     :raises HaError: ``log_changed``, ``cut_failed``.
     """
     try:
         handle = os.open(path, os.O_RDWR | os.O_CLOEXEC | os.O_NOFOLLOW)
         try:
             if os.fstat(handle).st_size != size:
-                raise _changed(path)
+                raise _changed_error(path)
             os.ftruncate(handle, offset)
             os.fsync(handle)
         finally:
@@ -224,16 +229,16 @@ def cut(path: str, offset: int, size: int) -> None:
     except OSError as error:
         raise HaError(
             "cut_failed",
-            f"cannot cut {path}: {error.strerror or error}",
+            f"cannot truncate {path}: {error.strerror or error}",
             evidence={"path": path, "errno": error.errno},
-            next_step="Check the disk; the server can be cloned.",
+            next_step="Check the disk. The playbook lossless.mysql_ha.rejoin can clone the server instead.",
         ) from error
 
 
-def _changed(path: str) -> HaError:
+def _changed_error(path: str) -> HaError:
     return HaError(
         "log_changed",
-        f"{path} changed while it was read",
+        f"{path} changed while it was being read",
         evidence={"path": path},
-        next_step="Find out what writes there; nothing was cut.",
+        next_step="Find the process that writes to this file. The binlog was not truncated.",
     )

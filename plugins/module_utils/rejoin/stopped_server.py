@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Reading what a stopped server left behind: its binary log, its identity, its persisted settings."""
+"""Read the binlog, server UUID and persisted settings of a stopped server."""
 
 from __future__ import annotations
 
@@ -15,76 +15,78 @@ from ..binlog.files import membership
 from ..binlog.index import read_index
 from ..errors import HaError
 from ..gtid import GtidSet
-from .plan import Remains
+from .plan import StoppedServer
 
-AUTO = "mysqld-auto.cnf"
+PERSISTED_FILE = "mysqld-auto.cnf"
 
 
 @dataclasses.dataclass(frozen=True)
-class Place:
-    """Where the files lie. ``index``: of the binary log; ``data_directory``: what relative names start from."""
+class ServerPaths:
+    """File locations. ``index``: the binlog index file; ``data_directory``: the base for relative names in it."""
 
     data_directory: str
     index: str
 
 
-def last_file(place: Place) -> str:
-    """The newest file of the binary log.
+def last_file(paths: ServerPaths) -> str:
+    """Return the path of the newest binlog file.
 
     :raises HaError: ``binlog_index_unreadable``, ``binlog_index_empty``.
     """
-    return read_index(place.index, place.data_directory)[-1]
+    return read_index(paths.index, paths.data_directory)[-1]
 
 
-def ended_by_itself(place: Place) -> Optional[bool]:
-    """Whether mysqld closed its log when it ended; None where there is no log yet.
+def shut_down_cleanly(paths: ServerPaths) -> Optional[bool]:
+    """Return whether mysqld closed its binlog when it stopped; None if there is no binlog yet.
 
-    :raises HaError: the log cannot be read.
+    :raises HaError: the binlog cannot be read.
     """
-    if not os.path.exists(place.index):
+    if not os.path.exists(paths.index):
         return None
-    return tail.in_use(last_file(place)) is False
+    return tail.in_use(last_file(paths)) is False
 
 
-def ended_as_replica(place: Place, server_uuid: str) -> bool:
-    """Whether the last that it logged came from another server: then no client waits for a commit here.
+def ended_as_replica(paths: ServerPaths, server_uuid: str) -> bool:
+    """Return whether the last logged transactions came from another server, so no client was waiting here.
 
-    :raises HaError: the log cannot be read.
+    :raises HaError: the binlog cannot be read.
     """
-    return bool(server_uuid) and not tail.ends_with_own(last_file(place), server_uuid)
+    return bool(server_uuid) and not tail.ends_with_own(last_file(paths), server_uuid)
 
 
-def lacks(place: Place, has: GtidSet) -> bool:
-    """Whether the log holds a whole transaction that is not in the set.
+def has_transactions_outside(paths: ServerPaths, gtids: GtidSet) -> bool:
+    """Return whether the binlog contains a complete transaction that is not in ``gtids``.
 
-    :raises HaError: the log cannot be read.
+    :raises HaError: the binlog cannot be read.
     """
-    end = tail.read_tail(last_file(place), membership(has))
-    return bool(end.previous - has) or any(each.gtid is None or each.gtid.as_set() - has for each in end.transactions)
+    end = tail.read_tail(last_file(paths), membership(gtids))
+    return bool(end.previous - gtids) or any(
+        each.gtid is None or each.gtid.as_set() - gtids for each in end.transactions
+    )
 
 
-def read(place: Place, has: GtidSet) -> Remains:
-    """The log's end, as far back as to something that ``has`` holds.
+def read(paths: ServerPaths, gtids: GtidSet) -> StoppedServer:
+    """Read the binlog's tail, back to a transaction that is in ``gtids``.
 
-    :raises HaError: the log cannot be read; ``server_unknown`` without ``auto.cnf``.
+    :raises HaError: the binlog cannot be read; ``server_unknown`` if ``auto.cnf`` is missing.
     """
-    own = server_uuid(place.data_directory)
-    if not own:
+    own_uuid = server_uuid(paths.data_directory)
+    if not own_uuid:
         raise HaError(
             "server_unknown",
-            f"{place.data_directory} has no auto.cnf: whose transactions these are is not known",
-            evidence={"path": place.data_directory},
-            next_step="Put auto.cnf back, or clone this server.",
+            f"cannot identify this server's own transactions: {paths.data_directory} has no auto.cnf",
+            evidence={"path": paths.data_directory},
+            next_step="Restore auto.cnf, or clone this server.",
         )
-    return Remains(own, tail.read_tail(last_file(place), membership(has)), persisted(place.data_directory))
+    return StoppedServer(own_uuid, tail.read_tail(last_file(paths), membership(gtids)), persisted(paths.data_directory))
 
 
 def persisted(data_directory: str) -> Mapping[str, str]:
-    """The variables of ``mysqld-auto.cnf``, which win over the option file.
+    """Return the variables in ``mysqld-auto.cnf``, which override the option file.
 
     :raises HaError: ``persisted_unreadable``.
     """
-    path = Path(data_directory, AUTO)
+    path = Path(data_directory, PERSISTED_FILE)
     try:
         content = json.loads(path.read_text(encoding="utf-8"))
     except FileNotFoundError:
@@ -94,7 +96,7 @@ def persisted(data_directory: str) -> Mapping[str, str]:
             "persisted_unreadable",
             f"cannot read {path}: {error}",
             evidence={"path": str(path)},
-            next_step="Run on the database host as root, and look at the file.",
+            next_step="Run on the database host as root, and check the file.",
         ) from error
     found: dict[str, str] = {}
     _collect(content, found)
@@ -102,7 +104,7 @@ def persisted(data_directory: str) -> Mapping[str, str]:
 
 
 def _collect(value: object, found: dict[str, str]) -> None:
-    """Variables stand at several depths, which differ between versions: each is an object with a ``Value``."""
+    """Collect the variables: objects with a ``Value`` key, at depths that differ between MySQL versions."""
     if not isinstance(value, dict):
         return
     for name, inner in value.items():

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""What the peers' answers say of a server that wants to start after it did not end by itself. Pure.
+"""Decide from the peers' responses whether a server that is starting after a crash is still the primary. Pure.
 
-Every promotion that was completed stands in a term row that at least two servers hold besides the one that was
-deposed: the new primary, and an acknowledger of it. So when all peers but one have answered, and none of them names
-another primary, there is none. And because a failover may be about to begin just then, that is believed only after a
-while: what crash recovery commits at a start can only be removed by a clone afterwards.
+Every completed promotion is in a membership record held by at least two servers other than the old primary: the new
+primary and one of its semi-sync replicas. So if all peers but one have responded, and none names another primary, there
+is none. A failover may be just about to start, so this is trusted only after a delay: what crash recovery commits can
+afterwards be removed only by a clone.
 """
 
 from __future__ import annotations
@@ -17,30 +17,30 @@ from ..server.state import OFF, Observation, ServerState, TermRow
 
 
 @dataclasses.dataclass(frozen=True)
-class Patience:
-    """Seconds. ``whole``: until the server is started whatever is known. ``settle``: for a failover to show itself."""
+class PeerTimeouts:
+    """Timeouts in seconds. ``total``: until the server starts regardless. ``settle``: for a failover to show up."""
 
     whole: float = 30.0
     settle: float = 3.0
 
 
 @dataclasses.dataclass(frozen=True)
-class Again:
-    """Ask again: ``why`` nothing is decided yet."""
+class PollAgain:
+    """Poll again; ``why`` is the reason there is no verdict yet."""
 
     why: str
 
 
 @dataclasses.dataclass(frozen=True)
 class StillPrimary:
-    """Nobody was promoted instead. ``term``: None when no server has a term row, so nothing is promised yet."""
+    """No other server was promoted. ``term`` is None if no server has a membership record: no guarantee applies yet."""
 
     term: Optional[TermRow]
 
 
 @dataclasses.dataclass(frozen=True)
 class Replica:
-    """Another server is primary, and answers."""
+    """Another server is primary and is reachable."""
 
     term: TermRow
     primary: ServerState
@@ -48,83 +48,93 @@ class Replica:
 
 @dataclasses.dataclass(frozen=True)
 class Unknown:
-    """It could not be found out in time."""
+    """The primary could not be determined before the timeout."""
 
     reason: Reason
 
 
-Verdict = Union[Again, StillPrimary, Replica, Unknown]
+Verdict = Union[PollAgain, StillPrimary, Replica, Unknown]
+
+_RERUN_HINT = "Then run mysql_rejoin on this host (playbook lossless.mysql_ha.rejoin, -e mysql_ha_returning=NAME)."
 
 
-def judge(
-    own_uuid: str, heard: Observation, *, waited: float, patience: Patience, held: Optional[TermRow] = None
+def judge_peers(
+    own_uuid: str,
+    observation: Observation,
+    *,
+    waited: float,
+    patience: PeerTimeouts,
+    own_term: Optional[TermRow] = None,
 ) -> Verdict:
-    """What the last look at the peers says.
+    """Evaluate the latest poll of the peers.
 
-    :param heard: the other members, without the server itself.
-    :param waited: seconds since the first look.
-    :param held: the newest term row of the server itself: it may know more than the peers that answer.
+    :param observation: the other members, excluding this server.
+    :param waited: seconds since the first poll.
+    :param own_term: this server's newest membership record, which may be newer than those of the reachable peers.
     """
-    term = newest(heard.term, held)
-    states = heard.states
-    if not heard.answers:
+    term = newest_term(observation.term, own_term)
+    states = observation.states
+    if not observation.answers:
         return StillPrimary(None)  # it has no peers
     if term is not None and term.primary_uuid != own_uuid:
-        primary = heard.by_uuid(term.primary_uuid)
+        primary = observation.by_uuid(term.primary_uuid)
         if primary is not None and primary.term == term:
             return Replica(term, primary)
         return _or_unknown(
             "successor_does_not_answer",
-            f"the primary of term {term.term} does not answer",
-            "Start it, or fail over; then run mysql_rejoin here.",
-            heard,
+            f"the primary of term {term.term} is unreachable",
+            f"Start it, or fail over. {_RERUN_HINT}",
+            observation,
             waited,
             patience,
         )
-    enough = max(1, len(heard.answers) - 1)
-    if len(states) < enough:
+    required = max(1, len(observation.answers) - 1)
+    if len(states) < required:
         return _or_unknown(
             "too_few_peers_answer",
-            f"{len(states)} of {len(heard.answers)} peers answer, {enough} have to"
-            + "".join(f"; {answer.message}" for answer in heard.silent.values()),
-            f"{heard.next_step} Then run mysql_rejoin here.",
-            heard,
+            f"{len(states)} of {len(observation.answers)} peers responded, {required} required"
+            + "".join(f"; {answer.message}" for answer in observation.silent.values()),
+            f"{observation.next_step} {_RERUN_HINT}",
+            observation,
             waited,
             patience,
         )
     read_replicas = {member.server_uuid for member in term.read_replicas} if term else set()
-    frozen = sorted(s.name for s in states.values() if _was_stopped(s) and s.server_uuid not in read_replicas)
-    if term is not None and frozen:
-        # Stopped receivers are a failover at work; they may as well be a replica under repair.
+    stopped = sorted(s.name for s in states.values() if _was_stopped(s) and s.server_uuid not in read_replicas)
+    if term is not None and stopped:
+        # Stopped receivers may mean a failover in progress, or just a replica under repair.
         return (
-            Again(f"{', '.join(frozen)} do not receive: a failover may be at work")
+            PollAgain(f"receiver stopped on {', '.join(stopped)}: a failover may be in progress")
             if (waited < patience.whole)
             else StillPrimary(term)
         )
     if term is not None and waited < patience.settle:
-        return Again("no other primary yet; a failover may be about to begin")
+        return PollAgain("no other primary yet; a failover may be about to start")
     return StillPrimary(term)
 
 
 def _was_stopped(state: ServerState) -> bool:
-    """A receiver that has heard nothing since its server started was never started: after a power cut that is so
-    everywhere, and no failover."""
+    """Return whether the receiver ran and was then stopped.
+
+    A receiver that has received nothing since mysqld started was never started. After a power failure that is true on
+    every replica and does not indicate a failover.
+    """
     receiver = state.receiver
     return receiver is not None and receiver.state == OFF and bool(receiver.heartbeats or receiver.last_queued_at)
 
 
-def newest(*rows: Optional[TermRow]) -> Optional[TermRow]:
+def newest_term(*rows: Optional[TermRow]) -> Optional[TermRow]:
     return max((row for row in rows if row), key=lambda row: (row.term, row.revision), default=None)
 
 
 def _or_unknown(
-    code: str, message: str, next_step: str, heard: Observation, waited: float, patience: Patience
+    code: str, message: str, next_step: str, observation: Observation, waited: float, patience: PeerTimeouts
 ) -> Verdict:
     if waited < patience.whole:
-        return Again(message)
-    silent = {name: answer.message for name, answer in heard.silent.items()}
+        return PollAgain(message)
+    silent = {name: answer.message for name, answer in observation.silent.items()}
     return Unknown(
         Reason(
-            code, f"{message} within {patience.whole:g} s", {"silent": silent, "waited": round(waited, 1)}, next_step
+            code, f"{message} (waited {patience.whole:g} s)", {"silent": silent, "waited": round(waited, 1)}, next_step
         )
     )

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Comparing what an archive names, on servers that are dictionaries. The SQL itself is tried on real servers.
+"""Comparison of archived rows, on fake servers backed by dictionaries. Integration tests cover the SQL.
 
-Every way in which the two can differ must be found: a comparison that cannot fail is worth nothing. The last tests take
-the comparison's own parts away and show that it is then wrong.
+Every kind of difference must be detected. The last tests disable parts of the comparison and show that it then gives
+wrong results.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from typing import Any
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog import archive, cascades
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import compare as room
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import compare as compare_module
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import compare_plan as plan
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.compare import Comparison, Limits
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import StatementFailed
@@ -40,8 +40,8 @@ class Clock:
         self.now += seconds
 
 
-class Fake:
-    """One server: tables with a key ``id`` and a column ``v``; or without a key, then ``id`` is the content itself."""
+class FakeServer:
+    """A server whose tables have a key ``id`` and a column ``v``; in a table without a key, ``id`` is the content."""
 
     def __init__(self, name: str, clock: Clock, tables: dict[str, Rows]) -> None:
         self.name = name
@@ -53,7 +53,7 @@ class Fake:
         self.settings = dict(SETTINGS)
         self.packet = 64 << 20
         self.log: list[str] = []
-        self.source: Fake | None = None
+        self.source: FakeServer | None = None
         self.executed = 0
         self.pending: list[tuple[str, int, str | None]] = []
         self.late = False
@@ -62,7 +62,7 @@ class Fake:
         self.fails: dict[str, StatementFailed] = {}
 
     def commit(self, table: str, key: int, value: str | None) -> None:
-        """On a primary: it is there, and the replica has it to do."""
+        """Commit on the primary, and queue the change for the replica."""
         self.executed += 1
         self._set(table, key, value)
 
@@ -119,7 +119,7 @@ class Fake:
     def _facts(self, sql: str, table: str) -> list[dict[str, Any]]:
         if table not in self.tables:
             return []
-        if sql == room.UNIQUE_KEYS:
+        if sql == compare_module.UNIQUE_KEYS:
             key = {"name": "PRIMARY", "part": "id", "prefix": None, "nullable": ""}
             return [] if table in self.keyless else [key]
         return [
@@ -165,22 +165,22 @@ class Pair:
         self.place = place
         self.clock = Clock()
         rows = {"t": {1: "a", 2: "b", 9: "z"}, "u": {1: "a"}}
-        self.primary = Fake("primary", self.clock, rows)
-        self.returning = Fake("returning", self.clock, rows)
+        self.primary = FakeServer("primary", self.clock, rows)
+        self.returning = FakeServer("returning", self.clock, rows)
         self.returning.source = self.primary
 
     def keyless(self) -> None:
         for server in (self.primary, self.returning):
             server.keyless.add("t")
 
-    def goes_on(self, table: str, key: int, value: str | None) -> None:
-        """The primary commits; the replica will, once it is waited for."""
+    def commit_on_primary(self, table: str, key: int, value: str | None) -> None:
+        """Commit on the primary; the replica applies it when it is waited for."""
         self.primary.commit(table, key, value)
         self.returning.pending.append((table, key, value))
 
-    def compare(self, told: list[dict[str, Any]], undecoded: int = 0, **how: Any) -> Comparison:
+    def compare(self, entries: list[dict[str, Any]], undecoded: int = 0, **how: Any) -> Comparison:
         self.place.mkdir(exist_ok=True)
-        lines = "".join(json.dumps(each) + "\n" for each in told).encode()
+        lines = "".join(json.dumps(each) + "\n" for each in entries).encode()
         (self.place / archive.ROWS_NAME).write_bytes(lines)
         (self.place / archive.LOG_NAME).write_bytes(b"log")
         manifest = {
@@ -192,7 +192,7 @@ class Pair:
         }  # fmt: skip
         (self.place / archive.MANIFEST_NAME).write_text(json.dumps(manifest))
         how = {"clock": self.clock, "sleep": self.clock.sleep, **how}
-        return room.compare(str(self.place), self.returning, self.primary, **how)  # type: ignore[arg-type]
+        return compare_module.compare(str(self.place), self.returning, self.primary, **how)  # type: ignore[arg-type]
 
 
 @pytest.fixture
@@ -200,20 +200,20 @@ def pair(tmp_path: Path) -> Pair:
     return Pair(tmp_path / "archive")
 
 
-def test_a_tail_that_is_undone_is_equal(pair: Pair) -> None:
+def test_rolled_back_transactions_compare_equal(pair: Pair) -> None:
     found = pair.compare([*TAIL, MOVED, DDL])
-    assert (found.verdict, found.differences, found.not_compared) == (room.EQUAL, (), {})
+    assert (found.verdict, found.differences, found.not_compared) == (compare_module.EQUAL, (), {})
     assert (found.changes, found.statements, found.rows, found.found, found.tables) == (4, 1, 4, 2, 1)
-    assert found.why == "4 rows of 1 tables and 1 statements compared, all the same"
+    assert found.why == "4 rows of 1 tables and 1 statements compared, all identical"
     json.dumps(found.as_result())
 
 
-def test_nothing_named_is_equal(pair: Pair) -> None:
-    assert pair.compare([]).verdict == room.EQUAL
+def test_empty_archive_compares_equal(pair: Pair) -> None:
+    assert pair.compare([]).verdict == compare_module.EQUAL
 
 
 @pytest.mark.parametrize(
-    ("spoil", "what", "columns"),
+    ("corrupt", "what", "columns"),
     [
         (lambda server: server.tables["t"].update({3: "surplus"}), "only_on_returning", ()),
         (lambda server: server.tables["t"].update({1: "surplus"}), "row", ("v",)),
@@ -226,12 +226,12 @@ def test_nothing_named_is_equal(pair: Pair) -> None:
     ],
     ids=["insert", "update", "delete", "moved", "no table", "type", "column", "key"],
 )
-def test_whatever_is_left_of_the_tail_is_found(
-    pair: Pair, spoil: Callable[[Fake], Any], what: str, columns: tuple[str, ...]
+def test_any_remnant_of_the_transactions_is_detected(
+    pair: Pair, corrupt: Callable[[FakeServer], Any], what: str, columns: tuple[str, ...]
 ) -> None:
-    spoil(pair.returning)
+    corrupt(pair.returning)
     found = pair.compare([*TAIL, MOVED])
-    assert found.verdict == room.DIFFERENT
+    assert found.verdict == compare_module.DIFFERENT
     assert [(each.schema, each.table, each.what, each.columns) for each in found.differences] == [
         ("bank", "t", what, columns)
     ]
@@ -239,39 +239,39 @@ def test_whatever_is_left_of_the_tail_is_found(
 
 
 @pytest.mark.parametrize(
-    "spoil",
+    "corrupt",
     [
         lambda rows: rows.update({3: "surplus"}),
         lambda rows: rows.update({1: "surplus"}),
         lambda rows: rows.pop(2),
     ],
 )
-def test_without_a_key_rows_are_counted(pair: Pair, spoil: Callable[[Rows], Any]) -> None:
+def test_without_a_key_rows_are_counted(pair: Pair, corrupt: Callable[[Rows], Any]) -> None:
     pair.keyless()
-    assert pair.compare(TAIL).verdict == room.EQUAL
-    spoil(pair.returning.tables["t"])
+    assert pair.compare(TAIL).verdict == compare_module.EQUAL
+    corrupt(pair.returning.tables["t"])
     found = pair.compare(TAIL)
-    assert found.verdict == room.DIFFERENT and {each.what for each in found.differences} == {"count"}
+    assert found.verdict == compare_module.DIFFERENT and {each.what for each in found.differences} == {"count"}
 
 
-def test_a_definition_that_differs(pair: Pair) -> None:
+def test_different_definition_is_detected(pair: Pair) -> None:
     pair.returning.types["x"] = "int"
     found = pair.compare([DDL])
     assert [(each.table, each.what) for each in found.differences] == [("t", "definition")]
     pair.returning.tables.pop("t")
     assert [each.what for each in pair.compare([DDL]).differences] == ["only_on_primary"]
     pair.primary.tables.pop("t")
-    assert pair.compare([DDL]).verdict == room.EQUAL
+    assert pair.compare([DDL]).verdict == compare_module.EQUAL
     pair.returning.tables["t"] = {}
     assert [each.what for each in pair.compare([DDL]).differences] == ["only_on_returning"]
 
 
-def test_the_counter_of_a_table_may_differ(pair: Pair) -> None:
+def test_auto_increment_counter_may_differ(pair: Pair) -> None:
     pair.primary.executed = 70
-    assert pair.compare([DDL]).verdict == room.EQUAL
+    assert pair.compare([DDL]).verdict == compare_module.EQUAL
 
 
-def test_no_value_is_shown_unless_asked_for(pair: Pair) -> None:
+def test_values_are_shown_only_on_request(pair: Pair) -> None:
     pair.returning.tables["t"].update({1: "canary", 3: "canary"})
     masked = pair.compare(TAIL)
     assert "canary" not in repr(masked) and masked.difference_count == 2
@@ -286,27 +286,27 @@ def test_a_difference_counts_without_its_details(pair: Pair, code: str) -> None:
     pair.returning.tables["t"][1] = "surplus"
     pair.returning.fails["AS d0"] = StatementFailed(code, "canary", errno=3024)
     found = pair.compare(TAIL)
-    assert found.verdict == room.DIFFERENT and [each.columns for each in found.differences] == [()]
+    assert found.verdict == compare_module.DIFFERENT and [each.columns for each in found.differences] == [()]
 
 
-# A primary that goes on
+# Concurrent writes on the primary
 
 
-def test_a_row_in_flight_is_waited_for(pair: Pair) -> None:
-    """Between the two readings the primary changes the row, and the replica has it already: both are right."""
+def test_concurrently_changed_row_is_rechecked(pair: Pair) -> None:
+    """The primary changes the row between the two reads, and the replica has already applied it: both are correct."""
     left = [3]
 
     def meanwhile() -> None:
         if left[0]:
             left[0] -= 1
-            pair.goes_on("t", 1, f"new{left[0]}")
+            pair.commit_on_primary("t", 1, f"new{left[0]}")
 
     pair.returning.before_waiting = meanwhile
     found = pair.compare(TAIL)
-    assert found.verdict == room.EQUAL and not left[0]
+    assert found.verdict == compare_module.EQUAL and not left[0]
 
 
-def test_a_row_that_never_rests_is_unknown(pair: Pair) -> None:
+def test_continuously_changing_row_is_unknown(pair: Pair) -> None:
     counter = iter(range(1000))
 
     def busy() -> None:
@@ -314,21 +314,23 @@ def test_a_row_that_never_rests_is_unknown(pair: Pair) -> None:
 
     pair.primary.before_reading = busy
     found = pair.compare(TAIL)
-    assert found.verdict == room.UNKNOWN
+    assert found.verdict == compare_module.UNKNOWN
     assert found.not_compared == {"bank.t: rows that kept changing": 1}
 
 
-def test_a_busy_row_hides_no_other(pair: Pair) -> None:
+def test_hot_row_does_not_hide_other_differences(pair: Pair) -> None:
     counter = iter(range(1000))
     pair.primary.before_reading = lambda: pair.primary.commit("t", 1, f"busy{next(counter)}")
     pair.returning.tables["t"][3] = "surplus"
     found = pair.compare(TAIL)
-    assert found.verdict == room.DIFFERENT and [each.what for each in found.differences] == ["only_on_returning"]
+    assert found.verdict == compare_module.DIFFERENT and [each.what for each in found.differences] == [
+        "only_on_returning"
+    ]
 
 
-def test_the_replica_is_where_the_primary_was_before_it_is_read(pair: Pair) -> None:
-    pair.goes_on("t", 2, "changed")
-    assert pair.compare(TAIL).verdict == room.EQUAL
+def test_replica_catches_up_before_it_is_read(pair: Pair) -> None:
+    pair.commit_on_primary("t", 2, "changed")
+    assert pair.compare(TAIL).verdict == compare_module.EQUAL
     there = [sql for sql in pair.primary.log if "AS content" in sql or "gtid_executed" in sql]
     here = [sql for sql in pair.returning.log if "AS content" in sql or "WAIT_FOR" in sql]
     assert "content" in there[-2] and "gtid_executed" in there[-1], "the rows first, then what was executed"
@@ -338,83 +340,83 @@ def test_the_replica_is_where_the_primary_was_before_it_is_read(pair: Pair) -> N
 def test_a_replica_that_does_not_catch_up_is_unknown(pair: Pair) -> None:
     pair.returning.late = True
     found = pair.compare(TAIL)
-    assert found.verdict == room.UNKNOWN and "did not catch up" in found.why
+    assert found.verdict == compare_module.UNKNOWN and "did not catch up" in found.why
 
 
 # What cannot be compared
 
 
 @pytest.mark.parametrize(
-    ("told", "why"),
+    ("entries", "why"),
     [
         ({**WRITTEN, "masked": True, "after": None}, "whose values are not archived"),
-        ({**WRITTEN, "after": {"v": "a"}}, "do not hold id"),
+        ({**WRITTEN, "after": {"v": "a"}}, "do not contain id"),
         ({**WRITTEN, "after": {"id": "text", "v": "a"}}, "not of its type"),
-        ({**DDL, "text": "UPDATE t SET v = 'canary'", "verb": "UPDATE T"}, "what UPDATE T did is not compared"),
-        ({**DDL, "text": "", "verb": "CREATE USER"}, "what CREATE USER did is not compared"),
+        ({**DDL, "text": "UPDATE t SET v = 'canary'", "verb": "UPDATE T"}, "the effect of UPDATE T is not compared"),
+        ({**DDL, "text": "", "verb": "CREATE USER"}, "the effect of CREATE USER is not compared"),
     ],
 )
-def test_what_is_not_compared_is_not_called_equal(pair: Pair, told: dict[str, Any], why: str) -> None:
-    found = pair.compare([*TAIL, told])
-    assert found.verdict == room.UNKNOWN and why in found.why and "canary" not in found.why
+def test_uncompared_entries_are_never_equal(pair: Pair, entries: dict[str, Any], why: str) -> None:
+    found = pair.compare([*TAIL, entries])
+    assert found.verdict == compare_module.UNKNOWN and why in found.why and "canary" not in found.why
     pair.returning.tables["t"][1] = "surplus"
-    assert pair.compare([*TAIL, told]).verdict == room.DIFFERENT, "and hides no difference"
+    assert pair.compare([*TAIL, entries]).verdict == compare_module.DIFFERENT, "and hides no difference"
 
 
 @pytest.mark.parametrize("code", ["binlog_compressed", "rows_unreadable"])
-def test_rows_that_cannot_be_read_on(pair: Pair, monkeypatch: pytest.MonkeyPatch, code: str) -> None:
-    """Of an archive of format 1, which is decoded now; but bytes that are not those that were written are an error."""
+def test_error_while_reading_archived_rows(pair: Pair, monkeypatch: pytest.MonkeyPatch, code: str) -> None:
+    """A decoding error in a format 1 archive gives ``unknown``; a corrupt rows file is an error."""
 
-    def told(*_archive: Any) -> Iterator[dict[str, Any]]:
+    def entries(*_archive: Any) -> Iterator[dict[str, Any]]:
         yield WRITTEN
         raise HaError(code, "no more")
 
-    monkeypatch.setattr(archive, "objects", told)
+    monkeypatch.setattr(archive, "objects", entries)
     if code == "rows_unreadable":
         with pytest.raises(HaError, match=code):
             pair.compare(TAIL)
     else:
         found = pair.compare(TAIL)
-        assert found.verdict == room.UNKNOWN and code in found.why
+        assert found.verdict == compare_module.UNKNOWN and code in found.why
     assert pair.primary.settings == SETTINGS
 
 
 def test_transactions_that_were_not_decoded(pair: Pair) -> None:
     found = pair.compare(TAIL, undecoded=2)
-    assert found.verdict == room.UNKNOWN
+    assert found.verdict == compare_module.UNKNOWN
     assert found.not_compared == {"transactions whose rows could not be decoded": 2}
 
 
 @pytest.mark.parametrize(
     ("error", "why"),
     [
-        (StatementFailed("sql_error", "canary", errno=1142), "bank.t: error 1142 when it was read"),
-        (StatementFailed("sql_error", "canary", errno=3024), "bank.t: took too long to read"),
-        (StatementFailed("connection_lost", "canary"), "a server did not answer: connection_lost"),
+        (StatementFailed("sql_error", "canary", errno=1142), "bank.t: the read failed with error 1142"),
+        (StatementFailed("sql_error", "canary", errno=3024), "bank.t: the read timed out"),
+        (StatementFailed("connection_lost", "canary"), "a query failed: connection_lost"),
     ],
 )
 @pytest.mark.parametrize("where", ["primary", "returning"])
-def test_a_server_that_does_not_answer_is_unknown(pair: Pair, error: StatementFailed, why: str, where: str) -> None:
+def test_failed_query_is_unknown(pair: Pair, error: StatementFailed, why: str, where: str) -> None:
     getattr(pair, where).fails["AS content"] = error
     found = pair.compare([*TAIL, row("write", None, (1, "a"), "u")])
-    assert found.verdict == room.UNKNOWN and why in found.not_compared and "canary" not in repr(found)
+    assert found.verdict == compare_module.UNKNOWN and why in found.not_compared and "canary" not in repr(found)
 
 
-def test_the_deadline_holds(pair: Pair) -> None:
-    told = [row("write", None, (number, "x")) for number in range(100_000)]
-    found = pair.compare(told, limits=Limits(within=0.5))
-    assert found.verdict == room.UNKNOWN and "not done within 0.5 s" in found.why
+def test_time_limit_is_enforced(pair: Pair) -> None:
+    entries = [row("write", None, (number, "x")) for number in range(100_000)]
+    found = pair.compare(entries, limits=Limits(within=0.5))
+    assert found.verdict == compare_module.UNKNOWN and "timed out after 0.5 s" in found.why
     assert found.seconds < 1
 
 
-def test_a_server_that_may_show_nothing_of_a_text_is_unknown(pair: Pair) -> None:
+def test_too_small_packet_limit_is_unknown(pair: Pair) -> None:
     pair.returning.packet = 1 << 20
     found = pair.compare(TAIL)
-    assert found.verdict == room.UNKNOWN and not found.for_good
+    assert found.verdict == compare_module.UNKNOWN and not found.for_good
     assert "max_allowed_packet" in next(iter(found.not_compared))
 
 
-def test_the_sessions_get_their_settings_back(pair: Pair) -> None:
+def test_session_settings_are_restored(pair: Pair) -> None:
     pair.primary.fails["AS content"] = StatementFailed("sql_error", "", errno=1142)
     pair.compare(TAIL)
     for server in (pair.primary, pair.returning):
@@ -425,62 +427,62 @@ def test_the_sessions_get_their_settings_back(pair: Pair) -> None:
 # Many rows
 
 
-def test_many_rows_go_in_batches_and_each_is_looked_for_once(pair: Pair) -> None:
-    told = [row("write", None, (number % 1000, "x")) for number in range(5000)]
-    found = pair.compare(told)
+def test_rows_are_batched_and_looked_up_once(pair: Pair) -> None:
+    entries = [row("write", None, (number % 1000, "x")) for number in range(5000)]
+    found = pair.compare(entries)
     assert found.rows == 1000 and found.changes == 5000
-    assert sum("AS content" in sql for sql in pair.returning.log) == 1000 / room.KEYED_BATCH
+    assert sum("AS content" in sql for sql in pair.returning.log) == 1000 / compare_module.KEYED_BATCH
 
 
 def test_every_difference_counts_and_the_first_are_listed(pair: Pair) -> None:
     pair.returning.tables["t"].update(dict.fromkeys(range(1000, 1500), "x"))
     found = pair.compare([row("write", None, (number, "x")) for number in range(1000, 1500)])
-    assert found.difference_count == 500 and len(found.differences) == room.MOST_LISTED
+    assert found.difference_count == 500 and len(found.differences) == compare_module.MAX_LISTED
 
 
-def test_many_tables_do_not_keep_all_their_rows_waiting(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(room, "MOST_PENDING", 10)
-    told = [row("write", None, (number, "x"), table) for number in range(100) for table in ("t", "u")]
-    assert pair.compare(told).verdict == room.EQUAL
+def test_pending_lookups_are_bounded_across_tables(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(compare_module, "MAX_PENDING", 10)
+    entries = [row("write", None, (number, "x"), table) for number in range(100) for table in ("t", "u")]
+    assert pair.compare(entries).verdict == compare_module.EQUAL
     assert sum("AS content" in sql for sql in pair.returning.log) > 20
 
 
-def test_a_key_that_is_forgotten_is_only_looked_for_again(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(room, "MOST_SEEN", 3)
-    told = [row("write", None, (number % 10, "x")) for number in range(100)]
-    assert pair.compare(told).verdict == room.EQUAL
+def test_key_evicted_from_the_cache_is_looked_up_again(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(compare_module, "MAX_SEEN", 3)
+    entries = [row("write", None, (number % 10, "x")) for number in range(100)]
+    assert pair.compare(entries).verdict == compare_module.EQUAL
 
 
-# The comparison without one of its parts: each of these must be wrong where the whole is right.
+# Mutation tests: with one part disabled, the comparison must give a wrong result.
 
 
 def test_mutant_without_confirmation(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(room, "ROW_CONFIRMED_BY", 1)
+    monkeypatch.setattr(compare_module, "ROW_CONFIRMED_BY", 1)
     with pytest.raises(AssertionError):
-        test_a_row_in_flight_is_waited_for(pair)
+        test_concurrently_changed_row_is_rechecked(pair)
 
 
-def test_mutant_that_waits_for_nothing(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(room._Comparing, "_catch_up", lambda _self: None)
-    pair.goes_on("t", 2, "changed")
-    assert pair.compare(TAIL).verdict != room.EQUAL
+def test_mutant_without_catch_up(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(compare_module._Comparer, "_catch_up", lambda _self: None)
+    pair.commit_on_primary("t", 2, "changed")
+    assert pair.compare(TAIL).verdict != compare_module.EQUAL
 
 
-def test_mutant_that_looks_only_at_what_was(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_mutant_without_after_image(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
     real = plan.lookups
     pair.returning.tables["t"][5] = "a"
-    assert pair.compare([MOVED]).verdict == room.DIFFERENT
+    assert pair.compare([MOVED]).verdict == compare_module.DIFFERENT
     monkeypatch.setattr(plan, "lookups", lambda change, layout: real(change, layout)[:1])
-    assert pair.compare([MOVED]).verdict == room.EQUAL
+    assert pair.compare([MOVED]).verdict == compare_module.EQUAL
 
 
-def test_mutant_that_takes_unfit_for_equal(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(room._Comparing, "_lack", lambda *_arguments: None)
+def test_mutant_treating_uncompared_as_equal(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(compare_module._Comparer, "_skip", lambda *_arguments: None)
     with pytest.raises(AssertionError):
-        test_what_is_not_compared_is_not_called_equal(pair, {**WRITTEN, "after": {"v": "a"}}, "do not hold id")
+        test_uncompared_entries_are_never_equal(pair, {**WRITTEN, "after": {"v": "a"}}, "do not contain id")
 
 
-def test_mutant_that_sees_no_difference(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(room.Settling, "see", lambda self, there, _here: setattr(self, "open", {}))
+def test_mutant_ignoring_differences(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(compare_module.Settling, "see", lambda self, there, _here: setattr(self, "open", {}))
     pair.returning.tables["t"][1] = "surplus"
-    assert pair.compare(TAIL).verdict == room.EQUAL
+    assert pair.compare(TAIL).verdict == compare_module.EQUAL

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What is asked of two servers, and what their answers mean."""
+"""The queries of the row comparison, and the interpretation of their results."""
 
 from __future__ import annotations
 
@@ -21,14 +21,14 @@ KEYED = Layout((column("id", "bigint"), column("owner", "varchar", charset="utf8
 KEYLESS = Layout((column("a"), column("b", "varchar", charset="utf8mb4"), column("j", "json")), ())
 
 
-# Where to look
+# Row lookups
 
 
 def change(before: Any = None, after: Any = None) -> dict[str, Any]:
     return {"before": before, "after": after}
 
 
-def test_a_row_is_looked_for_as_it_was_and_as_it_became() -> None:
+def test_lookups_cover_before_and_after_image() -> None:
     one, two = {"id": 1, "owner": "a"}, {"id": 2, "owner": "a"}
     assert plan.lookups(change(one, two), KEYED) == [Lookup(("id",), (1,)), Lookup(("id",), (2,))]
     assert plan.lookups(change(one, {"id": 1, "owner": "b"}), KEYED) == [Lookup(("id",), (1,))]
@@ -39,17 +39,17 @@ def test_a_row_is_looked_for_as_it_was_and_as_it_became() -> None:
     assert plan.lookups(change(image), KEYLESS) == [Lookup(("a", "b", "j"), (1, b"\xff", "{}"))]
 
 
-def test_columns_without_names_are_counted() -> None:
+def test_unnamed_columns_are_mapped_by_position() -> None:
     assert plan.lookups(change({"@1": 7, "@2": "a"}), KEYED) == [Lookup(("id",), (7,))]
     with pytest.raises(Unfit, match="3 columns"):
         plan.lookups(change({"@1": 7, "@2": "a", "@3": 0}), KEYED)
 
 
-def test_what_is_not_archived_cannot_be_looked_for() -> None:
+def test_lookup_needs_the_archived_columns() -> None:
     for broken in (change({"owner": "a"}), change(), change({"@1": 1})):
         with pytest.raises(Unfit):
             plan.lookups(broken, KEYED)
-    with pytest.raises(Unfit, match="do not hold b, j"):
+    with pytest.raises(Unfit, match="do not contain b, j"):
         plan.lookups(change({"a": 1}), KEYLESS)
 
 
@@ -71,7 +71,7 @@ def test_rows_without_a_key_are_counted() -> None:
     assert "CAST(`j` AS CHAR)" in sql and values == (1,)
 
 
-def test_a_percent_sign_is_one_for_the_server() -> None:
+def test_percent_sign_is_escaped_once() -> None:
     layout = Layout((column("a%", "varchar"),), ())
     for value in ("x", None):
         sql, values = plan.rows_query("s%", "t", layout, [Lookup(("a%",), (value,))])
@@ -79,7 +79,7 @@ def test_a_percent_sign_is_one_for_the_server() -> None:
         assert "`a%`" in sent and "`s%`" in sent and "%%" not in sent
 
 
-def test_details_show_values_only_when_asked() -> None:
+def test_details_show_values_only_on_request() -> None:
     wanted = [Lookup(("id",), (1,))]
     masked = plan.details_query("s", "t", KEYED, wanted, reveal=False)[0]
     shown = plan.details_query("s", "t", KEYED, wanted, reveal=True)[0]
@@ -87,22 +87,22 @@ def test_details_show_values_only_when_asked() -> None:
     assert "LEFT(CAST(`owner` AS CHAR), 200) AS v1" in shown
 
 
-# What answers mean
+# Results
 
 
-def test_a_digest_that_is_none_is_no_answer() -> None:
-    assert plan.answer([{"identity": "k", "content": 2}]) == {"k": "2"}
+def test_null_digest_is_refused() -> None:
+    assert plan.parse_rows([{"identity": "k", "content": 2}]) == {"k": "2"}
     for row in ({"identity": None, "content": "x"}, {"identity": "k", "content": None}):
         with pytest.raises(Unfit):
-            plan.answer([row])
+            plan.parse_rows([row])
     with pytest.raises(Unfit):
-        plan.answer([{"identity": str(number), "content": ""} for number in range(plan.MOST_GROUPS + 1)])
+        plan.parse_rows([{"identity": str(number), "content": ""} for number in range(plan.MAX_RESULT_ROWS + 1)])
 
 
 # Definitions
 
 
-def test_definitions_are_the_same_but_for_the_counter() -> None:
+def test_definitions_ignore_the_auto_increment_counter() -> None:
     assert plan.definition("CREATE TABLE `t` (...) ENGINE=InnoDB AUTO_INCREMENT=7 DEFAULT CHARSET=utf8mb4") == (
         "CREATE TABLE `t` (...) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4"
     )

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The restart gate from its configuration to the log file, with peers that are values."""
+"""The pre-start check, from its configuration to the binlog file, with fake peers."""
 
 from __future__ import annotations
 
@@ -26,8 +26,8 @@ from ansible_collections.lossless.mysql_ha.tests.unit.topology.situations import
 NEW = term(3, 1, primary=2)
 
 
-@pytest.fixture(name="given")
-def given_(tmp_path: Path) -> dict[str, Any]:
+@pytest.fixture(name="config_values")
+def config_values_(tmp_path: Path) -> dict[str, Any]:
     data = tmp_path / "data"
     data.mkdir()
     (data / "binlog.000001").write_bytes(content("killed"))
@@ -51,132 +51,140 @@ def given_(tmp_path: Path) -> dict[str, Any]:
     }
 
 
-def pass_through(
-    given: dict[str, Any],
+def run_check(
+    config_values: dict[str, Any],
     monkeypatch: pytest.MonkeyPatch,
     found: Verdict,
     announced: Any = None,
-    **knows: Any,
+    **new_primary: Any,
 ) -> list[str]:
-    said: list[str] = []
-    monkeypatch.setattr(peers, "ask", lambda *_given, **_how: found)
+    lines: list[str] = []
+    monkeypatch.setattr(peers, "ask", lambda *_args, **_kwargs: found)
     known = successor()
-    for name, value in knows.items():
+    for name, value in new_primary.items():
         object.__setattr__(known, name, value)
-    monkeypatch.setattr(peers, "successor", lambda *_given, **_how: known)
+    monkeypatch.setattr(peers, "successor", lambda *_args, **_kwargs: known)
     if announced is None:
         announced = []
-    monkeypatch.setattr(gate.telling, "announce", lambda row, primary, _login: announced.append((row, primary.name)))
-    gate.pass_through(config.parse(json.dumps(given)), said.append, now=1.0, host="db1")
-    return said
+    monkeypatch.setattr(
+        gate.rejoin_table, "announce", lambda row, primary, _login: announced.append((row, primary.name))
+    )
+    gate.run_check(config.parse(json.dumps(config_values)), lines.append, now=1.0, host="db1")
+    return lines
 
 
-def log(given: dict[str, Any]) -> bytes:
-    return Path(given["data_directory"], "binlog.000001").read_bytes()
+def log(config_values: dict[str, Any]) -> bytes:
+    return Path(config_values["data_directory"], "binlog.000001").read_bytes()
 
 
-def kept(given: dict[str, Any]) -> list[Path]:
-    return sorted(Path(given["record_directory"]).glob("*.kept"))
+def kept(config_values: dict[str, Any]) -> list[Path]:
+    return sorted(Path(config_values["record_directory"]).glob("*.kept"))
 
 
-def test_deposed_by_a_proven_promotion_it_is_rewound(given: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
-    said = pass_through(given, monkeypatch, Replica(NEW, primary(NEW, 2)))
-    assert log(given) == content("killed")[: LAST.start]
-    written = record.read(given["record_directory"])
+def test_old_primary_is_rewound_after_a_proven_promotion(
+    config_values: dict[str, Any], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    lines = run_check(config_values, monkeypatch, Replica(NEW, primary(NEW, 2)))
+    assert log(config_values) == content("killed")[: LAST.start]
+    written = record.read(config_values["record_directory"])
     assert written is not None
     assert written.gtids == str(LAST.gtid)
-    assert any("cut at" in line for line in said)
+    assert any("truncated at" in line for line in lines)
 
 
-def test_the_primary_is_told_before_anything_is_cut(given: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
-    class Told(list[Any]):
-        def append(self, told: Any) -> None:
-            super().append((*told, log(given) == content("killed")))
+def test_rewind_is_announced_before_truncation(config_values: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
+    class Announcements(list[Any]):
+        def append(self, entries: Any) -> None:
+            super().append((*entries, log(config_values) == content("killed")))
 
-    announced = Told()
-    pass_through(given, monkeypatch, Replica(NEW, primary(NEW, 2)), announced)
+    announced = Announcements()
+    run_check(config_values, monkeypatch, Replica(NEW, primary(NEW, 2)), announced)
     ((row, name, uncut),) = announced
     assert (row.state, row.gtids, name, uncut) == ("pending", str(LAST.gtid), "db2", True)
 
 
-def test_a_primary_that_can_not_be_told_keeps_nobody_waiting(
-    given: dict[str, Any], monkeypatch: pytest.MonkeyPatch
+def test_failed_announcement_does_not_block_the_rewind(
+    config_values: dict[str, Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     class Fails:
-        def append(self, _told: Any) -> None:
+        def append(self, _entries: Any) -> None:
             raise HaError("deadline_exceeded", "db2: no answer within 5 s")
 
-    said = pass_through(given, monkeypatch, Replica(NEW, primary(NEW, 2)), Fails())
-    assert log(given) == content("killed")[: LAST.start]
-    assert any("could not be told" in line for line in said)
+    lines = run_check(config_values, monkeypatch, Replica(NEW, primary(NEW, 2)), Fails())
+    assert log(config_values) == content("killed")[: LAST.start]
+    assert any("cannot record the rewind" in line for line in lines)
 
 
-def test_not_proven_nothing_is_cut_and_the_end_is_kept(given: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
-    said = pass_through(given, monkeypatch, Replica(NEW, primary(NEW, 2)), heartbeat=None)
-    assert log(given) == content("killed")
-    assert [path.read_bytes() for path in kept(given)] == [content("killed")]
-    assert any("semi_sync_unobserved" in line for line in said)
-    assert record.read(given["record_directory"]) is None
+def test_unproven_promotion_saves_the_tail_without_truncating(
+    config_values: dict[str, Any], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    lines = run_check(config_values, monkeypatch, Replica(NEW, primary(NEW, 2)), heartbeat=None)
+    assert log(config_values) == content("killed")
+    assert [path.read_bytes() for path in kept(config_values)] == [content("killed")]
+    assert any("semi_sync_unobserved" in line for line in lines)
+    assert record.read(config_values["record_directory"]) is None
 
 
-def test_nobody_to_ask_nothing_is_cut_and_the_end_is_kept(
-    given: dict[str, Any], monkeypatch: pytest.MonkeyPatch
+def test_unreachable_peers_save_the_tail_without_truncating(
+    config_values: dict[str, Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     found = Unknown(Reason("too_few_peers_answer", "0 of 2 peers answer", {}, "Bring them back."))
     for _time in range(2):
-        said = pass_through(given, monkeypatch, found)
-        assert log(given) == content("killed")
-        assert len(kept(given)) == 1
-    assert any("kept already" in line for line in said)
+        lines = run_check(config_values, monkeypatch, found)
+        assert log(config_values) == content("killed")
+        assert len(kept(config_values)) == 1
+    assert any("already saved" in line for line in lines)
 
 
-def test_still_the_primary_it_starts_as_it_is(given: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
-    said = pass_through(given, monkeypatch, StillPrimary(term(3, 1)))
-    assert log(given) == content("killed")
-    assert not kept(given)
-    assert "acknowledged once the acknowledgers hold it" in said[-1]
+def test_current_primary_starts_unchanged(config_values: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
+    lines = run_check(config_values, monkeypatch, StillPrimary(term(3, 1)))
+    assert log(config_values) == content("killed")
+    assert not kept(config_values)
+    assert "acknowledged once the semi-sync replicas have them" in lines[-1]
 
 
-def test_without_surplus_it_starts(given: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_server_without_extra_transactions_starts(
+    config_values: dict[str, Any], monkeypatch: pytest.MonkeyPatch
+) -> None:
     everything = successor().executed
     for each in whole(content("killed")):
         assert each.gtid is not None
         everything = everything | each.gtid.as_set()
-    said = pass_through(given, monkeypatch, Replica(NEW, primary(NEW, 2)), executed=everything, heartbeat=None)
-    assert log(given) == content("killed")
-    assert said[-1] == "this server has nothing that it lacks: start"
+    lines = run_check(config_values, monkeypatch, Replica(NEW, primary(NEW, 2)), executed=everything, heartbeat=None)
+    assert log(config_values) == content("killed")
+    assert lines[-1] == "the primary has all of this server's transactions; starting mysqld"
 
 
-def test_after_a_clean_end_nobody_is_asked(given: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
-    Path(given["data_directory"], "binlog.000001").write_bytes(content("plain"))
+def test_clean_shutdown_skips_the_peers(config_values: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
+    Path(config_values["data_directory"], "binlog.000001").write_bytes(content("plain"))
 
-    def ask(*_given: Any, **_how: Any) -> Verdict:
-        raise AssertionError("nobody is asked")
+    def ask(*_args: Any, **_kwargs: Any) -> Verdict:
+        raise AssertionError("the peers must not be queried")
 
     monkeypatch.setattr(peers, "ask", ask)
-    said: list[str] = []
-    gate.pass_through(config.parse(json.dumps(given)), said.append, now=1.0, host="db1")
-    assert "ended by itself" in said[0]
-    os.unlink(given["log_bin_index"])
-    gate.pass_through(config.parse(json.dumps(given)), said.append, now=1.0, host="db1")
-    assert "no binary log yet" in said[1]
+    lines: list[str] = []
+    gate.run_check(config.parse(json.dumps(config_values)), lines.append, now=1.0, host="db1")
+    assert "clean shutdown" in lines[0]
+    os.unlink(config_values["log_bin_index"])
+    gate.run_check(config.parse(json.dumps(config_values)), lines.append, now=1.0, host="db1")
+    assert "no binlog yet" in lines[1]
 
 
-def test_a_replica_starts_and_asks_nobody(given: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
-    """After a power cut the gates would wait for each other."""
-    Path(given["data_directory"], "auto.cnf").write_text(f"[auto]\nserver-uuid={uuid(1)}\n")
-    monkeypatch.setattr(peers, "ask", lambda *_given, **_how: pytest.fail("nobody is asked"))
-    said: list[str] = []
-    gate.pass_through(config.parse(json.dumps(given)), said.append, now=1.0, host="db1")
-    assert said == ["it was a replica: nothing of its own waits in its log; start"]
+def test_replica_starts_without_querying_peers(config_values: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
+    """Otherwise the pre-start checks would wait for each other after a power failure."""
+    Path(config_values["data_directory"], "auto.cnf").write_text(f"[auto]\nserver-uuid={uuid(1)}\n")
+    monkeypatch.setattr(peers, "ask", lambda *_args, **_kwargs: pytest.fail("the peers must not be queried"))
+    lines: list[str] = []
+    gate.run_check(config.parse(json.dumps(config_values)), lines.append, now=1.0, host="db1")
+    assert lines == ["this server was a replica: no unacknowledged transactions in the binlog; starting mysqld"]
 
 
 @pytest.mark.parametrize(
-    ("k", "holding", "harmless"),
+    ("k", "holding", "skip_settle"),
     [(1, (True, False), True), (1, (False, False), False), (2, (True, False), False), (2, (True, True), True)],
 )
-def test_a_primary_does_not_wait_when_k_hold_all_of_its_log(
-    k: int, holding: tuple[bool, ...], harmless: bool, given: dict[str, Any], monkeypatch: pytest.MonkeyPatch
+def test_primary_does_not_wait_when_k_replicas_have_its_binlog(
+    k: int, holding: tuple[bool, ...], skip_settle: bool, config_values: dict[str, Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     row = term(3, k)
     transactions = [each.gtid.as_set() for each in whole(content("killed")) if each.gtid]
@@ -186,20 +194,20 @@ def test_a_primary_does_not_wait_when_k_hold_all_of_its_log(
         for number, holds in zip((2, 3), holding, strict=True)
     ]
 
-    def ask(*_given: Any, harmless: Any, **_how: Any) -> Verdict:
-        asked.append(harmless(observe(*states)))
+    def ask(*_args: Any, skip_settle: Any, **_kwargs: Any) -> Verdict:
+        asked.append(skip_settle(observe(*states)))
         return StillPrimary(row)
 
     asked: list[bool] = []
     monkeypatch.setattr(peers, "ask", ask)
-    gate.pass_through(config.parse(json.dumps(given)), lambda _line: None, now=1.0, host="db1")
-    assert asked == [harmless]
+    gate.run_check(config.parse(json.dumps(config_values)), lambda _line: None, now=1.0, host="db1")
+    assert asked == [skip_settle]
 
 
-def test_whatever_goes_wrong_mysqld_starts(given: dict[str, Any], tmp_path: Path, capsys: Any) -> None:
+def test_errors_never_block_startup(config_values: dict[str, Any], tmp_path: Path, capsys: Any) -> None:
     path = tmp_path / "rejoin.json"
     assert gate.main(["--config", str(path)]) == 0
-    path.write_text(json.dumps({**given, "log_bin_index": str(tmp_path)}))
+    path.write_text(json.dumps({**config_values, "log_bin_index": str(tmp_path)}))
     path.chmod(0o600)
     assert gate.main(["--config", str(path)]) == 0
     path.write_text("{")
@@ -208,20 +216,20 @@ def test_whatever_goes_wrong_mysqld_starts(given: dict[str, Any], tmp_path: Path
     assert gate.main(["--config", str(path), "--check"]) == 1
 
 
-def test_a_lock_that_a_dead_server_left_is_out_of_the_way(
-    given: dict[str, Any], tmp_path: Path, capsys: Any, monkeypatch: pytest.MonkeyPatch
+def test_stale_socket_lock_is_removed(
+    config_values: dict[str, Any], tmp_path: Path, capsys: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(gate, "pass_through", lambda *_given, **_how: None)
+    monkeypatch.setattr(gate, "run_check", lambda *_args, **_kwargs: None)
     path, lock = tmp_path / "rejoin.json", tmp_path / "mysql.sock.lock"
-    path.write_text(json.dumps({**given, "unix_socket": str(tmp_path / "mysql.sock")}))
+    path.write_text(json.dumps({**config_values, "unix_socket": str(tmp_path / "mysql.sock")}))
     path.chmod(0o600)
     lock.write_text("1\n")
     assert gate.main(["--config", str(path)]) == 0
-    assert not lock.exists() and f"{lock} was left by a server that is gone" in capsys.readouterr().out
+    assert not lock.exists() and f"removed stale lock file {lock}" in capsys.readouterr().out
 
 
 WRONG: list[tuple[dict[str, Any], str]] = [
-    ({"name": "db9"}, "none of the members"),
+    ({"name": "db9"}, "not listed in members"),
     ({"members": [{"name": "db1", "host": "a"}, {"name": "db1", "host": "b"}]}, "the same name"),
     ({"settle": 40}, "settle"),
     ({"patience": -1, "settle": -2}, "negative"),
@@ -230,15 +238,17 @@ WRONG: list[tuple[dict[str, Any], str]] = [
 ]
 
 
-@pytest.mark.parametrize(("change", "says"), WRONG, ids=[says for _change, says in WRONG])
-def test_wrong_configuration_is_refused_with_its_line(change: dict[str, Any], says: str, given: dict[str, Any]) -> None:
+@pytest.mark.parametrize(("change", "message"), WRONG, ids=[message for _change, message in WRONG])
+def test_invalid_configuration_is_refused_with_its_line(
+    change: dict[str, Any], message: str, config_values: dict[str, Any]
+) -> None:
     with pytest.raises(HaError) as error:
-        config.parse(json.dumps({**given, **change}, indent=1))
+        config.parse(json.dumps({**config_values, **change}, indent=1))
     assert error.value.code == "config_invalid"
-    assert says in error.value.message
+    assert message in error.value.message
     assert "line" in error.value.evidence
 
 
-def test_secrets_are_not_shown(given: dict[str, Any]) -> None:
-    shown = repr(config.parse(json.dumps(given)))
+def test_secrets_are_not_shown(config_values: dict[str, Any]) -> None:
+    shown = repr(config.parse(json.dumps(config_values)))
     assert not any(secret in shown for secret in ("reads", "writes", "follows"))

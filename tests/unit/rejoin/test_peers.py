@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Whom a returning server asks, and what it asks the primary."""
+"""Which peers a rejoining server polls, and what it reads from the primary."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import peers
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.verdict import Patience, Replica
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.verdict import PeerTimeouts, Replica
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.schema import member_as_dict
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Observation, TermRow
@@ -27,8 +27,8 @@ BEFORE = term(4, 1)
 NOW = dataclasses.replace(term(4, 1, primary=4), term=3, revision=9)
 
 
-def test_a_member_that_this_hosts_file_does_not_know_is_asked_too(monkeypatch: pytest.MonkeyPatch) -> None:
-    """db4 came later and is primary: db1's file names db2 and db3 alone."""
+def test_member_missing_from_the_local_configuration_is_polled(monkeypatch: pytest.MonkeyPatch) -> None:
+    """db4 was added later and is primary; db1's configuration lists only db2 and db3."""
     pool = Members([member(2), member(3)], Login("u"))
     states = {f"db{n}": replica(NOW, n) for n in (2, 3)} | {"db4": primary(NOW, 4)}
     looks: list[tuple[str, ...]] = []
@@ -38,14 +38,14 @@ def test_a_member_that_this_hosts_file_does_not_know_is_asked_too(monkeypatch: p
         return Observation(pool.members, {m.name: states[m.name] for m in pool.members})
 
     monkeypatch.setattr(pool, "observe", observe)
-    found = peers.ask(pool, uuid(1), Patience(30, 3), lambda line: None, sleep=lambda seconds: None)
+    found = peers.ask(pool, uuid(1), PeerTimeouts(30, 3), lambda line: None, sleep=lambda seconds: None)
     assert isinstance(found, Replica)
     assert found.primary.name == "db4"
     assert looks == [("db2", "db3"), ("db2", "db3", "db4")]
 
 
-class Asked:
-    """The primary's table of terms."""
+class FakeTermTable:
+    """The membership records on the primary."""
 
     name = "db4"
 
@@ -71,7 +71,7 @@ class Asked:
 @pytest.mark.parametrize(
     ("middle", "unproven"), [("proven", None), ("unproven", 2)], ids=["all were proven", "one between was not"]
 )
-def test_every_promotion_since_is_looked_at(middle: str, unproven: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_every_later_promotion_is_checked(middle: str, unproven: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     rows = [
         dataclasses.replace(term(4, 1, primary=3), term=0, revision=0, proof="unproven"),
         BEFORE,
@@ -79,11 +79,11 @@ def test_every_promotion_since_is_looked_at(middle: str, unproven: Any, monkeypa
         NOW,
     ]
     pool = Members([member(4)], Login("u"))
-    monkeypatch.setattr(pool, "session", lambda name: Asked(rows))
+    monkeypatch.setattr(pool, "session", lambda name: FakeTermTable(rows))
     there = primary(NOW, 4, heartbeats=(beat(BEFORE),))
-    knows = peers.successor(pool, Replica(NOW, there), uuid(1), within=1.0)
-    assert knows.before is not None and knows.before.term == BEFORE.term
-    assert knows.heartbeat == beat(BEFORE)
-    assert (knows.unproven.term if knows.unproven else None) == unproven
+    new_primary = peers.successor(pool, Replica(NOW, there), uuid(1), within=1.0)
+    assert new_primary.before is not None and new_primary.before.term == BEFORE.term
+    assert new_primary.heartbeat == beat(BEFORE)
+    assert (new_primary.unproven.term if new_primary.unproven else None) == unproven
     earlier = peers.successor(pool, Replica(NOW, there), uuid(2), within=1.0, since=BEFORE.term)
     assert (earlier.unproven.term if earlier.unproven else None) == unproven

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What peers' answers say to a server that wants to start after a crash."""
+"""The verdict that a server starting after a crash derives from its peers' responses."""
 
 from __future__ import annotations
 
@@ -8,13 +8,13 @@ from typing import Optional
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.verdict import (
-    Again,
-    Patience,
+    PeerTimeouts,
+    PollAgain,
     Replica,
     StillPrimary,
     Unknown,
     Verdict,
-    judge,
+    judge_peers,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import (
     TIMED_OUT,
@@ -26,12 +26,12 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
 )
 from ansible_collections.lossless.mysql_ha.tests.unit.topology.situations import frozen, primary, replica, term, uuid
 
-PATIENCE = Patience(whole=30, settle=3)
+TIMEOUTS = PeerTimeouts(whole=30, settle=3)
 OLD = term(4, 1)
 NEW = dataclasses.replace(term(4, 1, primary=2), term=2, revision=2)
 
 
-def looked(*answers: Answer) -> Observation:
+def observation_of(*answers: Answer) -> Observation:
     return Observation((), {answer.name: answer for answer in answers})
 
 
@@ -43,76 +43,76 @@ def peer(number: int, row: Optional[TermRow] = OLD, **changes: object) -> Server
     return replica(row or OLD, number, term=row, **changes)
 
 
-def asked(*answers: Answer, waited: float = 10.0) -> Verdict:
-    return judge(uuid(1), looked(*answers), waited=waited, patience=PATIENCE)
+def verdict_of(*answers: Answer, waited: float = 10.0) -> Verdict:
+    return judge_peers(uuid(1), observation_of(*answers), waited=waited, patience=TIMEOUTS)
 
 
-def test_a_promoted_server_that_answers_decides_at_once() -> None:
+def test_reachable_new_primary_decides_immediately() -> None:
     new = primary(NEW, 2)
-    assert asked(peer(3, NEW), new, silent(4), waited=0.0) == Replica(NEW, new)
+    assert verdict_of(peer(3, NEW), new, silent(4), waited=0.0) == Replica(NEW, new)
 
 
-def test_one_peer_that_knows_of_a_newer_term_is_enough_to_wait_for_its_primary() -> None:
-    assert isinstance(asked(peer(3, NEW), peer(4), silent(2), waited=29), Again)
-    end = asked(peer(3, NEW), peer(4), silent(2), waited=30)
+def test_one_peer_with_a_newer_term_causes_a_wait_for_its_primary() -> None:
+    assert isinstance(verdict_of(peer(3, NEW), peer(4), silent(2), waited=29), PollAgain)
+    end = verdict_of(peer(3, NEW), peer(4), silent(2), waited=30)
     assert isinstance(end, Unknown)
     assert end.reason.code == "successor_does_not_answer"
 
 
-def test_a_primary_that_has_not_its_own_row_yet_is_waited_for() -> None:
-    assert isinstance(asked(peer(3, NEW), primary(OLD, 2)), Again)
+def test_primary_without_its_membership_record_is_awaited() -> None:
+    assert isinstance(verdict_of(peer(3, NEW), primary(OLD, 2)), PollAgain)
 
 
-def test_still_primary_when_all_but_one_say_so_and_a_while_has_passed() -> None:
-    assert asked(peer(2), peer(3), silent(4)) == StillPrimary(OLD)
-    assert isinstance(asked(peer(2), peer(3), peer(4), waited=2.9), Again)
+def test_still_primary_when_all_but_one_peer_agree_after_the_settle_time() -> None:
+    assert verdict_of(peer(2), peer(3), silent(4)) == StillPrimary(OLD)
+    assert isinstance(verdict_of(peer(2), peer(3), peer(4), waited=2.9), PollAgain)
 
 
 @pytest.mark.parametrize("answers", [(), (peer(2),)])
-def test_a_promotion_could_hide_behind_two_silent_peers(answers: tuple[Answer, ...]) -> None:
+def test_two_unreachable_peers_could_hide_a_promotion(answers: tuple[Answer, ...]) -> None:
     missing = [silent(n) for n in (2, 3, 4)][len(answers) :]
-    assert isinstance(asked(*answers, *missing), Again)
-    end = asked(*answers, *missing, waited=31)
+    assert isinstance(verdict_of(*answers, *missing), PollAgain)
+    end = verdict_of(*answers, *missing, waited=31)
     assert isinstance(end, Unknown)
     assert end.reason.code == "too_few_peers_answer"
     assert end.reason.next_step
 
 
-def test_a_lone_peer_has_to_answer() -> None:
-    assert isinstance(asked(silent(2), waited=31), Unknown)
-    assert asked(peer(2)) == StillPrimary(OLD)
+def test_only_peer_must_respond() -> None:
+    assert isinstance(verdict_of(silent(2), waited=31), Unknown)
+    assert verdict_of(peer(2)) == StillPrimary(OLD)
 
 
-def test_stopped_receivers_may_be_a_failover_at_work() -> None:
+def test_stopped_receivers_may_indicate_a_failover() -> None:
     stopped = frozen(OLD, 2)
-    assert isinstance(asked(stopped, peer(3), peer(4)), Again)
-    assert asked(stopped, peer(3), peer(4), waited=30) == StillPrimary(OLD)
+    assert isinstance(verdict_of(stopped, peer(3), peer(4)), PollAgain)
+    assert verdict_of(stopped, peer(3), peer(4), waited=30) == StillPrimary(OLD)
 
 
-def test_receivers_that_nobody_has_started_yet_are_no_failover() -> None:
-    """After a power cut every replica is like that, and the primary must not wait for it to end."""
+def test_never_started_receivers_do_not_indicate_a_failover() -> None:
+    """After a power failure every replica is in that state, and the primary must not wait for it to change."""
     booted = frozen(OLD, 2)
     assert booted.receiver is not None
     booted = dataclasses.replace(
         booted, receiver=dataclasses.replace(booted.receiver, heartbeats=0, last_queued_at=0.0, last_heartbeat_at=0.0)
     )
-    assert asked(booted, peer(3), peer(4)) == StillPrimary(OLD)
+    assert verdict_of(booted, peer(3), peer(4)) == StillPrimary(OLD)
 
 
-def test_before_anything_is_promised_nothing_is_waited_for() -> None:
-    assert asked(peer(2, None), peer(3, None), peer(4, None), waited=0.0) == StillPrimary(None)
+def test_no_wait_without_a_membership_record() -> None:
+    assert verdict_of(peer(2, None), peer(3, None), peer(4, None), waited=0.0) == StillPrimary(None)
 
 
-def test_a_server_without_peers_waits_for_nobody() -> None:
-    assert asked(waited=0.0) == StillPrimary(None)
+def test_no_wait_without_peers() -> None:
+    assert verdict_of(waited=0.0) == StillPrimary(None)
 
 
-def test_every_set_that_is_enough_shows_every_promotion() -> None:
-    """A completed promotion is on two peers at least: whichever one peer is silent, one of the two is heard."""
+def test_every_quorum_sees_every_promotion() -> None:
+    """A completed promotion is recorded on at least two peers, so one of them responds if any one is unreachable."""
     for holders in ((2, 3), (2, 4)):
         for missing in (2, 3, 4):
             states = [
                 silent(n) if n == missing else (primary(NEW, n) if n == 2 else peer(n, NEW if n in holders else OLD))
                 for n in (2, 3, 4)
             ]
-            assert not isinstance(asked(*states), StillPrimary)
+            assert not isinstance(verdict_of(*states), StillPrimary)

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""How long a rewound server has to be compared: until it was, or until a clone has replaced its data. And whether the
-start of a process is the end of a clone."""
+"""A rewind stays pending until it is verified or a clone replaces the data; and detecting a restart after a clone."""
 
 from __future__ import annotations
 
@@ -34,7 +33,7 @@ def test_still_pending(done: Optional[record.Record], cloned_at: float, pending:
     assert (follow.still_pending(done, OWN, cloned_at) is not None) == pending
 
 
-def test_when_a_process_began(tmp_path: Path) -> None:
+def test_process_start_time(tmp_path: Path) -> None:
     file = tmp_path / "mysqld.pid"
     file.write_text(f"{os.getpid()}\n")
     began = follow._process_began(str(file))
