@@ -217,7 +217,9 @@ def online(session: Session, *, within: float) -> dict[str, Any]:
 def reload_tls(session: Session, *, within: float) -> dict[str, Any]:
     """Reload the certificate files for new connections. Open connections are not affected."""
     session.execute("ALTER INSTANCE RELOAD TLS", within=within)
-    session.execute("ALTER INSTANCE RELOAD TLS FOR CHANNEL mysql_admin", within=within)
+    # An adopted server has no certificate for the admin interface before its first restart, and would raise error 3888.
+    if session.one("SELECT @@GLOBAL.admin_ssl_cert AS certificate", within=within)["certificate"]:
+        session.execute("ALTER INSTANCE RELOAD TLS FOR CHANNEL mysql_admin", within=within)
     return {"reloaded": True}
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import dataclasses
 from typing import Any
+from unittest import mock
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY
@@ -86,3 +87,11 @@ def test_missing_plugin_requires_a_restart() -> None:
 def test_role_and_serving_flag(state: ServerState, changes: dict[str, Any], role: str, serving: bool) -> None:
     found = describe(state, **changes)
     assert (found["role"], found["serving"]) == (role, serving)
+
+
+@pytest.mark.parametrize(("certificate", "reloads"), [("/tls/cert.pem", 2), ("", 1), (None, 1)])
+def test_admin_channel_is_reloaded_only_if_it_has_a_certificate(certificate: str | None, reloads: int) -> None:
+    session = mock.Mock(**{"one.return_value": {"certificate": certificate}})
+    local.reload_tls(session, within=1.0)
+    statements = ["ALTER INSTANCE RELOAD TLS", "ALTER INSTANCE RELOAD TLS FOR CHANNEL mysql_admin"]
+    assert [call.args[0] for call in session.execute.call_args_list] == statements[:reloads]
