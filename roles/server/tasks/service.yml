@@ -44,13 +44,15 @@
 
 # Rolling restart, replicas before the primary: one host's tasks finish before the next host's begin.
 - name: Service | Restart the servers that need it
-  ansible.builtin.include_tasks: restart.yml
+  # Every host includes every turn: Ansible runs includes that differ by host in inventory order, not in loop order.
+  ansible.builtin.include_tasks:
+    file: restart.yml
+    apply:
+      when: inventory_hostname == __server_turn
   loop: "{{ __server_restart_order }}"
   loop_control:
     loop_var: __server_turn
-  when:
-    - inventory_hostname == __server_turn
-    - not ansible_check_mode
+  when: not ansible_check_mode
   vars:
     __server_restart_order: >-
       {%- set first = [] -%}{%- set last = [] -%}

@@ -1,0 +1,33 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The role ``server`` restarts replicas before the primary, as Ansible really executes its tasks."""
+
+from __future__ import annotations
+
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+import yaml
+
+SERVICE = Path(__file__).resolve().parents[3] / "roles/server/tasks/service.yml"
+
+
+def test_primary_restarts_last_although_it_is_first_in_the_inventory(tmp_path):
+    (rolling_restart,) = (task for task in yaml.safe_load(SERVICE.read_text()) if "restart.yml" in str(task))
+    states = {"db1": ("primary", True), "db2": ("replica", True), "db3": ("replica", False), "db4": ("replica", True)}
+    hosts = {
+        name: {"__server_status": {"answers": True, "restart": restart, "role": role, "serving": role == "primary"}}
+        for name, (role, restart) in states.items()
+    }
+    steps = [{"debug": {"msg": f"{step} {{{{ inventory_hostname }}}}"}} for step in ("restart", "resume")]
+    play = {"hosts": "all", "gather_facts": False, "vars": {"server_restart_primary": True}, "tasks": [rolling_restart]}
+    for name, content in {"hosts.yml": {"all": {"hosts": hosts}}, "restart.yml": steps, "play.yml": [play]}.items():
+        (tmp_path / name).write_text(yaml.safe_dump(content))
+
+    command = [Path(sys.executable).with_name("ansible-playbook"), "-i", tmp_path / "hosts.yml", tmp_path / "play.yml"]
+    done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False, timeout=120)
+
+    assert done.returncode == 0, done.stdout + done.stderr
+    expected = [f"{step} {host}" for host in ("db2", "db4", "db1") for step in ("restart", "resume")]
+    assert re.findall(r"\b(?:restart|resume) db\d", done.stdout) == expected
