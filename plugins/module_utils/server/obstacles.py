@@ -19,7 +19,7 @@ import re
 import socket
 import subprocess
 import sys
-from typing import Iterator, Mapping, Optional, Sequence
+from typing import Any, Iterator, Mapping, Optional, Sequence
 
 from ..errors import HaError
 from .option_files import SECTIONS, parse_option_file, pieces, read
@@ -42,6 +42,14 @@ _INNODB_DIRECTORY_MARKERS = {
     "innodb_undo_directory": ("undo_001",),
 }
 """Options that name an InnoDB directory, and the files that show that the directory is in use."""
+_LEGACY_SEMI_SYNC_OPTION = re.compile(
+    r"^[ \t]*(rpl[_-]semi[_-]sync[_-](master|slave)|(loose[_-])?plugin[_-]load[^#\n]*semisync_(master|slave))",
+    re.MULTILINE,
+)
+_LEGACY_SEMI_SYNC_PLUGINS = (
+    "SELECT PLUGIN_NAME AS name FROM information_schema.PLUGINS"
+    " WHERE PLUGIN_NAME IN ('rpl_semi_sync_master', 'rpl_semi_sync_slave') ORDER BY PLUGIN_NAME"
+)
 _WITHIN = 30.0
 
 
@@ -67,6 +75,8 @@ class Found:
     not_moved: Mapping[str, Change] = dataclasses.field(default_factory=dict)
     unwritable: Mapping[str, str] = dataclasses.field(default_factory=dict)
     unknown_zone: str = ""
+    legacy_plugins: Sequence[str] = ()
+    legacy_option_files: Sequence[str] = ()
 
 
 def obstacles(found: Found) -> Iterator[str]:
@@ -111,6 +121,16 @@ def obstacles(found: Found) -> Iterator[str]:
             f"mysqld does not know the time zone {found.unknown_zone} (default_time_zone in server_settings), and would"
             " not start. Use an offset, such as '+01:00', until the time zone tables are loaded (mysql_tzinfo_to_sql)."
         )
+    for plugin in found.legacy_plugins:
+        yield (
+            f"The deprecated plugin {plugin} is installed, and mysqld cannot start with both it and its replacement."
+            f" Run UNINSTALL PLUGIN {plugin} on this server (on a replica, stop the I/O thread first)."
+        )
+    for path in found.legacy_option_files:
+        yield (
+            f"{path} loads or configures the deprecated semi-sync plugins, so mysqld would not start. Remove the lines"
+            " that name rpl_semi_sync_master, rpl_semi_sync_slave, semisync_master.so or semisync_slave.so."
+        )
 
 
 def look(config: str, draft: str, first_files: Sequence[str], *, included: bool) -> Found:
@@ -147,6 +167,8 @@ def look(config: str, draft: str, first_files: Sequence[str], *, included: bool)
             name: changed[name] for name in _OUTPUT_FILE_OPTIONS if _unwritable(changed.get(name, ""), ours["datadir"])
         },
         unknown_zone=zone if _is_unknown_time_zone(zone, ours["datadir"], ours["socket"]) else "",
+        legacy_plugins=[row["name"] for row in _query(ours["socket"], _LEGACY_SEMI_SYNC_PLUGINS)],
+        legacy_option_files=sorted({path for path, piece in after if _LEGACY_SEMI_SYNC_OPTION.search(piece)}),
     )
 
 
@@ -236,11 +258,16 @@ def _is_unknown_time_zone(zone: str, datadir: str, unix_socket: str) -> bool:
         return False
     if not _initialized(datadir):
         return True
+    return any(row["at"] is None for row in _query(unix_socket, "SELECT CONVERT_TZ(NOW(), '+00:00', %s) AS at", zone))
+
+
+def _query(unix_socket: str, statement: str, *arguments: str) -> Sequence[Mapping[str, Any]]:
+    """Run a query on the local server. Return no rows if it is unreachable."""
     with contextlib.suppress(HaError):
         session = Session.connect("this server", "localhost", 0, Login("root", unix_socket=unix_socket), within=_WITHIN)
         with contextlib.closing(session):
-            return session.one("SELECT CONVERT_TZ(NOW(), '+00:00', %s) AS at", [zone], within=_WITHIN)["at"] is None
-    return False
+            return session.query(statement, arguments, within=_WITHIN)
+    return ()
 
 
 def main(arguments: Optional[Sequence[str]] = None) -> int:

@@ -181,3 +181,24 @@ def test_root_option_file_is_parsed_like_the_client_does(
     host.put(".my.cnf", "[client] # all\n!includedir @/.my.cnf.d/\nuser = dba\n")
     host.put(".my.cnf.d/root.cnf", f"[mysql]\npassword = {written}\n[mysqldump]\npassword = other\n")
     assert local._option_files()[f"{host.root}/.my.cnf"] == {"user": "dba", "password": meant}
+
+
+@pytest.mark.parametrize(
+    ("line", "refused"),
+    [
+        ("rpl_semi_sync_master_enabled = 1", True),
+        ("  rpl-semi-sync-slave-enabled", True),
+        ('plugin-load = "rpl_semi_sync_master=semisync_master.so;rpl_semi_sync_slave=semisync_slave.so"', True),
+        ("plugin_load_add = semisync_slave.so", True),
+        ("loose_rpl_semi_sync_master_enabled = 1", False),
+        ("# rpl_semi_sync_master_enabled = 1", False),
+        ("plugin_load_add = semisync_source.so # was semisync_master.so", False),
+    ],
+)
+def test_deprecated_semi_sync_options_are_refused(host: Host, line: str, refused: bool) -> None:
+    assert host.problems(line).startswith("@/conf.d/owner.cnf loads or configures the deprecated") == refused
+
+
+def test_installed_deprecated_semi_sync_plugin_is_refused(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(obstacles, "_query", lambda _socket, _statement: [{"name": "rpl_semi_sync_master"}])
+    assert "Run UNINSTALL PLUGIN rpl_semi_sync_master on this server" in host.problems()
