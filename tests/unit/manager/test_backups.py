@@ -121,7 +121,7 @@ def test_catalogue_process_serves_until_stopped(tmp_path: Path) -> None:
     environ = {**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)}
     with subprocess.Popen(command, env=environ, stderr=subprocess.PIPE, text=True) as program:
         assert program.stderr is not None
-        assert program.stderr.readline() == f"<6>the catalogue of ledger is at 127.0.0.1, port {port}\n"
+        assert program.stderr.readline() == f"<6>serving the catalogue of ledger on 127.0.0.1, port {port}\n"
         assert asking.by_http(BackupHost(f"http://127.0.0.1:{port}", TOKEN))["cluster"] == "ledger"
         program.terminate()
         assert program.wait(20) == 0
@@ -306,7 +306,7 @@ def test_only_actionable_backup_problems_need_attention() -> None:
     state = cluster(backups={"asked_at": NOW, "known_at": NOW, "trouble": "", "catalogue": data})
     found = urgency.look("ledger", state, NOW)
     assert (found.level, found.headline) == (urgency.NOTICE, "healthy, backups need attention")
-    assert "Let the stream run again" in found.next_step
+    assert "Get the binlog archiver running again" in found.next_step
     # While the primary is lost, backup problems are not shown.
     dead = {**state, "verdict": "dead", "writes": {"state": "closed"}}
     assert not any("ackup" in sentence for sentence in urgency.look("ledger", dead, NOW).why)

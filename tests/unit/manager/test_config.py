@@ -85,7 +85,7 @@ WRONG_CLUSTER: list[tuple[dict[str, Any], str, str]] = [
     ({"hooks": {"during": []}}, '"during"', "unknown key"),
     ({"hooks": {"before": [{"name": "x"}]}}, "", "one of run and url"),
     ({"hooks": {"before": [{"name": "x", "run": ["rm -rf"]}]}}, '"run"', "absolute path"),
-    ({"hooks": {"before": [{"name": "x", "run": ["/bin/x", 1]}]}}, "", "run must be a text"),
+    ({"hooks": {"before": [{"name": "x", "run": ["/bin/x", 1]}]}}, "", "run must be a string"),
     ({"hooks": {"after": [{"name": "x", "url": "file:///canary-url"}]}}, '"url"', "http"),
     ({"hooks": {"after": [{"name": "x", "url": "http://x", "timeout": 0}]}}, '"timeout"', "greater than 0"),
     ({"maintenance": [{"reason": "x", "from": "today", "until": "later"}]}, '"from"', "a time in UTC"),

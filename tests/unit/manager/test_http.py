@@ -567,7 +567,7 @@ def test_api_bug_gives_error_response_and_log_line_and_leaks_no_thread(running: 
     for _number in range(service.THREADS + 2):
         assert running.error("GET", "/api/status") == (500, "defect")
     priority, line = running.log[-1]
-    assert priority == 3 and line.startswith("HTTP: a defect: KeyError at test_http.py:") and "secret" not in line
+    assert priority == 3 and line.startswith("HTTP: internal error: KeyError at test_http.py:") and "secret" not in line
 
 
 def test_unserializable_result_gives_error_instead_of_partial_response(running: Running) -> None:

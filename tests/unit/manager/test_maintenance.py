@@ -100,7 +100,7 @@ def test_operation_is_recorded_with_requester_and_reason(history: History) -> No
     }
     assert {key: entry[key] for key in wanted} == wanted
     assert entry["survives"][0] == "k=1 of n=1 acknowledgements, on disk"
-    assert any("no failover can be completed" in line for line in entry["survives"])
+    assert any("no failover can complete" in line for line in entry["survives"])
     assert entry["notes"] == ["db4 did not answer either"], "notes must not repeat the fault tolerance"
     assert entry["ended_at"] >= entry["at"]
     json.dumps(entry)

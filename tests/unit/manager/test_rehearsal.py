@@ -91,7 +91,7 @@ def test_unreachable_semi_sync_replica_blocks_failover(number: int) -> None:
 def test_full_check_reports_risks_that_polling_cannot_see() -> None:
     assert risks(diagnose(HEALTHY)) == ()
     errant = changed(3, executed=situations.gtids("1:1-100,3:1-2"))
-    assert any("only this server has" in risk for risk in risks(diagnose(errant)))
+    assert any("it has errant transactions" in risk for risk in risks(diagnose(errant)))
     drifted = {**situations.GOOD_SETTINGS, "relay_log_recovery": "ON"}
     found = risks(diagnose(changed(2, settings=drifted)))
     assert len([risk for risk in found if "relay_log_recovery" in risk]) == 1

@@ -465,7 +465,7 @@ def test_damaged_journal_is_logged_before_any_recovery(site: Site) -> None:
     line = site.until(lambda: [line for line in site.lines if "automatic failover is impossible" in line], "the line")[
         0
     ]
-    assert "journal_damaged" in line or "is no record" in line
+    assert "journal_damaged" in line or "is not a valid record" in line
 
 
 def test_only_one_recovery_of_a_cluster_at_a_time(site: Site) -> None:
