@@ -13,6 +13,7 @@ import dataclasses
 from typing import Any, Mapping, Optional, Sequence
 
 from ..failover import plan
+from ..failover.election import elect_new_primary
 from ..failover.plan import Request, Start
 from ..gtid import GtidSet
 from ..refusal import Reason, Refusal
@@ -105,7 +106,7 @@ def _promotion(
         if s.applier is not None and s.applier.error_number
     }
     unable = {**broken, **unhealthy}
-    elected = plan.elect(request, start, held, config.candidates, errant_gtids, excluded=unable)
+    elected = elect_new_primary(request, start, held, config.candidates, errant_gtids, excluded=unable)
     if isinstance(elected, Refusal):
         return elected
     state = frozen.states[elected.name]
