@@ -8,7 +8,7 @@ minor_changes:
     the relay logs deleted (``way`` is ``discard``).
 bugfixes:
   - Setting ``mysql_ha_acknowledges`` to ``false`` on a running member no longer ends in "no end after 1000 steps".
-  - A replica that does not acknowledge can no longer delay or veto an emergency failover, and the manager's dry run no
-    longer counts it as an acknowledger of the next primary.
+  - An asynchronous replica can no longer delay or veto an emergency failover, and the manager's dry run no
+    longer counts it as a semi-sync replica of the next primary.
   - Errant transactions are found in relay logs too, and when a former primary is promoted again and reuses their GTIDs.
   - mysql_rejoin - two members with errant transactions no longer block each other.
