@@ -45,7 +45,7 @@ def readers(reached: Collection[str], expected: Collection[str], when: str) -> C
 def kept(before: ServerState, after: ServerState) -> Check:
     wrong = [f"it applied {after.executed - before.executed}"] if after.executed != before.executed else []
     wrong += [f"it lost {lost}"] if (lost := before.received - after.received) else []
-    return check("kept", wrong, f"{len(after.lacks_applied)} transactions wait", seen=bool(after.lacks_applied))
+    return check("kept", wrong, f"{len(after.unapplied)} transactions wait", seen=bool(after.unapplied))
 
 
 def stopped(replica: ServerState, surplus: GtidSet) -> Check:

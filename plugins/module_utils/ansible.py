@@ -39,7 +39,7 @@ CLONE_SPEC: dict[str, Any] = {
     "restart_timeout": {"type": "float", "default": 300.0},
 }
 
-PATIENCE_SPEC: dict[str, Any] = {
+TIMEOUT_SPEC: dict[str, Any] = {
     "statement_timeout": {"type": "float", "default": 15.0},
     "stall_timeout": {"type": "float", "default": 60.0},
 }
@@ -77,7 +77,7 @@ _OPTION_HINTS = {
 """Hints for options of community.mysql that this collection does not have."""
 _LOCAL_MODULE_HINT = "this module acts as root on the host where it runs; select the host with delegate_to"
 
-HANDED_OVER = frozenset({"under_way"})
+UNLOGGED_OPTIONS = frozenset({"under_way"})
 """Options that carry state from one call of a long task to the next (``plugin_utils/followed.py``).
 
 They contain row keys, and row values where those may be shown, so they are kept out of the host's log. ``no_log`` is
@@ -162,8 +162,8 @@ class _Module(AnsibleModule):  # type: ignore[misc]  # ansible-core has no types
 
     def log(self, msg: Any, log_args: Optional[Mapping[str, Any]] = None) -> None:
         """Log like AnsibleModule. For the invocation message, ``log_args`` holds the arguments that ``msg`` lists."""
-        if log_args and not HANDED_OVER.isdisjoint(log_args):
-            log_args = {name: value for name, value in log_args.items() if name not in HANDED_OVER}
+        if log_args and not UNLOGGED_OPTIONS.isdisjoint(log_args):
+            log_args = {name: value for name, value in log_args.items() if name not in UNLOGGED_OPTIONS}
             msg = " ".join(["Invoked with", *(f"{name}={value}" for name, value in log_args.items())])
         super().log(msg, log_args=log_args)
 

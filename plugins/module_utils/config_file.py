@@ -15,7 +15,7 @@ from typing import Any, Mapping, Sequence, Union
 from .errors import HaError
 
 Kind = Union[type, tuple[type, ...]]
-Place = Sequence[Union[str, int]]
+KeyPath = Sequence[Union[str, int]]
 """The location of a value: keys and indexes from the root, for example ``("clusters", 0, "name")``."""
 
 NUMBER: Kind = (int, float)
@@ -90,14 +90,14 @@ class Document:
             raise self._invalid(1, "the file must contain one JSON object")
         self.data: dict[str, Any] = data
 
-    def line(self, place: Place) -> int:
+    def line(self, place: KeyPath) -> int:
         """Return the line of a value's key or, if the key is missing, the line of its nearest parent."""
         path = tuple(place)
         while path not in self._lines:
             path = path[:-1]
         return self._lines[path]
 
-    def invalid(self, place: Place, why: str) -> HaError:
+    def invalid(self, place: KeyPath, why: str) -> HaError:
         """Build the error to raise for the value at ``place``."""
         return self._invalid(self.line(place), why)
 
@@ -110,7 +110,7 @@ class Document:
         )
 
     def fields(
-        self, value: Any, place: Place, required: Mapping[str, Kind], optional: Mapping[str, tuple[Kind, Any]]
+        self, value: Any, place: KeyPath, required: Mapping[str, Kind], optional: Mapping[str, tuple[Kind, Any]]
     ) -> dict[str, Any]:
         """Validate one object and fill in the defaults.
 
@@ -147,13 +147,13 @@ class Document:
             if values[key] and not values[key].startswith("/"):
                 raise self.invalid((key,), f"{key} must be an absolute path")
 
-    def require_kind(self, value: Any, place: Place, kind: Kind) -> None:
+    def require_kind(self, value: Any, place: KeyPath, kind: Kind) -> None:
         """Check the type of a value. A JSON boolean does not count as a number."""
         if not isinstance(value, kind) or isinstance(value, bool) != (kind is bool):
             raise self.invalid(place, f"{self._name(place)} must be {_KIND_NAMES[kind]}")
 
     @staticmethod
-    def _name(place: Place) -> str:
+    def _name(place: KeyPath) -> str:
         return next((part for part in reversed(place) if isinstance(part, str)), "the file")
 
 

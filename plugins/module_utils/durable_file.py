@@ -107,7 +107,7 @@ def open_file(
     handle = created if created >= 0 else os.open(path, flags | _SAFE | os.O_NONBLOCK, dir_fd=directory)
     try:
         if created >= 0:
-            give(created, mode, group)
+            set_permissions(created, mode, group)
         info = os.fstat(handle)
         if not stat.S_ISREG(info.st_mode) or info.st_nlink > 1:
             raise OSError(errno.EMLINK, "not a regular file with a single hard link", path)
@@ -137,7 +137,7 @@ def lock_file(path: str, *, mode: int = 0o600) -> int:
     return handle
 
 
-def give(handle: int, mode: int, group: Optional[int]) -> None:
+def set_permissions(handle: int, mode: int, group: Optional[int]) -> None:
     """Set the mode and group of a file or directory that this process owns.
 
     The mode has no setgid bit, which a hardened service may not set: the group is set explicitly instead of inherited.
@@ -170,7 +170,7 @@ def replace(path: str, text: str, *, mode: int = 0o600) -> DurableFile:
     return created
 
 
-def whole_lines(handle: int) -> Iterator[str]:
+def read_complete_lines(handle: int) -> Iterator[str]:
     """Yield the lines of an open file without line endings, ignoring a last line that a crash left incomplete.
 
     This function takes ownership of the handle, and closes it after the last line.

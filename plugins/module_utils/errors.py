@@ -47,7 +47,7 @@ class HaError(Exception):
         return f"{self.message} [{self.code}]" + (f" Next: {self.next_step}" if self.next_step else "")
 
 
-def together(errors: Sequence[HaError]) -> HaError:
+def combine_errors(errors: Sequence[HaError]) -> HaError:
     """Combine errors into one, with the first error's code and next step, and all messages and evidence."""
     if len(errors) == 1:
         return errors[0]

@@ -55,7 +55,7 @@ _STATUS: Mapping[str, int] = {
     "too_busy": 503,
 }
 
-Say = Callable[[int, str], None]
+LogFunction = Callable[[int, str], None]
 """A function that logs one line with a syslog priority."""
 
 
@@ -115,7 +115,7 @@ class Site:
     """
 
     answer: Callable[[Request], Reply]
-    log: Say
+    log: LogFunction
     service_name: str
     threads: int
     headers: Mapping[str, str] = dataclasses.field(default_factory=lambda: HEADERS)
@@ -146,7 +146,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
     """Handler for one connection with one request."""
 
     protocol_version = "HTTP/1.1"
-    server: Bounded
+    server: BoundedServer
 
     def setup(self) -> None:
         super().setup()
@@ -246,7 +246,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         """Log nothing: changes are logged where they are made, and reads are too frequent."""
 
 
-class Bounded(socketserver.ThreadingMixIn, socketserver.TCPServer):
+class BoundedServer(socketserver.ThreadingMixIn, socketserver.TCPServer):
     """A server with a limited number of threads. It returns 503 when all of them are busy."""
 
     daemon_threads = True
@@ -335,7 +335,7 @@ class Listeners:
     """The listeners of a process, each in its own thread."""
 
     def __init__(self) -> None:
-        self._running: list[tuple[Bounded, threading.Thread]] = []
+        self._running: list[tuple[BoundedServer, threading.Thread]] = []
 
     def listen(self, address: str, port: int, site: Site) -> int:
         """Listen on TCP and return the port. Port 0 selects any free port.
@@ -344,13 +344,13 @@ class Listeners:
         """
         try:
             family, target = resolve(address, port)
-            listener = Bounded(target, site, family)
+            listener = BoundedServer(target, site, family)
         except OSError as error:
-            raise not_listening(f"{address}, port {port}", error.strerror or str(error)) from error
+            raise listen_error(f"{address}, port {port}", error.strerror or str(error)) from error
         self.start(listener, "http")
         return int(listener.server_address[1])
 
-    def start(self, listener: Bounded, name: str) -> None:
+    def start(self, listener: BoundedServer, name: str) -> None:
         thread = threading.Thread(target=listener.serve_forever, args=(POLL_S,), name=name, daemon=True)
         self._running.append((listener, thread))
         thread.start()
@@ -377,7 +377,7 @@ def resolve(address: str, port: int) -> tuple[int, Any]:
     return family, target
 
 
-def not_listening(where: str, why: str) -> HaError:
+def listen_error(where: str, why: str) -> HaError:
     return HaError(
         "listen_failed",
         f"the HTTP service cannot listen on {where}: {why}",

@@ -40,7 +40,7 @@ _POLL_INTERVAL = 0.05
 
 
 @dataclasses.dataclass(frozen=True)
-class Unfinished:
+class InterruptedRun:
     """An interrupted run. ``records`` are in the order in which they were written."""
 
     run_id: str
@@ -95,7 +95,7 @@ class Journal:
 
     def __init__(self, directory: str, cluster: str, run_id: str) -> None:
         self._root = directory
-        self.directory = place_of(directory, cluster)
+        self.directory = cluster_directory(directory, cluster)
         self.run_id = run_id
         self._name = f"{_file_name(run_id)}{SUFFIX}"
         self.path = os.path.join(self.directory, self._name)
@@ -150,9 +150,9 @@ class Journal:
             return
         self._mode, self._group = 0o660, root.st_gid
         if os.fstat(self._directory_fd).st_uid == os.geteuid():
-            durable_file.give(self._directory_fd, 0o770, self._group)
+            durable_file.set_permissions(self._directory_fd, 0o770, self._group)
 
-    def unfinished(self) -> Optional[Unfinished]:
+    def unfinished(self) -> Optional[InterruptedRun]:
         """Return the newest interrupted run of this cluster, if any. Run IDs sort by time.
 
         :raises HaError: ``journal_damaged``, ``journal_unreadable``.
@@ -173,7 +173,7 @@ class Journal:
 
     def _others(self) -> list[str]:
         """Return the journal file names of the other runs on this cluster, newest first."""
-        return [name for name in names_of_runs(self.directory) if name != self._name]
+        return [name for name in list_journals(self.directory) if name != self._name]
 
     def write(self, what: str, **values: Any) -> None:
         """Append one record and sync it to disk.
@@ -189,7 +189,7 @@ class Journal:
         except OSError as error:
             raise unwritable(self.path, error) from error
 
-    def close_other(self, unfinished: Unfinished, how: str) -> None:
+    def close_other(self, unfinished: InterruptedRun, how: str) -> None:
         """Mark an interrupted run as handled by this run.
 
         :raises HaError: ``journal_unwritable``.
@@ -224,12 +224,12 @@ class Journal:
         self._file = self._lock = self._directory_fd = None
 
 
-def place_of(directory: str, cluster: str) -> str:
+def cluster_directory(directory: str, cluster: str) -> str:
     """Return the directory that holds the journals of one cluster."""
     return os.path.join(directory, _file_name(cluster))
 
 
-def names_of_runs(place: str) -> list[str]:
+def list_journals(place: str) -> list[str]:
     """Return the journal file names in a cluster's directory, newest first.
 
     :raises HaError: ``journal_unreadable``.
@@ -240,7 +240,7 @@ def names_of_runs(place: str) -> list[str]:
         raise unreadable(place, error) from error
 
 
-def read_run(place: str, name: str) -> Optional[Unfinished]:
+def read_run(place: str, name: str) -> Optional[InterruptedRun]:
     """Return the interrupted run in a journal, or None if the run finished or never started.
 
     :raises HaError: ``journal_damaged``, ``journal_unreadable``.
@@ -249,7 +249,7 @@ def read_run(place: str, name: str) -> Optional[Unfinished]:
     records = _read(path)
     if not records or records[-1]["what"] == END:
         return None
-    return Unfinished(name[: -len(SUFFIX)], path, records)
+    return InterruptedRun(name[: -len(SUFFIX)], path, records)
 
 
 def _file_name(text: str) -> str:
@@ -284,7 +284,7 @@ def _read(path: str) -> tuple[Mapping[str, Any], ...]:
     """
     records = []
     try:
-        for line in durable_file.whole_lines(durable_file.open_file(path, os.O_RDONLY)):
+        for line in durable_file.read_complete_lines(durable_file.open_file(path, os.O_RDONLY)):
             try:
                 records.append(json.loads(line))
             except ValueError as error:

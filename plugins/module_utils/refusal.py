@@ -74,7 +74,7 @@ class Refusal:
 _NOT_A_NAME = frozenset(("yes", "no", "true", "false", "on", "off", "y", "n", "t", "f", "1", "0", "none", "null"))
 
 
-def names_a_person(text: str) -> bool:
+def is_operator_name(text: str) -> bool:
     """Return whether the text can name the operator who accepts a data loss.
 
     Booleans and nulls cannot: ``accept_data_loss: false`` arrives as the string ``False``.

@@ -265,7 +265,7 @@ def converge_account(params: Mapping[str, Any], check_mode: bool, warn: Callable
         Login(params["login_user"], unix_socket=params["login_unix_socket"]),
         accounts.Account(params["user"], params["host"], params["duty"], params["require_tls"]),
         params["password"] or "",
-        account_change.LoginTry(params["ca_cert"] or "", params["check_host"] or "", params["check_port"] or 0),
+        account_change.LoginCheck(params["ca_cert"] or "", params["check_host"] or "", params["check_port"] or 0),
         keep_old=params["keep_old_password"],
         dry=check_mode,
         within=params["timeout"],

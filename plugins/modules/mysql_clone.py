@@ -318,7 +318,7 @@ SPEC = dict(
     glue.LOGIN_SPEC,
     **glue.MEMBERS_SPEC,
     **glue.REPLICATION_SPEC,
-    **glue.PATIENCE_SPEC,
+    **glue.TIMEOUT_SPEC,
     **glue.CLONE_SPEC,
     state={"type": "str", "choices": ["cloned"], "default": "cloned"},
     recipient={"type": "str"},

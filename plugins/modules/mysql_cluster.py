@@ -239,7 +239,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.wish impor
 SPEC = {
     **glue.LOGIN_SPEC,
     **glue.MEMBERS_SPEC,
-    **glue.PATIENCE_SPEC,
+    **glue.TIMEOUT_SPEC,
     "login_user": {"type": "str", "default": "lossless_group"},
     "state": {"type": "str", "choices": ["present", "recovered", "absent"], "default": "present"},
     "mode": {"type": "str", "choices": ["single_primary", "multi_primary"]},

@@ -205,7 +205,7 @@ SPEC = dict(
     glue.LOGIN_SPEC,
     **glue.MEMBERS_SPEC,
     **glue.REPLICATION_SPEC,
-    **glue.PATIENCE_SPEC,
+    **glue.TIMEOUT_SPEC,
     name={"type": "str", "required": True},
     state={
         "type": "str",

@@ -204,7 +204,7 @@ SPEC = dict(
     glue.LOGIN_SPEC,
     **glue.MEMBERS_SPEC,
     **glue.REPLICATION_SPEC,
-    **glue.PATIENCE_SPEC,
+    **glue.TIMEOUT_SPEC,
     **glue.CLONE_SPEC,
     name={"type": "str", "required": True},
     way={"type": "str", "choices": list(WAYS), "default": "auto"},

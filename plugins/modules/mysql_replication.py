@@ -197,7 +197,7 @@ SPEC = dict(
     glue.LOGIN_SPEC,
     **glue.MEMBERS_SPEC,
     **glue.REPLICATION_SPEC,
-    **glue.PATIENCE_SPEC,
+    **glue.TIMEOUT_SPEC,
     **glue.CLONE_SPEC,
     primary={"type": "str", "default": ""},
     acknowledgements={"type": "int", "default": 1},

@@ -160,7 +160,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils import ansible a
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import run as group
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import status
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import keeper_report
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.diagnose import diagnose, in_a_group
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.diagnose import diagnose, group_replication_refusals
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.observe import Members
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.render import as_result
 
@@ -185,7 +185,7 @@ def read_topology(params, check_mode, warn):
     outages, risks = keeper_report.findings(reports, diagnosis.primary)
     found["routing_problems"] = [*outages, *risks]
     found["summary"] += [f"Client routing: {problem}." for problem in found["routing_problems"]]
-    if in_a_group(observation):
+    if group_replication_refusals(observation):
         cluster = group.Cluster(params["cluster"], pool.members, pool.login, params["connect_timeout"])
         found.update(status.as_result(group.look(cluster, within=params["deadline"])))
     return glue.Outcome(False, {**found, "msg": "; ".join([found["verdict"], *found["reasons"]])})

@@ -17,7 +17,7 @@ from typing import Any, Callable, Mapping
 import yaml
 from ansible.module_utils.parsing.convert_bool import boolean
 
-from ..module_utils.refusal import names_a_person
+from ..module_utils.refusal import is_operator_name
 
 Parser = Callable[[Any], Any]
 
@@ -78,7 +78,7 @@ def pem(value: Any) -> str:
 def operator_name(value: Any) -> str:
     """Parse the name of the operator who takes responsibility for a decision."""
     found = "" if isinstance(value, bool) else text(value)
-    if not names_a_person(found):
+    if not is_operator_name(found):
         raise InvalidValue("the name of the operator who makes this decision")
     return found
 

@@ -48,7 +48,7 @@ def calls(monkeypatch: pytest.MonkeyPatch) -> Iterator[list[tuple[str, str]]]:
 
 
 def read(path: str) -> list[str]:
-    return list(durable_file.whole_lines(os.open(path, os.O_RDONLY)))
+    return list(durable_file.read_complete_lines(os.open(path, os.O_RDONLY)))
 
 
 def refuse(*_arguments: Any, **_options: Any) -> int:

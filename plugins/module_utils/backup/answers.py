@@ -15,7 +15,7 @@ import time
 from typing import Any, Callable, Optional, Sequence
 
 from ..errors import HaError
-from ..http_service import HEADERS, Listeners, Reply, Request, Say, Site, as_json, check_token, failure
+from ..http_service import HEADERS, Listeners, Reply, Request, LogFunction, Site, as_json, check_token, failure
 from . import settings
 from .catalogue import catalogue
 from .reading import Reader
@@ -70,7 +70,7 @@ class Answers:
             return self._cached
 
 
-def serve(repository: Repository, *, address: str, port: int, token: str, days: float, say: Say) -> Listeners:
+def serve(repository: Repository, *, address: str, port: int, token: str, days: float, say: LogFunction) -> Listeners:
     """Serve requests in threads until ``close()`` is called on the result.
 
     :raises HaError: ``listen_failed``, ``token_unset``.

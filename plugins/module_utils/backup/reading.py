@@ -224,7 +224,7 @@ def entries(path: str) -> Iterator[index.Entry]:
 
 
 def _lines(path: str) -> Iterator[str]:
-    return durable_file.whole_lines(os.open(path, os.O_RDONLY | os.O_CLOEXEC))
+    return durable_file.read_complete_lines(os.open(path, os.O_RDONLY | os.O_CLOEXEC))
 
 
 def _manifest(path: str) -> manifest.Manifest:
@@ -241,7 +241,7 @@ def _schedule(path: str) -> Optional[schedule.Failed]:
         fcntl.flock(handle, fcntl.LOCK_SH | fcntl.LOCK_NB)
     except BlockingIOError:
         at_work = True
-    lines = durable_file.whole_lines(handle)
+    lines = durable_file.read_complete_lines(handle)
     found = schedule.look(schedule.schedule_of(os.path.basename(path)), lines, at_work=at_work)
     if found is not None:
         _numbers(found.since, found.at)

@@ -17,7 +17,7 @@ from typing import Any, Collection, Iterator, Mapping, Optional, Sequence, Union
 from ..gtid import EMPTY, GtidSet
 from ..refusal import Reason, Refusal
 from ..server.dialect import Dialect, version_tuple
-from ..server.settings import left_out
+from ..server.settings import data_omitting_drift
 from ..server.state import OFF, ON, Member, Observation, ServerState, TermRow
 from ..topology.diagnose import errant, primary_of_record
 from . import progress as clone_progress
@@ -173,7 +173,7 @@ def incomplete(donor: ServerState, primary: ServerState) -> str:
     earlier = primary.executed - primary.executed.of(primary.origins) - donor.executed
     if earlier:
         return f"it has not yet applied {earlier}, which was written by earlier primaries"
-    return ", ".join(f"{d.name} is {d.actual}" for d in left_out(donor.settings))
+    return ", ".join(f"{d.name} is {d.actual}" for d in data_omitting_drift(donor.settings))
 
 
 def choose_donor(

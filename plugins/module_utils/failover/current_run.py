@@ -11,12 +11,12 @@ from ..errors import HaError
 from ..gtid import GtidSet
 from ..journal import END, Journal
 from ..refusal import Refusal
-from ..server.applier_progress import Work
+from ..server.applier_progress import ApplierActivity
 from ..server.state import Member, Observation, ServerState, TermRow
 from ..topology import diagnose as verdicts
 from ..topology.diagnose import Diagnosis, diagnose
 from ..topology.proof import Proof
-from ..topology.testimony import Testimony
+from ..topology.testimony import SemiSyncReport
 from . import plan, read_replicas
 from .faults import reach
 from .plan import EMERGENCY, Elected, NextTerm, Request, Start
@@ -40,7 +40,7 @@ class Effects(Protocol):
     def start_receivers(self, names: Sequence[str]) -> dict[str, Optional[HaError]]: ...
     def start_appliers(self, names: Sequence[str]) -> dict[str, Optional[HaError]]: ...
     def applied(self, name: str, gtids: GtidSet, wait: float) -> tuple[bool, GtidSet, str]: ...
-    def applier_activity(self, name: str) -> Work: ...
+    def applier_activity(self, name: str) -> ApplierActivity: ...
     def end_session(self, name: str, session: int) -> str: ...
 
     def repoint_replicas(
@@ -71,12 +71,12 @@ class CarriedSemiSyncState:
     It vouches for the GTIDs in ``received``, and for nothing that was received later.
     """
 
-    testimony: Testimony
+    testimony: SemiSyncReport
     received: GtidSet
     revision: int
     old_primary_uuid: str
 
-    def if_applicable(self, start: Start, elected: ServerState) -> Optional[Testimony]:
+    def if_applicable(self, start: Start, elected: ServerState) -> Optional[SemiSyncReport]:
         same = self.revision == start.term.revision and self.old_primary_uuid == start.old_primary_uuid
         covered = elected.received.of([start.old_primary_uuid]) <= self.received
         return self.testimony if same and covered and self.testimony.heartbeat else None

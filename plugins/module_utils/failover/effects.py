@@ -13,15 +13,15 @@ import functools
 import time
 from typing import Any, Callable, Optional, Sequence
 
-from ..errors import HaError, defect, together
+from ..errors import HaError, defect, combine_errors
 from ..gtid import EMPTY, GtidSet
 from ..replication import repoint, semi_sync
 from ..server import applier, client_sessions, schema
 from ..server import budget as budgets
 from ..server.accounts import replication_user
-from ..server.applier_progress import Work
+from ..server.applier_progress import ApplierActivity
 from ..server.deadline import Deadline
-from ..server.disk_full import log_waits
+from ..server.disk_full import binlog_waits_for_space
 from ..server.executed import wait_executed
 from ..server.locks import KEEP_EVERY, Locks
 from ..server.pool import in_parallel
@@ -129,7 +129,7 @@ class LiveEffects:
     def log_waits(self, name: str) -> bool:
         """Return whether the server cannot finish any commit because its disk is full."""
         try:
-            return log_waits(self._session(name), within=self._deadline)
+            return binlog_waits_for_space(self._session(name), within=self._deadline)
         except HaError:
             return False
 
@@ -224,14 +224,14 @@ class LiveEffects:
         threads = repoint.read_threads(session, within=self._deadline)
         return gtids <= threads.executed, threads.executed, threads.applier_message if threads.applier_error else ""
 
-    def applier_activity(self, name: str) -> Work:
+    def applier_activity(self, name: str) -> ApplierActivity:
         """Return the applier's current activity and the sessions that block it.
 
         Uses a separate connection, so that a timeout here does not lose the lock.
         """
         session = self._extra_session(name)
         try:
-            return applier.look(session, within=WORK_SECONDS)
+            return applier.read_activity(session, within=WORK_SECONDS)
         finally:
             session.close()
 
@@ -426,7 +426,7 @@ class LiveEffects:
             except HaError as error:
                 failed.append(error)
         if failed:
-            raise together(failed)
+            raise combine_errors(failed)
 
     def _require_semi_sync(self, session: Session) -> None:
         if semi_sync.source_wait_count(session, within=self._deadline):

@@ -9,7 +9,7 @@ from typing import Mapping, Sequence, Union
 
 from ..gtid import GtidSet, union
 from ..refusal import Reason, Refusal
-from ..server.settings import unfit_to_serve
+from ..server.settings import promotion_blockers
 from ..server.state import Member, Observation, ServerState
 from ..topology.diagnose import Diagnosis
 from .plan import (
@@ -89,15 +89,15 @@ def elect_new_primary(
         key=lambda s: (
             not s.writable,
             s.name != request.primary,
-            bool(unfit_to_serve(s.settings)),
+            bool(promotion_blockers(s.settings)),
             -priority.get(s.name, 0),
-            len(s.lacks_applied),
+            len(s.unapplied),
             s.name,
         ),
     )
     why = [f"received everything that the {len(without_errant)} stopped replicas received"]
-    if best.lacks_applied:
-        why.append(f"{len(best.lacks_applied)} transactions left to apply")
+    if best.unapplied:
+        why.append(f"{len(best.unapplied)} transactions left to apply")
     return Elected(best.name, best.server_uuid, received, tuple(why))
 
 
@@ -126,7 +126,7 @@ def choose_switchover_target(
                 "Run the playbook lossless.mysql_ha.site first.",
             )
         )
-    return min(eligible, key=lambda n: (-priority.get(n, 0), len(observation.states[n].lacks_applied), n))
+    return min(eligible, key=lambda n: (-priority.get(n, 0), len(observation.states[n].unapplied), n))
 
 
 def _no_promotable_candidate(request: Request, complete: Sequence[ServerState], excluded: Mapping[str, str]) -> Reason:

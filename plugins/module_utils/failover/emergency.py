@@ -18,7 +18,7 @@ from ..server.state import Observation, ServerState
 from ..topology import diagnose as verdicts
 from ..topology import proof as proofs
 from ..topology.proof import Proof
-from ..topology.testimony import judge
+from ..topology.testimony import evaluate_heartbeat
 from . import election, plan
 from .current_run import Run, require_k_replicas
 from .plan import Elected, NextTerm, Start
@@ -63,7 +63,7 @@ def _confirm_primary_down(run: Run, start: Start, before: Observation) -> None:
     while True:
         run.effects.wait(min(LISTEN_EVERY, max(quiet_until - run.effects.clock(), 0.0)))
         after = _poll_replicas(run, start, before)
-        connected = verdicts.heard_by(after, start.old_primary_uuid)
+        connected = verdicts.connected_replicas(after, start.old_primary_uuid)
         if not connected or plan.shuts_down(after, start.old_primary, connected):
             break
         now = run.effects.clock()
@@ -163,10 +163,10 @@ def _prove(run: Run, start: Start, frozen: Observation, elected: Elected) -> tup
             next_step="Run the failover again. The record is applied now and will be used.",
         )
     held = plan.held(start, again)
-    testimony = judge(start.term, now, held)
+    testimony = evaluate_heartbeat(start.term, now, held)
     if testimony.reasons == ("semi_sync_unobserved",) and run.carried:
         testimony = run.carried.if_applicable(start, now) or testimony
-    facts = proofs.gather(start.term, now, held, testimony, at=run.effects.wall())
+    facts = proofs.collect_proof_facts(start.term, now, held, testimony, at=run.effects.wall())
     return proofs.prove(start.term, now, held, testimony, facts), now
 
 

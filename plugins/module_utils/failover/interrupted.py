@@ -10,7 +10,7 @@ import time
 from typing import Callable, Optional
 
 from .. import durable_file, journal
-from ..journal import Unfinished
+from ..journal import InterruptedRun
 
 QUIET = 10.0
 """Seconds that a failover journal must be unmodified before the lock is probed to see whether its run is alive. The
@@ -29,16 +29,16 @@ class Interrupted:
         self._wall = wall
         self._ended: set[tuple[str, int, int]] = set()
 
-    def of(self, cluster: str) -> Optional[Unfinished]:
+    def of(self, cluster: str) -> Optional[InterruptedRun]:
         """Return the cluster's newest unfinished run, unless a process is still working on it.
 
         :raises HaError: ``journal_damaged``, ``journal_unreadable``, ``journal_unwritable``. Every run would be refused
             for the same reason.
         """
-        place = journal.place_of(self._directory, cluster)
+        place = journal.cluster_directory(self._directory, cluster)
         if not _usable(place):
             return None
-        for name in journal.names_of_runs(place):
+        for name in journal.list_journals(place):
             stamp, written_at = _stamp(os.path.join(place, name))
             if stamp in self._ended:
                 continue

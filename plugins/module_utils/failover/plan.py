@@ -12,12 +12,12 @@ import dataclasses
 from typing import Any, Mapping, Optional, Sequence, Union
 
 from ..gtid import EMPTY, GtidSet
-from ..refusal import Reason, Refusal, names_a_person
+from ..refusal import Reason, Refusal, is_operator_name
 from ..server.state import NOT_SUPPORTED, ON, REFUSED, Member, NoAnswer, Observation, ServerState, TermRow
 from ..topology import diagnose as verdicts
 from ..topology import durability
 from ..topology.diagnose import Diagnosis
-from ..topology.proof import PROVEN, Proof, not_held
+from ..topology.proof import PROVEN, Proof, why_not_stopped
 
 PLANNED, EMERGENCY = "planned", "emergency"
 AUTO = "auto"
@@ -135,7 +135,7 @@ def marked_never_promote(term: TermRow, members: Sequence[Member]) -> frozenset[
 
 def may_start(request: Request, observation: Observation, diagnosis: Diagnosis) -> Union[Start, Refusal]:
     """Check the preconditions of a failover or switchover. A refusal lists all reasons at once."""
-    reasons = list(verdicts.in_a_group(observation))
+    reasons = list(verdicts.group_replication_refusals(observation))
     names = [m.name for m in observation.members]
     if request.primary != AUTO and request.primary not in names:
         reasons.append(
@@ -146,7 +146,7 @@ def may_start(request: Request, observation: Observation, diagnosis: Diagnosis) 
                 members=names,
             )
         )
-    if request.accept_data_loss and not names_a_person(request.accept_data_loss):
+    if request.accept_data_loss and not is_operator_name(request.accept_data_loss):
         reasons.append(
             make_reason(
                 "loss_accepted_by_nobody",
@@ -188,7 +188,7 @@ def may_start(request: Request, observation: Observation, diagnosis: Diagnosis) 
     reasons += check(request, observation, diagnosis, term, reachable, max(required, locks))
     if reasons:
         return Refusal(tuple(reasons))
-    connected = verdicts.heard_by(observation, diagnosis.primary_uuid) if request.mode == EMERGENCY else []
+    connected = verdicts.connected_replicas(observation, diagnosis.primary_uuid) if request.mode == EMERGENCY else []
     connected = [name for name in connected if not _received_nothing(request, observation.states[name])]
     if shuts_down(observation, diagnosis.primary or "", connected):
         connected = []
@@ -518,7 +518,7 @@ def _window(states: Sequence[ServerState]) -> float:
 def held(start: Start, observation: Observation) -> tuple[ServerState, ...]:
     """Return the registered semi-sync replicas that can no longer receive from or acknowledge to the old primary."""
     names = registered_names(start.term, observation)
-    return tuple(state for name, state in sorted(observation.states.items()) if name in names and not not_held(state))
+    return tuple(state for name, state in sorted(observation.states.items()) if name in names and not why_not_stopped(state))
 
 
 def still_fenced(start: Start, elected: Elected, observation: Observation) -> bool:
@@ -551,7 +551,7 @@ def enough_held(start: Start, observation: Observation, request: Request) -> Opt
             " again.",
             held=[s.name for s in servers],
             not_held={
-                name: not_held(observation.states[name]) if name in observation.states else "it is unreachable"
+                name: why_not_stopped(observation.states[name]) if name in observation.states else "it is unreachable"
                 for name in start.acknowledgers
                 if name not in {s.name for s in servers}
             },

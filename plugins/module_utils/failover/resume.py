@@ -10,7 +10,7 @@ import dataclasses
 from typing import Any, Mapping, Optional, Sequence
 
 from ..gtid import GtidSet
-from ..journal import TESTIMONY, Unfinished
+from ..journal import TESTIMONY, InterruptedRun
 from ..refusal import Reason, Refusal
 from ..server.state import Member, Observation, ServerState, TermRow
 from ..topology import diagnose as verdicts
@@ -22,7 +22,7 @@ from .plan import EMERGENCY, PLANNED, Elected, Start
 from .report import Report
 
 
-def resume_run(run: Run, unfinished: Unfinished, observation: Observation, diagnosis: Diagnosis) -> Optional[Report]:
+def resume_run(run: Run, unfinished: InterruptedRun, observation: Observation, diagnosis: Diagnosis) -> Optional[Report]:
     """Finish or roll back an interrupted run.
 
     The locks taken here are kept. If they were released, another run could change the state that the interrupted run
@@ -86,7 +86,7 @@ def _start_from_record(record: Mapping[str, Any]) -> Start:
 
 
 # --- roll back ------------------------------------------------------------------------------------------------------
-def _roll_back(run: Run, unfinished: Unfinished, observation: Observation, diagnosis: Diagnosis) -> None:
+def _roll_back(run: Run, unfinished: InterruptedRun, observation: Observation, diagnosis: Diagnosis) -> None:
     """Roll back a run that promoted no server: restore the old primary, or adopt the receivers that it stopped."""
     switch = unfinished.last("switch")
     if switch:
@@ -122,7 +122,7 @@ def _primary_reachable(diagnosis: Diagnosis) -> bool:
 class _InterruptedPromotion:
     """A promotion that an interrupted run had begun. ``record`` is the ``promote`` record in its failover journal."""
 
-    run: Unfinished
+    run: InterruptedRun
     record: Mapping[str, Any]
     start: Start
     elected: Elected

@@ -13,7 +13,7 @@ import socket
 from typing import Sequence
 
 from ..errors import HaError
-from ..journal import BEGIN, Journal, Unfinished, new_run_id
+from ..journal import BEGIN, Journal, InterruptedRun, new_run_id
 from ..refusal import Refusal
 from ..server.session import Login
 from ..server.state import Member, Observation
@@ -121,7 +121,7 @@ def _run_under_host_lock(run: Run) -> Report:
     """Resume any interrupted runs, then execute this request as an emergency failover or a switchover."""
     with run.phase("observe"):
         observation, diagnosis = run.poll()
-    resumed: list[Unfinished] = []
+    resumed: list[InterruptedRun] = []
     while True:
         unfinished = run.journal.unfinished()
         if unfinished is None:
@@ -163,7 +163,7 @@ def _already_primary(run: Run, diagnosis: Diagnosis) -> bool:
     return False
 
 
-def _ended_elsewhere(run: Run, resumed: Sequence[Unfinished], diagnosis: Diagnosis) -> bool:
+def _ended_elsewhere(run: Run, resumed: Sequence[InterruptedRun], diagnosis: Diagnosis) -> bool:
     """Return whether another run has already completed what the interrupted runs began."""
     row = plan.ended_elsewhere(run.request, [unfinished.term for unfinished in resumed], diagnosis)
     if row is None:

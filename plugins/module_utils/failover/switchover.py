@@ -10,14 +10,14 @@ from __future__ import annotations
 import dataclasses
 from typing import Mapping, Optional, Sequence
 
-from ..errors import HaError, together
+from ..errors import HaError, combine_errors
 from ..gtid import GtidSet
 from ..journal import END
 from ..refusal import Refusal
 from ..server.state import Member, Observation, ServerState
 from ..topology import proof as proofs
 from ..topology.proof import Proof
-from ..topology.testimony import Testimony
+from ..topology.testimony import SemiSyncReport
 from . import plan
 from .current_run import Run, require_k_replicas
 from .plan import Elected, Start
@@ -134,7 +134,7 @@ def _promote(
         failures = _roll_back(run, start, states, ahead)
         if failures:
             # A refusal leaves nothing half done.
-            raise together(failures)
+            raise combine_errors(failures)
         run.refuse(decision)
     run.report.record_proof(proof)
     run.write_promotion(start, elected, proof)
@@ -176,7 +176,7 @@ def _proof(start: Start, elected: Elected, at: float) -> Proof:
         frozen=(),
         facts=(fact, done),
         missing=(),
-        testimony=Testimony(True, ()),
+        testimony=SemiSyncReport(True, ()),
     )
 
 

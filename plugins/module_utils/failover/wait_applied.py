@@ -14,7 +14,7 @@ from typing import Callable, Protocol
 from ..errors import HaError
 from ..gtid import GtidSet
 from ..server import client_sessions
-from ..server.applier_progress import Pace, Work
+from ..server.applier_progress import StallTimer, ApplierActivity
 
 APPLY_SLICE = 0.5
 """Seconds of one wait for the applier. Between waits, the locks are kept alive and the applier's progress is checked.
@@ -30,7 +30,7 @@ class Effects(Protocol):
     def clock(self) -> float: ...
     def keep_locks(self) -> None: ...
     def applied(self, name: str, gtids: GtidSet, wait: float) -> tuple[bool, GtidSet, str]: ...
-    def applier_activity(self, name: str) -> Work: ...
+    def applier_activity(self, name: str) -> ApplierActivity: ...
     def end_session(self, name: str, session: int) -> str: ...
 
 
@@ -49,7 +49,7 @@ class ApplierWait:
 
     def wait(self, name: str, gtids: GtidSet) -> str:
         """Wait until the server has applied the GTIDs. Return why it cannot, or "" on success."""
-        pace = Pace(self.stall_timeout, self.effects.clock())
+        pace = StallTimer(self.stall_timeout, self.effects.clock())
         tried: set[int] = set()
         while True:
             done, _executed, error = self.effects.applied(name, gtids, APPLY_SLICE)  # pylint: disable=unpacking-non-sequence
@@ -64,11 +64,11 @@ class ApplierWait:
             stuck = pace.stuck(now)
             if stuck:
                 return stuck
-            if self.urgent and pace.last and pace.last.waits and pace.still(now) >= KILL_BLOCKER_AFTER:
+            if self.urgent and pace.last and pace.last.waits and pace.stalled_for(now) >= KILL_BLOCKER_AFTER:
                 self._kill_blockers(name, pace.last, tried)
             self.effects.keep_locks()
 
-    def _kill_blockers(self, name: str, work: Work, tried: set[int]) -> None:
+    def _kill_blockers(self, name: str, work: ApplierActivity, tried: set[int]) -> None:
         for holder in work.holders:
             if holder.id in tried:
                 continue

@@ -15,7 +15,7 @@ from ..server import accounts, client_sessions, schema
 from ..server.dialect import version_tuple
 from ..server.locks import Locks
 from ..server.pool import Pool
-from ..server.session import ConnectFailed, Login, Row, Session, StatementFailed, identifier, names_of
+from ..server.session import ConnectFailed, Login, Row, Session, StatementFailed, identifier, get_dialect
 from ..server.settings import PERSISTED_BY_SHELL
 from . import admin_api, metadata, read, settings, steps
 from .preflight import PROBE_CHANNEL
@@ -249,7 +249,7 @@ class Effects:
         """Detach the server from asynchronous and semi-synchronous replication."""
         self._read_only(name)
         self._drop_channel(name, "")
-        semi, names = self._read(name).server.semi_sync, names_of(self._pool.session(name), within=self._within)
+        semi, names = self._read(name).server.semi_sync, get_dialect(self._pool.session(name), within=self._within)
         for side, enabled in (("source", semi.source_enabled), ("replica", semi.replica_enabled)):
             if enabled:
                 self._query(name, f"SET GLOBAL {names.semi_sync_variable(f'rpl_semi_sync_{side}_enabled')} = OFF")
@@ -262,7 +262,7 @@ class Effects:
         self._catch_up(steps.CatchUp(donor.name, primary.name))
         self._detach(step.on)
         self._drop_channel(step.on, read.APPLIER)
-        self._locks.forgo(step.on)
+        self._locks.drop_for_restart(step.on)
         copy.clone(
             self._pool.session(step.on),
             self._seen.nodes[step.on].uuid,
@@ -313,9 +313,9 @@ class Effects:
 
     def _bootstrap(self, step: steps.Bootstrap) -> None:
         seed = self._require_seed_has_everything(step.on, step.others)
-        if seed.server.lacks_applied:
+        if seed.server.unapplied:
             self._query(step.on, "START REPLICA SQL_THREAD FOR CHANNEL ''")
-            self._until(step.on, "its relay log", lambda node: not node.server.lacks_applied, working=True)
+            self._until(step.on, "its relay log", lambda node: not node.server.unapplied, working=True)
         self._detach(step.on)
         self._ensure_recovery_login(step.on)
         self._change(step.on, f"SET GLOBAL {PREFIX}bootstrap_group = ON")

@@ -10,7 +10,7 @@ import re
 from typing import Collection, Iterator, Sequence
 
 from ..gtid import GtidSet
-from ..refusal import Reason, names_a_person
+from ..refusal import Reason, is_operator_name
 from ..server import settings as server_settings
 from ..server.dialect import Dialect, version_tuple
 from . import recovery, settings
@@ -60,7 +60,7 @@ def of_wish(snapshot: Snapshot, desired: Wish) -> Iterator[Reason]:
             {},
             "Remove some members.",
         )
-    if desired.accept_data_loss and not names_a_person(desired.accept_data_loss):
+    if desired.accept_data_loss and not is_operator_name(desired.accept_data_loss):
         yield Reason(
             "loss_accepted_by_nobody",
             f"accept_data_loss is {desired.accept_data_loss!r}, which is not an operator's name",

@@ -16,8 +16,8 @@ from typing import Any, Callable, Mapping, Optional
 
 from ..errors import HaError
 from ..server import schema, spoken_heartbeat
-from ..server.session import Session, names_of
-from ..server.state import OFF, Member, TermRow, Word
+from ..server.session import Session, get_dialect
+from ..server.state import OFF, Member, TermRow, OutOfBandHeartbeat
 from .heartbeat import Board, Clock, Open, Worker
 from .witness import Answer, Own, Row, Vouched, after, confirmation
 
@@ -207,7 +207,7 @@ def _in_lower_case(row: TermRow) -> TermRow:
 def read_own(session: Session, term: int, clock: Clock, *, within: float = 1.0) -> Own:
     """Return the local server's semi-sync state, and the replicas that it is sending an event to."""
     asked_at = clock()
-    said = spoken_heartbeat.own(session, term, within=within)
+    said = spoken_heartbeat.read_current(session, term, within=within)
     sending = frozenset(str(row["replica"]) for row in session.query(SENDING, within=within))
     return Own(asked_at, said, sending)
 
@@ -227,7 +227,7 @@ class Witness(threading.Thread):
         self._session: Optional[Session] = None
         self._left = threading.Event()
         self._replica_clock: Optional[tuple[float, float]] = None
-        self._last_sent: Optional[Word] = None
+        self._last_sent: Optional[OutOfBandHeartbeat] = None
 
     def leave(self) -> None:
         """Make the thread close its connection and exit, because the server is no longer our semi-sync replica."""
@@ -251,7 +251,7 @@ class Witness(threading.Thread):
                 if self._last_sent is not None:
                     # The out-of-band heartbeat was lost with the old connection. It is still valid with its original
                     # timestamp.
-                    spoken_heartbeat.say(self._session, self._last_sent, within=self._within)
+                    spoken_heartbeat.publish_heartbeat(self._session, self._last_sent, within=self._within)
             if asked:
                 self.ask(self._session)
             else:
@@ -264,9 +264,9 @@ class Witness(threading.Thread):
         own = self.quorum.own()
         # Send only state that was read after this replica's clock was; see ``server/spoken_heartbeat.py``.
         if own is not None and self._replica_clock is not None and own.asked_at >= self._replica_clock[1]:
-            self._last_sent = Word(own.said, self._replica_clock[0])
-            spoken_heartbeat.say(session, self._last_sent, within=self._within)
-        question = names_of(session, within=self._within).semi_sync_variable(QUESTION)
+            self._last_sent = OutOfBandHeartbeat(own.said, self._replica_clock[0])
+            spoken_heartbeat.publish_heartbeat(session, self._last_sent, within=self._within)
+        question = get_dialect(session, within=self._within).semi_sync_variable(QUESTION)
         asked_at = self._clock()
         row = session.one(question, within=self._within)
         if row["server_uuid"] != self.member.server_uuid:

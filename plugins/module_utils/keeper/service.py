@@ -16,7 +16,7 @@ import socket
 import time
 from typing import Any, Callable, Mapping, Optional, Sequence
 
-from ..errors import HaError, together
+from ..errors import HaError, combine_errors
 from ..server.session import Session
 from ..server.state import Member
 from . import (
@@ -297,7 +297,7 @@ def release(settings: config.Config, journal: status.Journal) -> None:
         except HaError as error:
             errors.append(error)
     if errors:
-        raise together(errors)
+        raise combine_errors(errors)
 
 
 def _remove_vip(vip: Vip, journal: status.Journal) -> None:

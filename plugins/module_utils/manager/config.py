@@ -12,7 +12,7 @@ import re
 import urllib.parse
 from typing import Any, Mapping, Optional
 
-from ..config_file import MEMBER_OPTIONAL, MEMBER_REQUIRED, NUMBER, Document, Kind, Place, read_private
+from ..config_file import MEMBER_OPTIONAL, MEMBER_REQUIRED, NUMBER, Document, Kind, KeyPath, read_private
 from ..failover.effects import ReplicationLogin
 from ..failover.plan import NEVER, TO_REMAINING
 from ..server.session import Login
@@ -239,7 +239,7 @@ def parse(text: str, path: str = PATH) -> Config:
     )
 
 
-def _cluster(document: Document, place: Place, entry: Any, top: Mapping[str, Any]) -> ClusterConfig:
+def _cluster(document: Document, place: KeyPath, entry: Any, top: Mapping[str, Any]) -> ClusterConfig:
     values = document.fields(entry, place, _CLUSTER_REQUIRED, _CLUSTER_OPTIONAL)
     timing = _timing(document, place, values, top)
     cut = document.fields(values["replication_cut"], (*place, "replication_cut"), {}, _CUT)
@@ -298,7 +298,7 @@ def _cluster(document: Document, place: Place, entry: Any, top: Mapping[str, Any
     )
 
 
-def _timing(document: Document, place: Place, values: Mapping[str, Any], top: Mapping[str, Any]) -> Timing:
+def _timing(document: Document, place: KeyPath, values: Mapping[str, Any], top: Mapping[str, Any]) -> Timing:
     where = (*place, "thresholds")
     thresholds = document.fields(values["thresholds"], where, {}, _THRESHOLDS)
     timing = Timing(tick=float(top["tick"]), **{key: float(value) for key, value in thresholds.items()})
@@ -308,12 +308,12 @@ def _timing(document: Document, place: Place, values: Mapping[str, Any], top: Ma
     return timing
 
 
-def _one_of(document: Document, place: Place, values: Mapping[str, Any], key: str, known: tuple[str, ...]) -> None:
+def _one_of(document: Document, place: KeyPath, values: Mapping[str, Any], key: str, known: tuple[str, ...]) -> None:
     if values[key] not in known:
         raise document.invalid((*place, key), f"{key} must be one of {', '.join(known)}")
 
 
-def _secret(document: Document, place: Place, values: Mapping[str, Any], key: str = "password") -> str:
+def _secret(document: Document, place: KeyPath, values: Mapping[str, Any], key: str = "password") -> str:
     """Return a secret, given either inline or as the only line of a private file."""
     path = values[f"{key}_file"]
     if not path:
@@ -323,7 +323,7 @@ def _secret(document: Document, place: Place, values: Mapping[str, Any], key: st
     return read_private(path, _CREATE_HINT).rstrip("\n")
 
 
-def _members(document: Document, place: Place, entries: list[Any]) -> tuple[tuple[Member, ...], tuple[str, ...]]:
+def _members(document: Document, place: KeyPath, entries: list[Any]) -> tuple[tuple[Member, ...], tuple[str, ...]]:
     """Return the members, and the names of those that are never promoted."""
     where = (*place, "members")
     if not entries:
@@ -348,7 +348,7 @@ def _members(document: Document, place: Place, entries: list[Any]) -> tuple[tupl
     return tuple(members), tuple(never)
 
 
-def _hooks(document: Document, place: Place, entries: list[Any]) -> tuple[Hook, ...]:
+def _hooks(document: Document, place: KeyPath, entries: list[Any]) -> tuple[Hook, ...]:
     found = []
     for number, entry in enumerate(entries):
         entry_place = (*place, number)
@@ -371,7 +371,7 @@ def _hooks(document: Document, place: Place, entries: list[Any]) -> tuple[Hook, 
     return tuple(found)
 
 
-def _validate_delivery(document: Document, place: Place, hook: Mapping[str, Any]) -> None:
+def _validate_delivery(document: Document, place: KeyPath, hook: Mapping[str, Any]) -> None:
     """Validate a hook's delivery settings, whose errors would otherwise appear only at the first failover."""
     outcomes = (PROMOTED, REFUSED, FAILED)
     lines = (
@@ -409,7 +409,7 @@ def _validate_delivery(document: Document, place: Place, hook: Mapping[str, Any]
         ) from None
 
 
-def _backups(document: Document, place: Place, entry: Mapping[str, Any]) -> Optional[BackupHost]:
+def _backups(document: Document, place: KeyPath, entry: Mapping[str, Any]) -> Optional[BackupHost]:
     if not entry:
         return None
     values = document.fields(entry, place, _BACKUPS_REQUIRED, _BACKUPS_OPTIONAL)
@@ -422,7 +422,7 @@ def _backups(document: Document, place: Place, entry: Mapping[str, Any]) -> Opti
     return BackupHost(values["url"], token, values["ca"] or None)
 
 
-def _windows(document: Document, place: Place, entries: list[Any]) -> tuple[Window, ...]:
+def _windows(document: Document, place: KeyPath, entries: list[Any]) -> tuple[Window, ...]:
     found = []
     for number, entry in enumerate(entries):
         entry_place = (*place, number)

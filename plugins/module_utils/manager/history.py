@@ -71,7 +71,7 @@ class History:
     # --- reading -----------------------------------------------------------------------------------------------------
     def _read(self) -> None:
         try:
-            lines = durable_file.whole_lines(os.open(self.path, os.O_RDONLY | os.O_CLOEXEC))
+            lines = durable_file.read_complete_lines(os.open(self.path, os.O_RDONLY | os.O_CLOEXEC))
             for number, line in enumerate(lines, 1):
                 try:
                     self._apply(json.loads(line))

@@ -109,8 +109,8 @@ def statement(names: Dialect, known: AbstractSet[str]) -> str:
             f"IF({variable('rpl_semi_sync_source_enabled')}, (SELECT GROUP_CONCAT(VARIABLE_NAME, '=', VARIABLE_VALUE)"
             f" FROM performance_schema.global_status WHERE VARIABLE_NAME IN ({status_names}, 'Uptime')), NULL)"
         )
-        old = f"{variable('rpl_semi_sync_source_enabled')} AND {disk_full.OLD_BEAT}"
-        waits, sending, log_waits = (f"IF({old}, {asked}, NULL)" for asked in (_WAITS, _SENDING, disk_full.SINCE_BEAT))
+        old = f"{variable('rpl_semi_sync_source_enabled')} AND {disk_full.HEARTBEAT_OVERDUE}"
+        waits, sending, log_waits = (f"IF({old}, {asked}, NULL)" for asked in (_WAITS, _SENDING, disk_full.DISK_FULL_SINCE_HEARTBEAT))
     else:
         status = waits = sending = log_waits = "NULL"
     values = {

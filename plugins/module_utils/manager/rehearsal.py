@@ -54,7 +54,7 @@ def rehearse(config: ClusterConfig, observation: Observation, stuck: Optional[Ma
     :param stuck: the members whose receivers appear connected but receive nothing, with the reasons.
     """
     now = diagnose(observation, acknowledgement=config.acknowledgement)
-    tolerance = tuple(durability.sentences(now.durability)) if now.durability else ()
+    tolerance = tuple(durability.format_durability(now.durability)) if now.durability else ()
     primary = observation.by_uuid(now.primary_uuid)
     then = without_primary(observation, now.primary or "", now.primary_uuid)
     request = request_for(config, Cause())
@@ -110,8 +110,8 @@ def _promotion(
     if isinstance(elected, Refusal):
         return elected
     state = frozen.states[elected.name]
-    reported = testimony.judge(start.term, state, held)
-    facts = proof.gather(start.term, state, held, reported, at=frozen.wall)
+    reported = testimony.evaluate_heartbeat(start.term, state, held)
+    facts = proof.collect_proof_facts(start.term, state, held, reported, at=frozen.wall)
     refusal = plan.may_promote(proof.prove(start.term, state, held, reported, facts), request)
     registered = [frozen.states[name] for name in start.acknowledgers]
     others = [s for s in registered if s.name != elected.name and not errant_gtids.get(s.name)]

@@ -111,7 +111,7 @@ def _running_tasks(pool: Members, observation: Observation, found: Diagnosis) ->
     others = [s for s in states.values() if s.server_uuid not in counted]
     doing = {}
     if others and found.primary in states:
-        returns = _read(lambda: schema.read_returns(pool.session(str(found.primary)), within=WITHIN)) or {}
+        returns = _read(lambda: schema.read_rejoin_states(pool.session(str(found.primary)), within=WITHIN)) or {}
         doing = {s.name: "is being compared with the primary" for s in others if returns.get(s.server_uuid) == PENDING}
     for state in others:
         session = pool.session(state.name)

@@ -266,7 +266,7 @@ class Rejoin:
         return Result(True, REJOINED, DISCARD, new_primary.name, extra, archived, why, steps)
 
     def _register_again(self, uuid: str, new_primary: NewPrimary) -> Result:
-        returned = schema.read_returns(self._peers.session(new_primary.name), within=STATEMENT_WITHIN)
+        returned = schema.read_rejoin_states(self._peers.session(new_primary.name), within=STATEMENT_WITHIN)
         if returned.get(uuid) in (DIFFERENT, TO_BE_CLONED):
             # Its extra transactions are already archived, so replacing its data loses nothing.
             report = self._converge(new_primary, None, frozenset({self._request.name}))

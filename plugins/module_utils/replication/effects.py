@@ -15,7 +15,7 @@ from ..errors import HaError
 from ..gtid import GtidSet
 from ..server import applier as applying
 from ..server import schema
-from ..server.applier_progress import Pace
+from ..server.applier_progress import StallTimer
 from ..server.dialect import SUPER_READ_ONLY
 from ..server.pool import in_parallel
 from ..server.session import Row, Session, StatementFailed
@@ -289,7 +289,7 @@ class StepExecutor:
         primary = situation.observation.by_uuid(term.primary_uuid) if term else None
         if primary is not None and step.server_uuid in situation.facts_of(primary.name).returns:
             primary_session = self._pool.session(primary.name)
-            schema.was_cloned(primary_session, step.server_uuid, step.donor, within=self._options.statement)
+            schema.mark_cloned(primary_session, step.server_uuid, step.donor, within=self._options.statement)
 
     def _do_Repoint(self, step: steps.Repoint, session: Session, state: ServerState, situation: Situation) -> None:
         primary = situation.observation.states[step.primary]
@@ -371,7 +371,7 @@ class StepExecutor:
         self._until(
             session,
             lambda: (
-                schema.read_returns(primary_session, within=self._options.statement).get(step.server_uuid) != PENDING
+                schema.read_rejoin_states(primary_session, within=self._options.statement).get(step.server_uuid) != PENDING
             ),
             "not_verified",
             "it was rewound, and its consistency check against the primary is pending (lossless-mysql-ha-rejoin)",
@@ -416,7 +416,7 @@ class StepExecutor:
             )
 
         def wait(session: Session) -> bool:
-            applier = Pace(self._options.stall, time.monotonic())
+            applier = StallTimer(self._options.stall, time.monotonic())
             best: Optional[int] = None
             ends = time.monotonic() + self._options.stall
             while True:
@@ -425,7 +425,7 @@ class StepExecutor:
                 if not lacking:
                     return True
                 if applied:
-                    applier.note(applying.look(session, within=self._options.statement), time.monotonic())
+                    applier.note(applying.read_activity(session, within=self._options.statement), time.monotonic())
                     stuck = applier.stuck(time.monotonic())
                 else:
                     # A large transaction counts only once it is fully received, so receiving one is progress. The

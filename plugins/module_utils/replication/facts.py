@@ -73,7 +73,7 @@ def read_facts(session: Session, prefix: str, password: str = "", *, within: flo
         dump_users=tuple(sorted({str(row["user"]) for row in dumps})),
         filters=_binlog_filters(session, deadline.left),
         clone_active=bool(counts["clone_active"]),
-        returns=schema.read_returns(session, within=deadline.left),
+        returns=schema.read_rejoin_states(session, within=deadline.left),
         promotions=schema.read_promotions(session, within=deadline.left),
         cloning=cloning,
         wrecked=was_wrecked(clone, int(counts["user_tables"])),

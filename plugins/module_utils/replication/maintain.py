@@ -48,8 +48,8 @@ def maintain(
 def survives(report: Report) -> list[str]:
     """Describe which failures the cluster survives after the operation, and which it no longer tolerates."""
     term, statement = report.after.term, report.durability
-    found = durability.sentences(statement) if statement else []
-    return found + (list(durability.consequences(term)) if term else [])
+    found = durability.format_durability(statement) if statement else []
+    return found + (list(durability.availability_risks(term)) if term else [])
 
 
 def as_result(report: Report) -> dict[str, Any]:

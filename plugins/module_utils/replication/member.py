@@ -24,7 +24,7 @@ from ..errors import defect
 from ..refusal import Reason, Refusal
 from ..server.state import OFF, Member, ServerState, TermRow
 from ..topology.diagnose import lag
-from ..topology.durability import consequences
+from ..topology.durability import availability_risks
 from . import refusals, steps
 from .plan import LAG_ALLOWED, Decision, Planner, Settled
 from .situation import Primary, Situation, Wish, account_of, find_primary
@@ -401,7 +401,7 @@ class _MemberPlanner(Planner):
     def _warnings(self) -> Iterator[str]:
         if self.request.operation != TAKE_OUT:
             return
-        yield from consequences(self.row)
+        yield from availability_risks(self.row)
         if self.target is not None:
             return
         facts = self.situation.facts_of(self.primary.name)

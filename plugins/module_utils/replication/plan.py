@@ -30,7 +30,7 @@ from ..refusal import Reason, Refusal
 from ..server.dialect import receiver_gives_up
 from ..server.settings import MAXIMUM_TIMEOUT_MS
 from ..server.state import CONNECTING, DIFFERENT, OFF, ON, PENDING, TO_BE_CLONED, Member, ServerState, TermRow
-from ..topology.durability import consequences
+from ..topology.durability import availability_risks
 from . import refusals, steps
 from .situation import Primary, Situation, Wish, account_of, find_primary, respecting
 from .steps import Step
@@ -709,7 +709,7 @@ class Planner:
                 yield f"{member.name} is out of service ({member.out}) and was left unchanged"
         if self.term and self.term.read_replicas:
             # Read replicas look like spare servers, but are not.
-            yield from (f"read replicas do not count: {sentence}" for sentence in consequences(self.term))
+            yield from (f"read replicas do not count: {sentence}" for sentence in availability_risks(self.term))
         if not self.own.promotable:
             yield f"{self.own.name} is the primary, but is configured not to be promoted. Switch over, then run again"
         for member in self.desired.members:

@@ -156,7 +156,7 @@ def _identities(situation: Situation, desired: Wish) -> Iterator[Reason]:
 
 def of_primary(situation: Situation, desired: Wish, primary: Optional[Primary]) -> Iterator[Reason]:
     observation = situation.observation
-    yield from diagnose.in_a_group(observation)
+    yield from diagnose.group_replication_refusals(observation)
     # An offline server accepts no application writes. Whether it may be brought online is checked per server.
     writable = sorted(s.name for s in observation.states.values() if s.writable and not s.fenced)
     if len(writable) > 1:
@@ -297,7 +297,7 @@ def _disaster_levels(situation: Situation, desired: Wish, primary: Primary) -> I
     if own is None:
         raise AssertionError("the primary was found among the desired members")
     others = [m for m in desired.members if m.name != primary.name and m.acknowledges]
-    statement = durability.state(own, others, desired.k, desired.acknowledgement)
+    statement = durability.assess_durability(own, others, desired.k, desired.acknowledgement)
     for level in desired.survive:
         answer = statement.level(level)
         if not answer.survived:

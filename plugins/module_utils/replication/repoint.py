@@ -24,7 +24,7 @@ from typing import Any, Callable, Optional
 from ..errors import HaError
 from ..gtid import EMPTY, GtidSet
 from ..server import applier as applying
-from ..server.applier_progress import Pace
+from ..server.applier_progress import StallTimer
 from ..server.deadline import Deadline
 from ..server.dialect import RETRY_FOREVER, SUPER_READ_ONLY
 from ..server.session import Session, StatementFailed
@@ -94,7 +94,7 @@ def read_threads(session: Session, *, within: float) -> Threads:
     deadline = Deadline(within)
     row = session.one(_THREADS, within=deadline.left)
     after = session.one(
-        "SELECT @@GLOBAL.server_uuid AS server_uuid, @@GLOBAL.gtid_executed AS executed", within=deadline.for_a_look
+        "SELECT @@GLOBAL.server_uuid AS server_uuid, @@GLOBAL.gtid_executed AS executed", within=deadline.for_polling
     )
     receiver = str(row.get("receiver") or OFF)
     return Threads(
@@ -123,7 +123,7 @@ def read_to_an_end(session: Session, *, within: float) -> Threads:
 def _wait(session: Session, holds: Callable[[Threads], bool], deadline: Deadline) -> Threads:
     """Poll the threads until the condition holds or the deadline passes. Return their last state."""
     while True:
-        threads = read_threads(session, within=deadline.for_a_look)
+        threads = read_threads(session, within=deadline.for_polling)
         if holds(threads) or deadline.over:
             return threads
         time.sleep(POLL_EVERY)
@@ -259,12 +259,12 @@ def wait_executed(
             "the applier did not finish",
             "Wait until the replica has caught up, then run again.",
         )
-    pace = Pace(stall, time.monotonic())
+    pace = StallTimer(stall, time.monotonic())
     while True:
         threads = read_threads(session, within=within)
         if done(threads):
             return threads
-        pace.note(applying.look(session, within=within), time.monotonic())
+        pace.note(applying.read_activity(session, within=within), time.monotonic())
         stuck = pace.stuck(time.monotonic())
         if stuck:
             raise _threads_error(session, threads, "not_applied", stuck, "Fix what blocks the applier, then run again.")

@@ -163,7 +163,7 @@ def _execute_steps(
             locked.check()
             started = time.monotonic()
             procedure = StepExecutor(
-                reader.pool, desired, options, run_id=run_id, before_restart=locked.forgo, still_locked=locked.check
+                reader.pool, desired, options, run_id=run_id, before_restart=locked.drop_for_restart, still_locked=locked.check
             )
             procedure.do(decision, situation)
             done.append(_as_dict(decision, time.monotonic() - started))
@@ -325,9 +325,9 @@ class _Locked:
         """
         self._locks.check()
 
-    def forgo(self, name: str) -> None:
+    def drop_for_restart(self, name: str) -> None:
         """Give up the lock on a server that is about to restart."""
-        self._locks.forgo(name)
+        self._locks.drop_for_restart(name)
         self._forgone.append(name)
 
     def regain(self) -> None:
@@ -353,7 +353,7 @@ def _durability(situation: Situation) -> Optional[durability.DurabilityStatement
     own = next((m for m in term.members if m.server_uuid == term.primary_uuid), None) if term else None
     if term is None or own is None:
         return None
-    return durability.state(own, term.acknowledgers, term.k, term.acknowledgement)
+    return durability.assess_durability(own, term.acknowledgers, term.k, term.acknowledgement)
 
 
 def _drift_warnings(situation: Situation) -> list[str]:

@@ -13,7 +13,7 @@ from typing import Optional
 
 from ..errors import HaError
 from ..server import dialect
-from ..server.session import Session, names_of
+from ..server.session import Session, get_dialect
 from ..server.settings import MAXIMUM_TIMEOUT_MS
 
 POLL_EVERY = 0.05
@@ -21,7 +21,7 @@ POLL_EVERY = 0.05
 
 def variable(session: Session, name: str, *, within: float) -> str:
     """Translate a current variable name, such as ``rpl_semi_sync_source_enabled``, to the name this server uses."""
-    return names_of(session, within=within).semi_sync_variable(name)
+    return get_dialect(session, within=within).semi_sync_variable(name)
 
 
 def status(session: Session, name: str, *, within: float) -> str:

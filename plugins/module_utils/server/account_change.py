@@ -19,7 +19,7 @@ from typing import Iterator, Optional, Sequence
 
 from ..errors import HaError
 from . import accounts, dialect, schema
-from .accounts import EXPIRED, RIGHT, WRONG, Account, Finding
+from .accounts import EXPIRED, RIGHT, WRONG, Account, AccountState
 from .session import ConnectFailed, Login, Session, StatementFailed
 
 LOGGED = "primary"
@@ -35,7 +35,7 @@ _TRY_AGAIN = "unknown"
 """Failed logins have locked the account, so the password can be tested only after it is unlocked."""
 
 
-def route(*, super_read_only: bool, follows: bool) -> str:
+def choose_route(*, super_read_only: bool, follows: bool) -> str:
     """Return how an account may be changed on a server. Pure.
 
     A replica takes changes only from its source, even if an operator made it writable.
@@ -61,7 +61,7 @@ class Converged:
 
 
 @dataclasses.dataclass(frozen=True)
-class LoginTry:
+class LoginCheck:
     """Connection parameters for testing a password. Without ``host``, the server's listen address is used."""
 
     ca: str
@@ -73,7 +73,7 @@ def converge(
     local: Login,
     account: Account,
     password: str,
-    login_check: Optional[LoginTry],
+    login_check: Optional[LoginCheck],
     *,
     keep_old: bool = False,
     dry: bool,
@@ -137,7 +137,7 @@ class _Change:
         local: Login,
         account: Account,
         password: str,
-        login_check: Optional[LoginTry],
+        login_check: Optional[LoginCheck],
         keep_old: bool,
         dry: bool,
         within: float,
@@ -154,8 +154,8 @@ class _Change:
 
     def run(self) -> Converged:
         read_only = bool(int(self._facts["super_read_only"]))
-        via = route(super_read_only=read_only, follows=int(self._facts["channels"]) > 0)
-        finding = accounts.look(self._session, self._account, within=self._within)
+        via = choose_route(super_read_only=read_only, follows=int(self._facts["channels"]) > 0)
+        finding = accounts.read_account(self._session, self._account, within=self._within)
         if via == REPLICATED:
             return self._restore_login(finding, read_only)
         password_status = self._test_password(finding)
@@ -197,7 +197,7 @@ class _Change:
             keep_old=self._keep_old,
         )
 
-    def _restore_login(self, finding: Finding, read_only: bool) -> Converged:
+    def _restore_login(self, finding: AccountState, read_only: bool) -> Converged:
         """Restore the login of a locked-out account on a replica; change nothing else.
 
         The source may be unable to send the same fix until a client has logged in here and repaired replication.
@@ -209,10 +209,10 @@ class _Change:
         changes = finding.lockout_fixes()
         if not self._dry:
             with self._logging_context(REPLICATED, read_only):
-                accounts.let_in(self._session, self._account, finding, within=self._within)
+                accounts.restore_login(self._session, self._account, finding, within=self._within)
         return Converged(True, UNLOGGED, changes, before, self._after(finding, changes))
 
-    def _test_password(self, finding: Finding) -> str:
+    def _test_password(self, finding: AccountState) -> str:
         """Test the password by logging in. Return ``RIGHT`` if there is nothing to test."""
         if not finding.exists or not self._password or self._login_check is None:
             return RIGHT
@@ -249,7 +249,7 @@ class _Change:
         try:
             row = self._session.one(schema.SELECT_OWN_TERM, within=self._within)
         except StatementFailed as error:
-            if error.errno in schema.NO_SUCH_THING:
+            if error.errno in schema.MISSING_TABLE_ERRORS:
                 return True
             raise
         if not row:
@@ -267,10 +267,10 @@ class _Change:
         return True
 
     # --- diff output -------------------------------------------------------------------------------------------------
-    def _before(self, finding: Finding) -> str:
+    def _before(self, finding: AccountState) -> str:
         return self._describe(finding.shown) if finding.exists else ""
 
-    def _after(self, finding: Finding, changes: Sequence[str]) -> str:
+    def _after(self, finding: AccountState, changes: Sequence[str]) -> str:
         names = self._session.dialect or dialect.probe(self._session.version, {})
         grants = accounts.grants_of(self._account.duty, names)
         desired = [f"GRANT {what} ON {subject} TO {self._account.sql_name}" for what, subject in grants]
@@ -286,13 +286,13 @@ class _Change:
         """Return the context in which statements run, with or without binary logging (``without_binlog``)."""
         if via == LOGGED:
             return contextlib.nullcontext()
-        return past_the_log(
+        return without_binlog(
             self._session, self._local, follows=via == REPLICATED, read_only=read_only, within=self._within
         )
 
 
 @contextlib.contextmanager
-def past_the_log(session: Session, local: Login, *, follows: bool, read_only: bool, within: float) -> Iterator[None]:
+def without_binlog(session: Session, local: Login, *, follows: bool, read_only: bool, within: float) -> Iterator[None]:
     """Disable binary logging for the session and allow it to write on a read-only server; restore both afterwards.
 
     Only super_read_only is turned off, and it is restored even after an error. read_only stays ON, so clients without

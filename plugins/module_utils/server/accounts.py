@@ -268,7 +268,7 @@ NEVER_LOCK = "disable failed-login locking"
 
 
 @dataclasses.dataclass(frozen=True)
-class Finding:
+class AccountState:
     """The current state of an account, compared with its desired state.
 
     :param expires: the password has a lifetime, its own or the server's default; service passwords are not renewed.
@@ -321,7 +321,7 @@ _SELECT_ACCOUNT = """SELECT ssl_type AS ssl_type, plugin AS plugin, authenticati
     FROM mysql.user WHERE User = %s AND Host = %s"""
 
 
-def look(session: Session, account: Account, *, within: float) -> Finding:
+def read_account(session: Session, account: Account, *, within: float) -> AccountState:
     """Read one account from the server."""
     names = session.dialect or dialect.probe(session.version, {})
     row = session.one(_SELECT_ACCOUNT, (account.user, account.host), within=within)
@@ -331,10 +331,10 @@ def look(session: Session, account: Account, *, within: float) -> Finding:
         shown = [str(next(iter(each.values()))) for each in rows]
     grants = difference(grants_of(account.duty, names), shown)
     if not row:
-        return Finding(exists=False, grants=grants, tls_differs=False)
+        return AccountState(exists=False, grants=grants, tls_differs=False)
     lifetime = row["lifetime"]
     expired = bool(row["expired"])
-    return Finding(
+    return AccountState(
         exists=True,
         grants=grants,
         tls_differs=bool(str(row["ssl_type"])) != account.require_tls,
@@ -371,7 +371,7 @@ def ensure(
     :param log_later: the change is not replicated now, and must be logged later (``NOT_LOGGED_YET``).
     :returns: whether anything was changed, or would be in a dry run.
     """
-    finding = look(session, account, within=within)
+    finding = read_account(session, account, within=within)
     replay = finding.not_logged and not log_later
     if not finding.changes(set_password) and not replay:
         return False
@@ -417,7 +417,7 @@ def discard_old(session: Session, account: Account, *, within: float) -> None:
     _Writer(session, account, within).alter("DISCARD OLD PASSWORD")
 
 
-def let_in(session: Session, account: Account, finding: Finding, *, within: float) -> None:
+def restore_login(session: Session, account: Account, finding: AccountState, *, within: float) -> None:
     """Remove only the settings that lock out an account despite a correct password."""
     writer = _Writer(session, account, within)
     if finding.expired:
@@ -462,7 +462,7 @@ class _Writer:
     def create(self, password: str, lifetime: str) -> None:
         self._execute_secret(f"CREATE USER IF NOT EXISTS {{}} IDENTIFIED BY %s {self.requirement} {lifetime}", password)
 
-    def create_again(self, known: Finding) -> None:
+    def create_again(self, known: AccountState) -> None:
         """Create the account on replicas that lack it. Other statements on a missing account would stop the applier."""
         how = f"IDENTIFIED WITH {identifier(known.plugin)} AS %s {self.requirement}"
         self._execute_secret(f"CREATE USER IF NOT EXISTS {{}} {how}", known.kept)
@@ -477,7 +477,7 @@ class _Writer:
                     raise
         self._execute_secret("ALTER USER {} IDENTIFIED BY %s", password)
 
-    def set_password_again(self, known: Finding) -> None:
+    def set_password_again(self, known: AccountState) -> None:
         """Set the password from its stored hash, which bypasses the password strength and reuse policies."""
         self._execute_secret(f"ALTER USER {{}} IDENTIFIED WITH {identifier(known.plugin)} AS %s", known.kept)
 

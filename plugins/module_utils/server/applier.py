@@ -10,7 +10,7 @@ from typing import Optional
 
 from ..gtid import GtidSet
 from . import running
-from .applier_progress import ApplierThread, Holder, Work, blocks
+from .applier_progress import ApplierThread, Holder, ApplierActivity, blocks
 from .deadline import Deadline
 from .session import Session
 
@@ -57,7 +57,7 @@ _ROWS = f"""SELECT {_HOLDER_COLUMNS}, h.NAME IN {_APPLIER} AS ours FROM performa
     WHERE l.REQUESTING_THREAD_ID IN {_APPLIER_THREAD_IDS}"""
 
 
-def look(session: Session, *, within: float) -> Work:
+def read_activity(session: Session, *, within: float) -> ApplierActivity:
     """Return the current activity of the default channel's applier."""
     deadline = Deadline(within)
 
@@ -85,7 +85,7 @@ def look(session: Session, *, within: float) -> Work:
         holders = [_holder(row) for row in query(_METADATA) if blocks(str(row["held"]), str(row["wanted"]))]
     io = int(query(_IO)[0]["io"] or 0)
     executed = GtidSet.parse(str(query("SELECT @@GLOBAL.gtid_executed AS gtids")[0]["gtids"]))
-    return Work(executed, threads, io, tuple(dict.fromkeys(holders)))
+    return ApplierActivity(executed, threads, io, tuple(dict.fromkeys(holders)))
 
 
 def _holder(row: dict[str, Optional[str]]) -> Holder:

@@ -71,7 +71,7 @@ class ApplierThread:
 
 
 @dataclasses.dataclass(frozen=True)
-class Work:
+class ApplierActivity:
     """One sample of the applier's activity.
 
     ``io``: the number of file reads and writes by all threads except clients and the receiver; 0 if the server does not
@@ -87,7 +87,7 @@ class Work:
     def waits(self) -> str:
         return next((thread.waits for thread in self.threads if thread.waits), "")
 
-    def progressed_since(self, before: Work) -> bool:
+    def progressed_since(self, before: ApplierActivity) -> bool:
         """Return whether the applier made progress since the sample ``before``."""
         if before.executed != self.executed:
             return True
@@ -135,25 +135,25 @@ def blocks(held: str, requested: str) -> bool:
 _INTENTION = "INTENTION_EXCLUSIVE"
 
 
-class Pace:
+class StallTimer:
     """Timer for how long an applier has made no progress. The caller supplies the time; ``timeout`` is in seconds."""
 
     def __init__(self, timeout: float, now: float) -> None:
         self.timeout = timeout
-        self.last: Optional[Work] = None
+        self.last: Optional[ApplierActivity] = None
         self._moved_at = now
 
-    def note(self, work: Work, now: float) -> None:
+    def note(self, work: ApplierActivity, now: float) -> None:
         if self.last is None or work.progressed_since(self.last):
             self._moved_at = now
         self.last = work
 
-    def still(self, now: float) -> float:
+    def stalled_for(self, now: float) -> float:
         """Return the number of seconds without progress."""
         return now - self._moved_at
 
     def stuck(self, now: float) -> str:
         """Return why the applier is considered stalled, or an empty string if it is not."""
-        if self.still(now) < self.timeout:
+        if self.stalled_for(now) < self.timeout:
             return ""
         return f"no progress for {self.timeout:g} s: {self.last or 'its state is unknown'}"

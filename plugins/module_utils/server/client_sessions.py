@@ -14,7 +14,7 @@ ENDED, GONE, REFUSED = "ended", "gone", "refused"
 _NO_SUCH_THREAD = 1094
 _MAY_NOT_KILL = 1095
 
-SERVERS_OWN = frozenset(
+INTERNAL_USERS = frozenset(
     {"system user", "event_scheduler", "unauthenticated user", "mysql.session", "mysql.sys", "mysql.infoschema"}
 )
 
@@ -57,7 +57,7 @@ def clients(session: Session, *, within: float) -> list[Client]:
     """Return all sessions except this one, the server's internal sessions, and binlog dump threads."""
     rows = running.query(session, _WITH_KILLED, _CLIENTS.format(killed=0, join=""), within=within)
     found = [Client(int(row["id"]), str(row["user"]), bool(row["killed"])) for row in rows]
-    return [client for client in found if client.user not in SERVERS_OWN]
+    return [client for client in found if client.user not in INTERNAL_USERS]
 
 
 def long_transactions(session: Session, seconds: int, *, within: float) -> list[Row]:

@@ -7,20 +7,20 @@ import time
 from typing import Callable
 
 
-class Left(float):
-    """A statement's timeout in seconds: the remainder of the total timeout ``whole``."""
+class RemainingTime(float):
+    """A statement's timeout in seconds: the remainder of the total timeout ``total_timeout``."""
 
     whole: float
 
-    def __new__(cls, seconds: float, whole: float) -> Left:
+    def __new__(cls, seconds: float, whole: float) -> RemainingTime:
         left = super().__new__(cls, seconds)
         left.whole = whole
         return left
 
 
-def whole(within: float) -> float:
+def total_timeout(within: float) -> float:
     """Return the total timeout in seconds that ``within`` is part of."""
-    return within.whole if isinstance(within, Left) else within
+    return within.whole if isinstance(within, RemainingTime) else within
 
 
 class Deadline:
@@ -30,20 +30,20 @@ class Deadline:
         self._clock = clock
         self._seconds = within
         self._ends = clock() + within
-        self.within = whole(within)
+        self.within = total_timeout(within)
 
     @property
-    def left(self) -> Left:
-        return Left(max(self._ends - self._clock(), 0.001), self.within)
+    def left(self) -> RemainingTime:
+        return RemainingTime(max(self._ends - self._clock(), 0.001), self.within)
 
     @property
-    def for_a_look(self) -> Left:
+    def for_polling(self) -> RemainingTime:
         """Return ``left``, but at least a third of the timeout.
 
         A poll with too little time would drop the connection to a healthy but busy server, and fail instead of
         reporting the server's state.
         """
-        return Left(max(self.left, self._seconds / 3), self.within)
+        return RemainingTime(max(self.left, self._seconds / 3), self.within)
 
     @property
     def over(self) -> bool:

@@ -56,7 +56,7 @@ def receiver_gives_up(version: str, retry_count: int) -> bool:
     return retry_count < RETRY_FOREVER
 
 
-MOST_LOGS = 999_999
+MAX_BINLOG_NUMBER = 999_999
 """The highest binlog number with six digits."""
 
 
@@ -66,7 +66,7 @@ def log_number(binary_log: str) -> int:
     return int(number) if number.isdigit() else 0
 
 
-def loses_count(version: str) -> bool:
+def has_binlog_number_bug(version: str) -> bool:
     """Return whether semi-sync in this version stops waiting once the binlog number exceeds 999999.
 
     Affected versions compare file names as strings. ``binlog.1000000`` sorts before ``binlog.999999``, so everything

@@ -10,22 +10,22 @@ from __future__ import annotations
 from .schema import SCHEMA
 from .session import Session
 
-OLD_BEAT = "h.written_at < NOW(6) - INTERVAL 1500000 MICROSECOND"
+HEARTBEAT_OVERDUE = "h.written_at < NOW(6) - INTERVAL 1500000 MICROSECOND"
 """SQL condition: the heartbeat row ``h``, normally written twice a second, is overdue."""
 
-SINCE_BEAT = (
+DISK_FULL_SINCE_HEARTBEAT = (
     "(SELECT COUNT(*) > 0 FROM performance_schema.error_log WHERE ERROR_CODE = 'MY-000035' AND LOGGED > h.written_at"
     " AND LOCATE(CONCAT(SUBSTRING_INDEX(@@GLOBAL.log_bin_basename, '/', -1), '.'), DATA))"
 )
 """SQL condition: a disk-full error for the binlog (no other file) was logged after heartbeat row ``h`` was written."""
 
 _QUERY = (
-    f"SELECT {SINCE_BEAT} AS waits FROM {SCHEMA}.heartbeat AS h WHERE h.server_uuid = @@GLOBAL.server_uuid"
-    f" AND {OLD_BEAT}"
+    f"SELECT {DISK_FULL_SINCE_HEARTBEAT} AS waits FROM {SCHEMA}.heartbeat AS h WHERE h.server_uuid = @@GLOBAL.server_uuid"
+    f" AND {HEARTBEAT_OVERDUE}"
 )
 
 
-def log_waits(session: Session, *, within: float) -> bool:
+def binlog_waits_for_space(session: Session, *, within: float) -> bool:
     """Return whether the binlog is waiting for disk space.
 
     :raises StatementFailed: see ``Session.query``.

@@ -22,9 +22,9 @@ from typing import Any, Mapping, Optional, Sequence
 
 from ..errors import HaError
 from . import local_account
-from .option_files import parse_option_file, pieces
+from .option_files import parse_option_file, read_with_includes
 from .read import read_state
-from .session import ConnectFailed, Login, Session, names_of
+from .session import ConnectFailed, Login, Session, get_dialect
 from .settings import drift, filters
 from .state import ON, ServerState
 
@@ -173,7 +173,7 @@ def resume(session: Session, *, acknowledge: bool, within: float) -> dict[str, A
     """
     if acknowledge:
         # Enable it before the receiver connects: the source registers a semi-sync replica in the handshake.
-        name = names_of(session, within=within).semi_sync_variable("rpl_semi_sync_replica_enabled")
+        name = get_dialect(session, within=within).semi_sync_variable("rpl_semi_sync_replica_enabled")
         session.execute(f"SET GLOBAL {name} = ON", within=within)
     session.execute("START REPLICA", within=within)
     ends = time.monotonic() + within
@@ -282,7 +282,7 @@ def _option_files() -> dict[str, dict[str, str]]:
     """Read the client credentials in root's ``~/.my.cnf`` and in the option file of Debian's packages."""
     found = {}
     for path in (os.path.expanduser("~/.my.cnf"), local_account.DEBIAN_CNF):
-        text = "\n".join(piece for _file, piece in pieces(path, {}))
+        text = "\n".join(piece for _file, piece in read_with_includes(path, {}))
         if text:
             client_options = parse_option_file(text, ("client",))
             found[path] = (

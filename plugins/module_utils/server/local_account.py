@@ -14,7 +14,7 @@ import dataclasses
 from typing import Any, Mapping, Sequence
 
 from ..errors import HaError
-from .account_change import past_the_log
+from .account_change import without_binlog
 from .session import LOCAL_USER, ConnectFailed, Login, Session
 from .state import LOGIN_FAILED
 
@@ -75,7 +75,7 @@ def _create_accounts(session: Session, login: Login, users: Sequence[str], *, wi
     """Create the accounts with binary logging off, so that a replica gets no errant transaction."""
     facts = session.one(_FACTS, within=within)
     read_only, follows = bool(int(facts["super_read_only"])), int(facts["channels"]) > 0
-    with past_the_log(session, login, follows=follows, read_only=read_only, within=within):
+    with without_binlog(session, login, follows=follows, read_only=read_only, within=within):
         if not int(facts["plugin"]):
             session.execute("INSTALL PLUGIN auth_socket SONAME 'auth_socket.so'", within=within)
         for user in users:

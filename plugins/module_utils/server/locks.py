@@ -213,7 +213,7 @@ class Locks:
             )
 
     # --- releasing ---------------------------------------------------------------------------------------------------
-    def forgo(self, name: str) -> None:
+    def drop_for_restart(self, name: str) -> None:
         """Drop the lock on a member that is about to restart. Call ``take`` again after the restart."""
         with self._mutex:
             session = self._held.pop(name, None)

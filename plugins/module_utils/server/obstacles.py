@@ -22,7 +22,7 @@ import sys
 from typing import Any, Iterator, Mapping, Optional, Sequence
 
 from ..errors import HaError
-from .option_files import SECTIONS, parse_option_file, pieces, read
+from .option_files import SECTIONS, parse_option_file, read_with_includes, read
 from .session import Login, Session
 
 FIRST_FILES = ("/etc/my.cnf", "/etc/mysql/my.cnf")
@@ -62,7 +62,7 @@ class Change:
 
 
 @dataclasses.dataclass(frozen=True)
-class Found:
+class PrecheckResult:
     """The problems that the pre-check found. A field is empty if its check passed."""
 
     unread: str = ""
@@ -79,7 +79,7 @@ class Found:
     legacy_option_files: Sequence[str] = ()
 
 
-def obstacles(found: Found) -> Iterator[str]:
+def describe_problems(found: PrecheckResult) -> Iterator[str]:
     """Yield a message for each problem, with its fix."""
     if found.unread:
         yield (
@@ -133,14 +133,14 @@ def obstacles(found: Found) -> Iterator[str]:
         )
 
 
-def look(config: str, draft: str, first_files: Sequence[str], *, included: bool) -> Found:
+def inspect_host(config: str, draft: str, first_files: Sequence[str], *, included: bool) -> PrecheckResult:
     """Compare the current options with those that result when ``draft`` replaces ``config``.
 
     :param included: assume that ``config`` will be read, even if no option file includes it yet.
     """
     real, text = os.path.realpath(config), read(draft)
-    before = [piece for path in first_files for piece in pieces(path, {})]
-    after = [piece for path in first_files for piece in pieces(path, {real: text})]
+    before = [piece for path in first_files for piece in read_with_includes(path, {})]
+    after = [piece for path in first_files for piece in read_with_includes(path, {real: text})]
     is_read = real in dict(after)
     current, ours = _options(before), parse_option_file(text)
     proposed = _options(after if is_read else [*after, (real, text)])
@@ -153,7 +153,7 @@ def look(config: str, draft: str, first_files: Sequence[str], *, included: bool)
     made_with, names = _initial_lower_case_table_names(ours["datadir"]), proposed.get("lower_case_table_names", "0")
     pages, proposed_pages = _page_size(ours["datadir"]), _in_bytes(proposed.get("innodb_page_size", _DEFAULT_PAGE_SIZE))
     zone = changed.get("default_time_zone", "")
-    return Found(
+    return PrecheckResult(
         unread="" if included or is_read else config,
         data=Change(datadir, ours["datadir"]) if holds_data and moves else None,
         binary_log=_renamed(datadir, current.get("log_bin", "binlog"), "*-bin", ours["log_bin"]) if stays else None,
@@ -276,8 +276,8 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
     parser.add_argument("--draft", required=True)
     parser.add_argument("--included", action="store_true", help="assume that an option file includes the file")
     args = parser.parse_args(arguments)
-    found = look(args.config, args.draft, FIRST_FILES, included=args.included)
-    sys.stdout.write(json.dumps(list(obstacles(found))) + "\n")
+    found = inspect_host(args.config, args.draft, FIRST_FILES, included=args.included)
+    sys.stdout.write(json.dumps(list(describe_problems(found))) + "\n")
     return 0
 
 

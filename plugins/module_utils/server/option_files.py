@@ -39,7 +39,7 @@ def _unquote(value: str) -> str:
     return re.sub(r"\\(.)", lambda found: _ESCAPED.get(found[1], found[0]), value)
 
 
-def pieces(path: str, overrides: Mapping[str, str], depth: int = 0) -> Iterator[tuple[str, str]]:
+def read_with_includes(path: str, overrides: Mapping[str, str], depth: int = 0) -> Iterator[tuple[str, str]]:
     """Yield the text of a file and of its includes in reading order, as pairs of real path and text.
 
     Each piece starts with its section header. Unreadable files are skipped.
@@ -62,7 +62,7 @@ def pieces(path: str, overrides: Mapping[str, str], depth: int = 0) -> Iterator[
             yield real, "\n".join(piece)
             piece = [section]
             for other in _files_in(included[2], overrides) if included[1] else [included[2]]:
-                yield from pieces(other, overrides, depth + 1)
+                yield from read_with_includes(other, overrides, depth + 1)
     yield real, "\n".join(piece)
 
 

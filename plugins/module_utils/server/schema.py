@@ -13,7 +13,7 @@ import dataclasses
 import json
 from typing import Any, Mapping
 
-from .session import Session, StatementFailed, names_of
+from .session import Session, StatementFailed, get_dialect
 from .state import VERIFIED, Heartbeat, Member, Rejoin, TermRow
 
 SCHEMA = "lossless_ha"
@@ -85,9 +85,9 @@ SEMI_SYNC_NOW = """SELECT @@GLOBAL.server_uuid, %s, 1, NOW(6),
 """Select the columns of ``heartbeat``, in order, as this server would write them now. Its parameter is the term."""
 
 
-def in_words_of(session: Session, statement: str, *, within: float) -> str:
+def adapt_to_dialect(session: Session, statement: str, *, within: float) -> str:
     """Adapt a statement that contains ``SEMI_SYNC_NOW`` to the variable names of this server's semi-sync plugins."""
-    own = names_of(session, within=within).semi_sync_variable(SEMI_SYNC_NOW)
+    own = get_dialect(session, within=within).semi_sync_variable(SEMI_SYNC_NOW)
     return statement.replace(SEMI_SYNC_NOW, own)
 
 
@@ -180,7 +180,7 @@ def write_term(session: Session, row: TermRow, *, within: float) -> None:
     use the same revision, the primary key makes the server reject the second.
     """
     members = members_as_json(row)
-    heartbeat = in_words_of(session, WRITE_HEARTBEAT, within=within)
+    heartbeat = adapt_to_dialect(session, WRITE_HEARTBEAT, within=within)
     session.execute("START TRANSACTION", within=within)
     try:
         session.execute(
@@ -210,7 +210,7 @@ def write_term(session: Session, row: TermRow, *, within: float) -> None:
 
 def write_heartbeat(session: Session, term: int, *, within: float) -> None:
     """Commit this server's heartbeat row. The call returns when k semi-sync replicas have acknowledged it."""
-    session.execute(in_words_of(session, WRITE_HEARTBEAT, within=within), (term,), within=within)
+    session.execute(adapt_to_dialect(session, WRITE_HEARTBEAT, within=within), (term,), within=within)
 
 
 _WRITE_REJOIN = f"""INSERT INTO {SCHEMA}.rejoin (server_uuid, term, state, gtids, archive, detail)
@@ -218,15 +218,15 @@ _WRITE_REJOIN = f"""INSERT INTO {SCHEMA}.rejoin (server_uuid, term, state, gtids
         archive = VALUES(archive), detail = VALUES(detail)"""
 
 _SELECT_REJOIN_STATES = f"SELECT server_uuid, state FROM {SCHEMA}.rejoin ORDER BY term"
-NO_SUCH_THING = frozenset({1049, 1146})
+MISSING_TABLE_ERRORS = frozenset({1049, 1146})
 
 
-def read_returns(session: Session, *, within: float) -> dict[str, str]:
+def read_rejoin_states(session: Session, *, within: float) -> dict[str, str]:
     """Return the state of each server's last rejoin by server_uuid; empty if the table does not exist yet."""
     try:
         rows = session.query(_SELECT_REJOIN_STATES, within=within)
     except StatementFailed as error:
-        if error.errno in NO_SUCH_THING:
+        if error.errno in MISSING_TABLE_ERRORS:
             return {}
         raise
     return {str(row["server_uuid"]): str(row["state"]) for row in rows}
@@ -242,13 +242,13 @@ def read_promotions(session: Session, *, within: float) -> tuple[TermRow, ...]:
     try:
         rows = session.query(_SELECT_PROMOTIONS, within=within)
     except StatementFailed as error:
-        if error.errno in NO_SUCH_THING:
+        if error.errno in MISSING_TABLE_ERRORS:
             return ()
         raise
     return tuple(term_from_row(row) for row in rows)
 
 
-def was_cloned(session: Session, server_uuid: str, donor: str, *, within: float) -> None:
+def mark_cloned(session: Session, server_uuid: str, donor: str, *, within: float) -> None:
     """Mark all rejoins of a server as verified, because its data now comes from a clone. Call this on the primary."""
     session.execute(
         f"UPDATE {SCHEMA}.rejoin SET state = %s, detail = %s WHERE server_uuid = %s AND state <> %s",

@@ -23,7 +23,7 @@ from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
 from ..errors import HaError
 from . import dialect, session_variables
-from .deadline import whole
+from .deadline import total_timeout
 from .state import FAILED, LOGIN_FAILED, NEXT_STEP, NOT_SUPPORTED, REFUSED, TIMED_OUT, TLS_FAILED, UNREACHABLE
 
 try:
@@ -68,7 +68,7 @@ class Login:
 
 
 @dataclasses.dataclass(frozen=True)
-class Exact:
+class RawResult:
     """A result set with unconverted values, suitable for comparing two servers.
 
     :param columns: the column names in order; names may repeat.
@@ -317,7 +317,7 @@ class Session:
         with self._exclusive(sql, within):
             return self._query(sql, values, within, secret)
 
-    def query_exact(self, sql: str, *, within: float, most: int) -> Exact:
+    def query_exact(self, sql: str, *, within: float, most: int) -> RawResult:
         """Run a query like ``query``, but return raw values for comparison, and keep at most ``most`` rows in memory.
 
         :param within: timeout in seconds for the whole result, including the discarded rows.
@@ -329,7 +329,7 @@ class Session:
                 rows.append(row)
 
         columns = self.each_row(sql, take, within=within)
-        return Exact(columns, tuple(rows[:most]), len(rows) > most)
+        return RawResult(columns, tuple(rows[:most]), len(rows) > most)
 
     def each_row(self, sql: str, take: Callable[[tuple[Any, ...]], None], *, within: float) -> tuple[str, ...]:
         """Run a query like ``query``, and stream its rows, with raw values, to ``take``.
@@ -443,7 +443,7 @@ class Session:
         if took >= within * 0.9:
             return StatementFailed(
                 "deadline_exceeded",
-                f"{self.name}: no response within {whole(within):g} s",
+                f"{self.name}: no response within {total_timeout(within):g} s",
                 evidence=evidence,
                 next_step="The statement's outcome is unknown: check the server's status again.",
             )
@@ -481,7 +481,7 @@ def _text(error: Exception) -> str:
     return str(error) or type(error).__name__
 
 
-def names_of(session: Session, *, within: float) -> dialect.Dialect:
+def get_dialect(session: Session, *, within: float) -> dialect.Dialect:
     """Return the server's dialect.
 
     It is queried if no state has been read through this session yet, for example after a reconnect.

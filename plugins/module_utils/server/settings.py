@@ -77,7 +77,7 @@ SETTINGS: tuple[Setting, ...] = (
 )
 
 # The defaults are correct, so the option file does not set these.
-LEFT_ALONE: tuple[Setting, ...] = (
+REQUIRED_DEFAULTS: tuple[Setting, ...] = (
     Setting("replica_skip_errors", "OFF", "events that fail to apply would be skipped", optional=True, spoils=DATA),
     Setting("replica_exec_mode", "STRICT", "missing rows would go undetected", optional=True, spoils=DATA),
     Setting(
@@ -143,7 +143,7 @@ FILTER = "@filter."
 ``global``, or ``channel:`` followed by the channel name.
 """
 
-LEAVES_OUT = (
+FILTER_REASON = (
     "the server acknowledges transactions that it filters out, and removing the filter does not restore them: clone"
     " the server, or run a consistency check"
 )
@@ -174,7 +174,7 @@ MUST_NOT_PERSIST = (
 PERSISTED_BY_SHELL = ("super_read_only", "skip_replica_start")
 """MySQL Shell persists these as ON on group members, which matches the option file."""
 
-NAMES: tuple[str, ...] = tuple(s.name for s in SETTINGS + LEFT_ALONE) + (
+NAMES: tuple[str, ...] = tuple(s.name for s in SETTINGS + REQUIRED_DEFAULTS) + (
     SYNC_RELAY_LOG.name,
     "admin_port",
     "event_scheduler",
@@ -202,7 +202,7 @@ def drift(values: Mapping[str, str], acknowledgement: str = "disk") -> tuple[Dri
 
     :param acknowledgement: ``disk`` requires sync_relay_log=1; ``memory`` allows any value.
     """
-    required = SETTINGS + LEFT_ALONE + ((SYNC_RELAY_LOG,) if acknowledgement == "disk" else ())
+    required = SETTINGS + REQUIRED_DEFAULTS + ((SYNC_RELAY_LOG,) if acknowledgement == "disk" else ())
     found = []
     for setting in required:
         actual = values.get(setting.name)
@@ -222,7 +222,7 @@ def drift(values: Mapping[str, str], acknowledgement: str = "disk") -> tuple[Dri
     return (*found, *filters(values))
 
 
-def unfit_to_serve(values: Mapping[str, str]) -> tuple[Drift, ...]:
+def promotion_blockers(values: Mapping[str, str]) -> tuple[Drift, ...]:
     """Return the drift that prevents a server's promotion although its received GTID set is correct.
 
     Filters, skipped errors and similar settings take effect in the applier, after the relay log.
@@ -230,10 +230,10 @@ def unfit_to_serve(values: Mapping[str, str]) -> tuple[Drift, ...]:
     return tuple(d for d in drift(values) if d.safety and d.spoils == DATA)
 
 
-def left_out(values: Mapping[str, str]) -> tuple[Drift, ...]:
+def data_omitting_drift(values: Mapping[str, str]) -> tuple[Drift, ...]:
     """Return the promotion blockers that leave tables incomplete. The others affect only the binlog."""
     binlog_settings = {s.name for s in SETTINGS}
-    return tuple(d for d in unfit_to_serve(values) if d.name not in binlog_settings)
+    return tuple(d for d in promotion_blockers(values) if d.name not in binlog_settings)
 
 
 def _drift(setting: Setting, actual: str) -> Drift:
@@ -249,6 +249,6 @@ def filters(values: Mapping[str, str]) -> tuple[Drift, ...]:
         known = found.get((rule, values[key]))
         if values[key] and known is None:
             safety = where != "global"
-            why = LEAVES_OUT if safety else "it would apply to the next replication channel created on this server"
+            why = FILTER_REASON if safety else "it would apply to the next replication channel created on this server"
             found[rule, values[key]] = Drift(rule, "(no filter)", values[key], why, safety, DATA)
     return tuple(found.values())

@@ -20,11 +20,11 @@ from typing import Optional
 
 from . import schema
 from .session import Session, StatementFailed
-from .state import Heartbeat, Word
+from .state import Heartbeat, OutOfBandHeartbeat
 
 VARIABLE = "lossless_ha_testimony"
 
-SAY = f"SET @{VARIABLE} = %s"
+PUBLISH_SQL = f"SET @{VARIABLE} = %s"
 
 # Join from accounts to threads to the one variable, each by index. Scanning all variables of all threads would briefly
 # block each thread.
@@ -34,31 +34,31 @@ _KEEPER_VARIABLE = f"""SELECT v.VARIABLE_VALUE AS word
     STRAIGHT_JOIN performance_schema.threads AS t ON t.PROCESSLIST_USER = writer.name
     STRAIGHT_JOIN performance_schema.user_variables_by_thread AS v
         ON v.THREAD_ID = t.THREAD_ID AND v.VARIABLE_NAME = '{{}}'"""
-HEAR = _KEEPER_VARIABLE.format(VARIABLE)
+READ_SQL = _KEEPER_VARIABLE.format(VARIABLE)
 
 _REFUSED = frozenset({1044, 1142, 1143, 1146})
 """Errors for an older account that cannot read the grants. Only the heartbeat rows count then."""
 
-_OWN = f"""SELECT LOWER(server_uuid) AS server_uuid, term, sequence, UNIX_TIMESTAMP(written_at) AS written_at,
+_SELECT_CURRENT = f"""SELECT LOWER(server_uuid) AS server_uuid, term, sequence, UNIX_TIMESTAMP(written_at) AS written_at,
     source_active, no_tx, wait_count, wait_point, timeout_ms, clients, wait_no_replica
     FROM ({schema.SEMI_SYNC_NOW}) AS own
         (server_uuid, term, sequence, written_at, source_active, no_tx, wait_count, wait_point, timeout_ms, clients,
             wait_no_replica)"""
 
 
-def own(session: Session, term: int, *, within: float) -> Heartbeat:
+def read_current(session: Session, term: int, *, within: float) -> Heartbeat:
     """Return the heartbeat that the primary would write if it could commit now."""
-    statement = schema.in_words_of(session, _OWN, within=within)
+    statement = schema.adapt_to_dialect(session, _SELECT_CURRENT, within=within)
     return schema.heartbeat_from_row(session.one(statement, (term,), within=within))
 
 
-def say(session: Session, out_of_band: Word, *, within: float) -> None:
+def publish_heartbeat(session: Session, out_of_band: OutOfBandHeartbeat, *, within: float) -> None:
     """Store the out-of-band heartbeat in this session, where other sessions on the replica can read it."""
     text = json.dumps(dict(dataclasses.asdict(out_of_band.heartbeat), said_at=out_of_band.said_at), sort_keys=True)
-    session.execute(SAY, (text,), within=within)
+    session.execute(PUBLISH_SQL, (text,), within=within)
 
 
-def hear(session: Session, *, within: float) -> tuple[Word, ...]:
+def read_published(session: Session, *, within: float) -> tuple[OutOfBandHeartbeat, ...]:
     """Return all out-of-band heartbeats stored on this server."""
     parsed = map(parse, keeper_variable(session, VARIABLE, within=within))
     return tuple(out_of_band for out_of_band in parsed if out_of_band is not None)
@@ -75,10 +75,10 @@ def keeper_variable(session: Session, name: str, *, within: float) -> list[str]:
     return [str(row["word"]) for row in rows]
 
 
-def parse(text: str) -> Optional[Word]:
+def parse(text: str) -> Optional[OutOfBandHeartbeat]:
     """Parse an out-of-band heartbeat. Return ``None`` if it is malformed: it is evidence, so nothing is guessed."""
     try:
         values = json.loads(text)
-        return Word(schema.heartbeat_from_row(values), float(values["said_at"]))
+        return OutOfBandHeartbeat(schema.heartbeat_from_row(values), float(values["said_at"]))
     except (AttributeError, KeyError, TypeError, ValueError):
         return None

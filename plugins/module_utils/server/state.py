@@ -175,7 +175,7 @@ class Heartbeat:
 
 
 @dataclasses.dataclass(frozen=True)
-class Word:
+class OutOfBandHeartbeat:
     """A heartbeat that the primary's keeper sent directly to this replica (``server/out_of_band_heartbeat.py``).
 
     ``said_at``: this server's clock, read before the primary's state was queried.
@@ -240,7 +240,7 @@ class ServerState:
     binary_log: str = ""
     asked_at: float = 0.0
     answered_at: float = 0.0
-    out_of_band_heartbeats: tuple[Word, ...] = ()
+    out_of_band_heartbeats: tuple[OutOfBandHeartbeat, ...] = ()
 
     @property
     def writable(self) -> bool:
@@ -258,7 +258,7 @@ class ServerState:
         return self.executed | self.receiver.retrieved if self.receiver else self.executed
 
     @property
-    def lacks_applied(self) -> GtidSet:
+    def unapplied(self) -> GtidSet:
         """Return the GTIDs that the replica received but has not applied."""
         return self.receiver.retrieved - self.executed if self.receiver else EMPTY
 

@@ -48,7 +48,7 @@ KILL = "kill"
 
 
 @dataclasses.dataclass(frozen=True)
-class Look:
+class PollResult:
     """The result of one poll. ``answered``: the query succeeded. ``elapsed``: seconds since the guard started."""
 
     answered: bool
@@ -60,14 +60,14 @@ class Look:
 
 
 @dataclasses.dataclass(frozen=True)
-class Budget:
+class GuardTimeouts:
     """Time limits in seconds: ``ack_timeout`` for acknowledgements to arrive, ``kill_timeout`` until the SIGKILL."""
 
     ack_timeout: float = 5.0
     kill_timeout: float = 15.0
 
 
-def decide(poll: Look, budget: Budget) -> str:
+def decide(poll: PollResult, budget: GuardTimeouts) -> str:
     """Return the next action. Pure.
 
     LEAVE requires evidence that no commit is waiting. Without it, the final action is KILL.
@@ -114,10 +114,10 @@ class Server:
             )
         return self._session
 
-    def poll(self) -> Look:
+    def poll(self) -> PollResult:
         """:raises HaError: the query failed."""
         row = self.session().one(_POLL_QUERY, within=2.0)
-        return Look(
+        return PollResult(
             answered=True,
             elapsed=0.0,
             super_read_only=bool(int(row["super_read_only"])),
@@ -149,7 +149,7 @@ class Server:
 
 def guard(
     server: Server,
-    budget: Budget,
+    budget: GuardTimeouts,
     log: Callable[[str], None],
     *,
     clock: Callable[[], float] = time.monotonic,
@@ -169,7 +169,7 @@ def guard(
         try:
             poll = dataclasses.replace(server.poll(), elapsed=clock() - started, sessions_ended=ended)
         except HaError as error:
-            poll = Look(answered=False, elapsed=clock() - started, sessions_ended=ended)
+            poll = PollResult(answered=False, elapsed=clock() - started, sessions_ended=ended)
             problem = f"the server could not be queried ({error.message})"
         action = decide(poll, budget)
         if action == LEAVE:
@@ -216,14 +216,14 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
     parser.add_argument("--socket", default="/run/mysqld/mysqld.sock")
     parser.add_argument("--user", default="root")
     parser.add_argument("--pid", default="", help="PID of mysqld; systemd passes $MAINPID")
-    parser.add_argument("--patience", type=float, default=Budget.ack_timeout)
-    parser.add_argument("--budget", type=float, default=Budget.kill_timeout)
+    parser.add_argument("--patience", type=float, default=GuardTimeouts.ack_timeout)
+    parser.add_argument("--budget", type=float, default=GuardTimeouts.kill_timeout)
     args = parser.parse_args(arguments)
     if not args.pid.isdigit() or int(args.pid) <= 1:
         _log("mysqld is not running: nothing to do")
         return 0
     server = Server(Login(args.user, unix_socket=args.socket), int(args.pid))
-    guard(server, Budget(args.patience, args.budget), _log)
+    guard(server, GuardTimeouts(args.patience, args.budget), _log)
     return 0
 
 

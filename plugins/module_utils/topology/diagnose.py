@@ -199,7 +199,7 @@ def lag(server: ServerState, primary: Optional[ServerState], primary_uuid: str) 
     return round(max(written_at - applied_at, 0.0), 3)
 
 
-def heard_by(observation: Observation, primary_uuid: str) -> list[str]:
+def connected_replicas(observation: Observation, primary_uuid: str) -> list[str]:
     """Return the servers whose receiver is connected to the primary."""
     return [
         s.name
@@ -237,7 +237,7 @@ def diagnose(observation: Observation, *, acknowledgement: str = "disk") -> Diag
     if term:
         own = next((m for m in term.members if m.server_uuid == term.primary_uuid), None)
         if own:
-            statement = durability.state(own, term.acknowledgers, term.k, term.acknowledgement)
+            statement = durability.assess_durability(own, term.acknowledgers, term.k, term.acknowledgement)
     verdict, reasons = _cluster_verdict(observation, servers, name, uuid, primary, term)
     return Diagnosis(verdict, tuple(reasons), name, uuid, term, servers, statement)
 
@@ -276,7 +276,7 @@ def _unreachable_verdict(
         return ServerVerdict(answer.name, ALIVE_NO_LOGIN, tuple(reasons))
     if not is_primary:
         return ServerVerdict(answer.name, SILENT, tuple(reasons))
-    connected = heard_by(observation, primary_uuid)
+    connected = connected_replicas(observation, primary_uuid)
     if connected:
         reasons.append(f"replicas still connected to it: {', '.join(connected)}")
         return ServerVerdict(answer.name, UNREACHABLE_FROM_HERE, tuple(reasons))
@@ -378,7 +378,7 @@ def _writable_primary_verdict(
     risks += [
         _binlog_number_warning(s)
         for s in observation.states.values()
-        if _near_binlog_overflow(s, dialect.MOST_LOGS * 0.9)
+        if _near_binlog_overflow(s, dialect.MAX_BINLOG_NUMBER * 0.9)
     ]
     out = {m.name for m in term.members} - _in_service(term)
     risks += [
@@ -391,13 +391,13 @@ def _writable_primary_verdict(
 
 
 def _near_binlog_overflow(server: ServerState, after: float) -> bool:
-    return dialect.log_number(server.binary_log) > after and dialect.loses_count(server.version)
+    return dialect.log_number(server.binary_log) > after and dialect.has_binlog_number_bug(server.version)
 
 
 def _binlog_number_warning(server: ServerState) -> str:
     return (
         f"{server.name} is writing {server.binary_log}: as primary, MySQL {server.version} stops waiting for"
-        f" acknowledgements after binlog number {dialect.MOST_LOGS}. Upgrade to 8.4.8 or 9.7. Until then, switch over"
+        f" acknowledgements after binlog number {dialect.MAX_BINLOG_NUMBER}. Upgrade to 8.4.8 or 9.7. Until then, switch over"
         " to a server with a lower binlog number and clone this one, which resets its number to 1"
     )
 
@@ -440,7 +440,7 @@ def uncertain(
         doubts.append(f"{primary.name} would stop waiting when its semi-sync replicas disconnect")
     if semi.clients > term.n:
         doubts.append(f"{semi.clients} semi-sync replicas are connected, but {term.n} are registered")
-    if _near_binlog_overflow(primary, dialect.MOST_LOGS):
+    if _near_binlog_overflow(primary, dialect.MAX_BINLOG_NUMBER):
         doubts.append(_binlog_number_warning(primary))
     doubts += [
         f"{s.name} has additional replication channels: {', '.join(s.other_channels)}"
@@ -474,7 +474,7 @@ def uncertain(
     return doubts
 
 
-def in_a_group(observation: Observation) -> tuple[Reason, ...]:
+def group_replication_refusals(observation: Observation) -> tuple[Reason, ...]:
     """Return a refusal reason if any member uses Group Replication.
 
     Only the group assigns the roles of those members, whatever their membership record says.

@@ -91,7 +91,7 @@ class DurabilityStatement:
         return next(statement for statement in self.levels if statement.level == name)
 
 
-def sentences(statement: DurabilityStatement) -> list[str]:
+def format_durability(statement: DurabilityStatement) -> list[str]:
     """Format the durability statement for an operator."""
     lines = [f"k={statement.k} of n={statement.n} acknowledgements, on {statement.acknowledgement}"]
     for level in statement.levels:
@@ -117,7 +117,7 @@ def _location(member: Member) -> tuple[str, str]:
     return member.city.strip().casefold(), member.zone.strip().casefold()
 
 
-def state(
+def assess_durability(
     primary: Member, acknowledgers: Iterable[Member], k: int, acknowledgement: str = "disk"
 ) -> DurabilityStatement:
     """Compute which losses the cluster survives without data loss, for each failure domain.
@@ -153,7 +153,7 @@ def state(
     )
 
 
-def consequences(term: TermRow) -> Iterator[str]:
+def availability_risks(term: TermRow) -> Iterator[str]:
     """Yield the availability risks of a membership record. ``assess_durability`` covers the risk of data loss."""
     n, k = term.n, term.k
     if n == k:

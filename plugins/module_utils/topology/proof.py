@@ -22,11 +22,11 @@ from __future__ import annotations
 import dataclasses
 from typing import Any, Mapping, Sequence
 
-from ..server.dialect import MOST_LOGS
-from ..server.settings import DATA, LATER, Drift, drift, left_out, unfit_to_serve
+from ..server.dialect import MAX_BINLOG_NUMBER
+from ..server.settings import DATA, LATER, Drift, drift, data_omitting_drift, promotion_blockers
 from ..server.state import OFF, Heartbeat, ServerState, TermRow
 from . import durability
-from .testimony import Testimony
+from .testimony import SemiSyncReport
 
 PROVEN, UNPROVEN, VIOLATED = "proven", "unproven", "violated"
 
@@ -78,7 +78,7 @@ class Proof:
     frozen: tuple[str, ...]
     facts: tuple[Fact, ...]
     missing: tuple[Missing, ...]
-    testimony: Testimony
+    testimony: SemiSyncReport
 
     def as_result(self) -> dict[str, Any]:
         """Serialize for results, the failover journal and reports: {n, k, frozen, required, testimony, evidence,
@@ -95,19 +95,19 @@ class Proof:
         }
 
 
-def testimony_as_result(testimony: Testimony) -> dict[str, Any]:
+def testimony_as_result(testimony: SemiSyncReport) -> dict[str, Any]:
     """Serialize the last reported semi-sync state; ``testimony_from_result`` is the inverse."""
     return dataclasses.asdict(testimony)
 
 
-def testimony_from_result(values: Mapping[str, Any]) -> Testimony:
+def testimony_from_result(values: Mapping[str, Any]) -> SemiSyncReport:
     """Parse the value that ``testimony_as_result`` wrote to a failover journal."""
     beat = values["heartbeat"]
-    return Testimony(**dict(values, reasons=tuple(values["reasons"]), heartbeat=Heartbeat(**beat) if beat else None))
+    return SemiSyncReport(**dict(values, reasons=tuple(values["reasons"]), heartbeat=Heartbeat(**beat) if beat else None))
 
 
-def gather(
-    term: TermRow, elected: ServerState, held: Sequence[ServerState], testimony: Testimony, *, at: float
+def collect_proof_facts(
+    term: TermRow, elected: ServerState, held: Sequence[ServerState], testimony: SemiSyncReport, *, at: float
 ) -> tuple[Fact, ...]:
     """Collect the facts from the replicas with stopped receivers, omitting any fact that does not hold.
 
@@ -122,11 +122,11 @@ def gather(
         if server.server_uuid not in registered:
             continue
         uuid = server.server_uuid
-        if not not_held(server):
+        if not why_not_stopped(server):
             state = server.receiver.state if server.receiver else "NONE"
             facts.append(Fact("frozen", uuid, {"receiver": state, "received": str(server.received)}, at))
         if not _unsafe(server, term, elected):
-            left = [f"{d.name}={d.actual}" for d in unfit_to_serve(server.settings)]
+            left = [f"{d.name}={d.actual}" for d in promotion_blockers(server.settings)]
             facts.append(Fact("kept", uuid, {"relay_log_recovery": "OFF", "drift": left}, at))
         if server.received <= elected.received:
             facts.append(Fact("contains", uuid, {"elected_lacks": ""}, at))
@@ -134,12 +134,12 @@ def gather(
         beat = testimony.heartbeat
         reported = {"sequence": beat.sequence, "no_tx": beat.no_tx, "heard_by": testimony.way}
         facts.append(Fact("testified", testimony.heartbeat.server_uuid, reported, at))
-    if not elected.lacks_applied:
+    if not elected.unapplied:
         facts.append(Fact("applied", elected.server_uuid, {"executed": str(elected.executed)}, at))
     return tuple(facts)
 
 
-def not_held(server: ServerState) -> str:
+def why_not_stopped(server: ServerState) -> str:
     """Return why this server could still receive and acknowledge transactions, or an empty string if it cannot.
 
     A connecting receiver could: the old primary may be the next to respond at that address. So could a receiver that is
@@ -172,7 +172,7 @@ def prove(
     term: TermRow,
     elected: ServerState,
     held: Sequence[ServerState],
-    testimony: Testimony,
+    testimony: SemiSyncReport,
     facts: Sequence[Fact],
 ) -> Proof:
     """Evaluate the facts. ``held`` is used only to explain why a server's fact is missing."""
@@ -199,7 +199,7 @@ def prove(
         name = names.get(uuid, uuid)
         if uuid not in by_claim["kept"]:
             unsafe_drift = _unsafe(server, term, elected) if server else ()
-            data = [d for d in unsafe_drift if d in left_out(server.settings)] if server else []
+            data = [d for d in unsafe_drift if d in data_omitting_drift(server.settings)] if server else []
             if data:
                 what = f"{name} may be missing data that it acknowledged: {_format_drift(data)}"
                 add_missing("kept", "incomplete_data", what, _INCOMPLETE_DATA_REMEDY)
@@ -215,7 +215,7 @@ def prove(
         for reason in testimony.reasons or ("semi_sync_unobserved",):
             add_missing("testified", reason, _SEMI_SYNC_MESSAGES.get(reason, reason))
     if elected.server_uuid not in by_claim["applied"]:
-        add_missing("applied", "not_applied", f"{elected.name} has not applied {elected.lacks_applied}")
+        add_missing("applied", "not_applied", f"{elected.name} has not applied {elected.unapplied}")
     return Proof(
         zero_loss=UNPROVEN if missing else PROVEN,
         n=term.n,
@@ -241,7 +241,7 @@ _SEMI_SYNC_MESSAGES = {
     "semi_sync_wait_point": "the primary's semi-sync wait point was not AFTER_SYNC",
     "semi_sync_time_out_too_short": "the primary's semi-sync timeout allowed a fallback to asynchronous replication",
     "semi_sync_gives_up_without_replicas": "the primary would have stopped waiting with too few replicas connected",
-    "semi_sync_lost_count": f"the primary's binlog number exceeded {MOST_LOGS}, after which its MySQL version may stop"
+    "semi_sync_lost_count": f"the primary's binlog number exceeded {MAX_BINLOG_NUMBER}, after which its MySQL version may stop"
     " waiting for acknowledgements",
     "semi_sync_unregistered_acknowledger": "more servers acknowledged than are registered, so n is unknown",
 }

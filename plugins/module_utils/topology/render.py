@@ -64,7 +64,7 @@ def _server(answer: Any, verdict: ServerVerdict) -> dict[str, Any]:
         gtid_executed=str(answer.executed),
         gtid_purged=str(answer.purged),
         gtid_retrieved=str(answer.receiver.retrieved) if answer.receiver else "",
-        unapplied=str(answer.lacks_applied),
+        unapplied=str(answer.unapplied),
         receiver=_receiver(answer),
         applier=dataclasses.asdict(answer.applier) if answer.applier else None,
         semi_sync=dataclasses.asdict(answer.semi_sync),
@@ -119,8 +119,8 @@ def _details(answer: Any, verdict: ServerVerdict) -> str:
         parts.append(f"waits for {semi.wait_count} of {semi.clients} connected semi-sync replicas")
     if semi.replica_enabled and answer.receiver:
         parts.append("acknowledges" if answer.receiver.state == "ON" else "does not acknowledge")
-    if answer.lacks_applied:
-        parts.append(f"{len(answer.lacks_applied)} to apply")
+    if answer.unapplied:
+        parts.append(f"{len(answer.unapplied)} to apply")
     if verdict.drift:
         parts.append(f"{len(verdict.drift)} settings drifted")
     parts += verdict.reasons

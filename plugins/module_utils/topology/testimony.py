@@ -30,9 +30,9 @@ from __future__ import annotations
 import dataclasses
 from typing import Optional, Sequence
 
-from ..server.dialect import MOST_LOGS, log_number, loses_count
+from ..server.dialect import MAX_BINLOG_NUMBER, log_number, has_binlog_number_bug
 from ..server.settings import MAXIMUM_TIMEOUT_MS
-from ..server.state import Heartbeat, Receiver, ServerState, TermRow, Word
+from ..server.state import Heartbeat, Receiver, ServerState, TermRow, OutOfBandHeartbeat
 
 FRESH_WITHIN = 3.0
 """Maximum age in seconds: six missed heartbeats at the keeper's default interval."""
@@ -41,11 +41,11 @@ SMALLEST_TIMEOUT_MS = 86_400_000
 """One day. With a shorter timeout, semi-sync could have fallen back to asynchronous replication unobserved."""
 
 
-ROW, WORD = "row", "word"
+ROW, OUT_OF_BAND = "row", "word"
 
 
 @dataclasses.dataclass(frozen=True)
-class Testimony:
+class SemiSyncReport:
     """The evaluation of the primary's last reported semi-sync state.
 
     ``holds``: semi-sync had not degraded, as far as was reported. ``reasons``: problem codes, empty if it holds.
@@ -62,9 +62,9 @@ class Testimony:
     way: str = ROW
 
 
-def judge(
+def evaluate_heartbeat(
     term: TermRow, elected: ServerState, witnesses: Sequence[ServerState], *, fresh_within: float = FRESH_WITHIN
-) -> Testimony:
+) -> SemiSyncReport:
     """Evaluate the last heartbeat of the term's primary.
 
     :param elected: the server to promote. It has applied everything it received, so its heartbeat table is complete.
@@ -73,7 +73,7 @@ def judge(
     """
     row = next((b for b in elected.heartbeats if b.server_uuid == term.primary_uuid), None)
     if row is None:
-        return Testimony(False, ("semi_sync_unobserved",))
+        return SemiSyncReport(False, ("semi_sync_unobserved",))
     up_to_date = [
         s
         for s in witnesses
@@ -92,7 +92,7 @@ def judge(
     )
     reasons = list(degraded(term, newest))
     if not up_to_date:
-        return Testimony(False, (*reasons, "semi_sync_unobserved"), newest)
+        return SemiSyncReport(False, (*reasons, "semi_sync_unobserved"), newest)
     gaps = []
     for witness in up_to_date:
         receiver = witness.receiver
@@ -100,7 +100,7 @@ def judge(
             raise AssertionError("a witness must have a receiver")
         by_row, out_of_band = _gaps_after_row(receiver, row), out_of_band_heartbeats.get(witness.server_uuid)
         by_out_of_band = _gaps_after_out_of_band(receiver, out_of_band) if out_of_band else by_row
-        way, gap = (WORD, by_out_of_band) if max(by_out_of_band) < max(by_row) else (ROW, by_row)
+        way, gap = (OUT_OF_BAND, by_out_of_band) if max(by_out_of_band) < max(by_row) else (ROW, by_row)
         gaps.append((max(gap), *gap, witness.server_uuid, way))
     # One witness with contact long after the last heartbeat shows that it was stale, so the worst gap counts.
     worst, gap_primary, gap_replica, uuid, way = max(gaps)
@@ -108,9 +108,9 @@ def judge(
         reasons.append("semi_sync_unobserved")
     # The heartbeat does not reveal the binlog number bug. The primary's version is unknown, but no newer than a
     # replica's.
-    if any(loses_count(w.version) and w.receiver and log_number(w.receiver.source_log) > MOST_LOGS for w in up_to_date):
+    if any(has_binlog_number_bug(w.version) and w.receiver and log_number(w.receiver.source_log) > MAX_BINLOG_NUMBER for w in up_to_date):
         reasons.append("semi_sync_lost_count")
-    return Testimony(not reasons, tuple(reasons), newest, uuid, round(gap_primary, 3), round(gap_replica, 3), way)
+    return SemiSyncReport(not reasons, tuple(reasons), newest, uuid, round(gap_primary, 3), round(gap_replica, 3), way)
 
 
 def _gaps_after_row(receiver: Receiver, row: Heartbeat) -> tuple[float, float]:
@@ -121,7 +121,7 @@ def _gaps_after_row(receiver: Receiver, row: Heartbeat) -> tuple[float, float]:
     )
 
 
-def _gaps_after_out_of_band(receiver: Receiver, out_of_band: Word) -> tuple[float, float]:
+def _gaps_after_out_of_band(receiver: Receiver, out_of_band: OutOfBandHeartbeat) -> tuple[float, float]:
     """Return the same two gaps for an out-of-band heartbeat."""
     return (
         receiver.last_queued_committed_at - out_of_band.heartbeat.written_at,
@@ -129,7 +129,7 @@ def _gaps_after_out_of_band(receiver: Receiver, out_of_band: Word) -> tuple[floa
     )
 
 
-def _newest_out_of_band(term: TermRow, witness: ServerState) -> Optional[Word]:
+def _newest_out_of_band(term: TermRow, witness: ServerState) -> Optional[OutOfBandHeartbeat]:
     """Return the newest out-of-band heartbeat that this replica has from the term's primary."""
     about = (term.primary_uuid, term.term)
     out_of_band_heartbeats = [

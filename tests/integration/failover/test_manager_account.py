@@ -204,7 +204,7 @@ NEEDED = {
     ("SELECT (Host)", "mysql.user"): "SELECT Host FROM mysql.user",
     ("SELECT (account_locked)", "mysql.user"): "SELECT account_locked FROM mysql.user",
     **{
-        (f"SELECT ({name})", "mysql.tables_priv"): spoken_heartbeat.HEAR
+        (f"SELECT ({name})", "mysql.tables_priv"): spoken_heartbeat.READ_SQL
         for name in ("User", "Db", "Table_name", "Table_priv")
     },
     ("SELECT", "lossless_ha.*"): schema.SELECT_TERM,

@@ -44,7 +44,7 @@ def test_clients_transactions_and_the_applier_are_seen(lossless, literal):
     with contextlib.closing(session), running_statement(s2, literal) as (number, end):
         s1.sql("DELETE FROM app.ledger")
         assert number in [each.id for each in client_sessions.clients(session, within=30)]
-        eventually(lambda: [each.id for each in applier.look(session, within=30).holders] == [number])
+        eventually(lambda: [each.id for each in applier.read_activity(session, within=30).holders] == [number])
         eventually(lambda: client_sessions.long_transactions(session, 1, within=30))
         assert client_sessions.long_transactions(session, 600, within=30) == []
         dump = SimpleNamespace(number=os.getpid(), snapshots=1, has_begun=lambda: True, still_runs=lambda: True)

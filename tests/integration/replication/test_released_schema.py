@@ -35,7 +35,7 @@ def test_released_rows_are_read_and_new_rows_are_appended(release: Path, fresh: 
     assert found.revision == before["term"] and [member.name for member in found.members] == ["db1", "db2", "db3"]
     heartbeats = [schema.heartbeat_from_row(row) for row in session.query(schema.SELECT_HEARTBEATS, within=5)]
     assert found.primary_uuid in {heartbeat.server_uuid for heartbeat in heartbeats}
-    (returned,) = schema.read_returns(session, within=5)
+    (returned,) = schema.read_rejoin_states(session, within=5)
 
     schema.write_term(session, schema.revised(found, reason="the next release"), within=5)
     schema.write_rejoin(session, Rejoin(returned, found.term + 1, "verified", "", "", ""), within=5)

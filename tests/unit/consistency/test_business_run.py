@@ -21,7 +21,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.busi
     Tolerance,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.business.check import Limits, Report
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Exact, StatementFailed
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import RawResult, StatementFailed
 
 SNAPSHOT = "START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY"
 OWN: dict[str, Any] = {
@@ -118,7 +118,7 @@ class Fake:
         else:
             raise AssertionError(sql)
 
-    def query_exact(self, sql: str, *, within: float, most: int) -> Exact:
+    def query_exact(self, sql: str, *, within: float, most: int) -> RawResult:
         self._begin(sql, within)
         assert self.inside, "an assertion was read outside of a READ ONLY snapshot"
         assert not self.needs_barrier, "the replica was read before it had caught up with the primary"
@@ -129,7 +129,7 @@ class Fake:
         rows = versions.pop(0) if len(versions) > 1 else versions[0]
         if isinstance(rows, BaseException):
             raise rows
-        return Exact(("a",), tuple((value,) for value in rows[:most]), len(rows) > most)
+        return RawResult(("a",), tuple((value,) for value in rows[:most]), len(rows) > most)
 
     def close(self) -> None:
         self.usable = False

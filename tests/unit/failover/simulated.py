@@ -17,7 +17,7 @@ from typing import Any, Callable, Optional, Sequence
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY, GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import settings
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.applier_progress import Work
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.applier_progress import ApplierActivity
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import (
     CONNECTING,
     FAILED,
@@ -467,8 +467,8 @@ class LiveEffects:
         self.cluster.apply(server, slow_too=True)
         return gtids <= server.executed, server.executed, server.applier_error
 
-    def applier_activity(self, name: str) -> Work:
-        return Work(self.cluster.servers[name].executed)
+    def applier_activity(self, name: str) -> ApplierActivity:
+        return ApplierActivity(self.cluster.servers[name].executed)
 
     def end_session(self, name: str, session: int) -> str:
         raise AssertionError("no session blocks the applier in the simulation")

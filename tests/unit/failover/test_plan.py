@@ -43,7 +43,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.diagnos
     ServerVerdict,
     diagnose,
 )
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.testimony import judge
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.testimony import evaluate_heartbeat
 from ansible_collections.lossless.mysql_ha.tests.unit.topology.situations import (
     after_crash,
     bare,
@@ -434,7 +434,7 @@ def test_planner_and_proof_count_the_same_stopped_replicas() -> None:
         for source in ("", uuid(1), uuid(3), uuid(9)):
             server = replica(T, 2, receiver=receiver(state=state, source_uuid=source))
             held = bool(plan.held(start, replaced(DEAD, server)))
-            facts = proofs.gather(T, server, [server], judge(T, server, [server]), at=0.0)
+            facts = proofs.collect_proof_facts(T, server, [server], evaluate_heartbeat(T, server, [server]), at=0.0)
             assert held == any(fact.claim == "frozen" for fact in facts), (state, source)
 
 
@@ -791,8 +791,8 @@ def test_next_record_can_always_be_written_and_allows_another_failover(size: int
 # --- promotion -------------------------------------------------------------------------------------------------------
 def proof(*, holds: bool) -> proofs.Proof:
     servers = (frozen(T, 2), frozen(T, 3)) if holds else (frozen(T, 2, heartbeats=(), settings={}),)
-    testimony = judge(T, servers[0], servers)
-    return proofs.prove(T, servers[0], servers, testimony, proofs.gather(T, servers[0], servers, testimony, at=0.0))
+    testimony = evaluate_heartbeat(T, servers[0], servers)
+    return proofs.prove(T, servers[0], servers, testimony, proofs.collect_proof_facts(T, servers[0], servers, testimony, at=0.0))
 
 
 def test_proven_promotion_needs_no_operator_name() -> None:

@@ -16,7 +16,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import cl
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.applier_progress import (
     ApplierThread,
     Holder,
-    Work,
+    ApplierActivity,
 )
 
 UUID = "00000001-0000-0000-0000-000000000000"
@@ -24,14 +24,14 @@ HAS, WANTED = GtidSet.parse(f"{UUID}:1-7"), GtidSet.parse(f"{UUID}:1-8")
 READER = Holder(27, "backup", "10.0.0.9", 400)
 
 
-def held(*holders: Holder) -> Work:
-    return Work(HAS, (ApplierThread("Waiting for global read lock", f"{UUID}:8"),), 5, holders)
+def held(*holders: Holder) -> ApplierActivity:
+    return ApplierActivity(HAS, (ApplierThread("Waiting for global read lock", f"{UUID}:8"),), 5, holders)
 
 
 class Server:
     """LiveEffects for one server whose applier finishes at ``ends``, or once no client blocks it."""
 
-    def __init__(self, ends: float, work: Callable[[float], Work], outcome: str = client_sessions.ENDED) -> None:
+    def __init__(self, ends: float, work: Callable[[float], ApplierActivity], outcome: str = client_sessions.ENDED) -> None:
         self.now = 0.0
         self.ends = ends
         self.does = work
@@ -50,7 +50,7 @@ class Server:
         freed = self.outcome == client_sessions.ENDED and bool(self.ended)
         return self.now >= self.ends or freed, HAS, self.error
 
-    def applier_activity(self, name: str) -> Work:
+    def applier_activity(self, name: str) -> ApplierActivity:
         return self.does(self.now)
 
     def end_session(self, name: str, session: int) -> str:
@@ -64,12 +64,12 @@ def wait(server: Server, *, urgent: bool = True) -> tuple[str, list[str]]:
 
 
 def test_statement_that_runs_for_an_hour_is_waited_for() -> None:
-    server = Server(3600.0, lambda now: Work(HAS, (ApplierThread("altering table", f"{UUID}:8"),), int(now * 10)))
+    server = Server(3600.0, lambda now: ApplierActivity(HAS, (ApplierThread("altering table", f"{UUID}:8"),), int(now * 10)))
     assert wait(server) == ("", []) and server.now >= 3600.0
 
 
 def test_stalled_applier_times_out_and_reports_its_position() -> None:
-    server = Server(3600.0, lambda now: Work(HAS, (ApplierThread("altering table", f"{UUID}:8"),), 7))
+    server = Server(3600.0, lambda now: ApplierActivity(HAS, (ApplierThread("altering table", f"{UUID}:8"),), 7))
     assert wait(server)[0] == f"no progress for 10 s: it is applying {UUID}:8 (altering table)"
     assert server.now < 12.0
 
@@ -103,9 +103,9 @@ def test_client_that_cannot_be_killed_is_reported_once() -> None:
 
 
 def test_failed_poll_is_ignored() -> None:
-    def fails(now: float) -> Work:
+    def fails(now: float) -> ApplierActivity:
         if now < 9.0:
             raise HaError("deadline_exceeded", "too late")
-        return Work(HAS, (ApplierThread("altering table", f"{UUID}:8"),), int(now * 10))
+        return ApplierActivity(HAS, (ApplierThread("altering table", f"{UUID}:8"),), int(now * 10))
 
     assert wait(Server(60.0, fails))[0] == ""

@@ -54,7 +54,7 @@ class Server:
                 k=1,
                 members=json.dumps(MEMBERS),
             )
-        if sql == schema.in_words_of(self, spoken_heartbeat._OWN, within=within):  # type: ignore[arg-type]
+        if sql == schema.adapt_to_dialect(self, spoken_heartbeat._SELECT_CURRENT, within=within):  # type: ignore[arg-type]
             names = ("sequence", "source_active", "no_tx", "wait_count", "timeout_ms", "clients", "wait_no_replica")
             said = dict.fromkeys(names, 1)
             return {**said, "server_uuid": ME, "term": values[0], "written_at": 5.5, "wait_point": "AFTER_SYNC"}
@@ -115,7 +115,7 @@ def test_only_registered_semi_sync_replicas_of_a_primary_are_polled(quorum: Circ
 
 
 def heartbeats_sent(peer: Server) -> list[dict[str, Any]]:
-    return [json.loads(values[0]) for sql, values in peer.said if sql == spoken_heartbeat.SAY]
+    return [json.loads(values[0]) for sql, values in peer.said if sql == spoken_heartbeat.PUBLISH_SQL]
 
 
 def test_out_of_band_heartbeat_has_the_replica_time_from_before_the_state_was_read(quorum: Circle) -> None:

@@ -363,14 +363,14 @@ def test_socket_is_owner_only_and_needs_no_token(running: Running) -> None:
 def test_socket_is_created_with_private_mode(tmp_path: Path, monkeypatch: Any) -> None:
     """The mode is set at creation, not by a later chmod."""
     modes = []
-    listen = http_service.Bounded.server_activate
+    listen = http_service.BoundedServer.server_activate
 
     def activate(self: Any) -> None:
         if self.site.trusted:
             modes.append(stat.S_IMODE(os.stat(self.server_address).st_mode))
         listen(self)
 
-    monkeypatch.setattr(http_service.Bounded, "server_activate", activate)
+    monkeypatch.setattr(http_service.BoundedServer, "server_activate", activate)
     before = os.umask(0)
     try:
         Running(tmp_path, FakeApi()).server.close()

@@ -27,7 +27,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.memb
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.run import Report
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.durability import consequences
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.durability import availability_risks
 from ansible_collections.lossless.mysql_ha.tests.unit.topology import situations
 
 from .peer import uuid_of
@@ -64,7 +64,7 @@ class FakeOperation:
         assert self.go_on.wait(TIMEOUT)
         if self.error is not None:
             raise self.error
-        return report("db4 did not answer either", *consequences(situations.term(2, 1)))
+        return report("db4 did not answer either", *availability_risks(situations.term(2, 1)))
 
 
 @pytest.fixture

@@ -72,8 +72,8 @@ def test_manager_history_survives_restarts(hosts: Path) -> None:
 
 
 def test_failover_journals_are_readable_finished_and_interrupted(hosts: Path) -> None:
-    place = journal.place_of(str(hosts / "control1" / STATE / "journal"), "lab")
-    names = journal.names_of_runs(place)
+    place = journal.cluster_directory(str(hosts / "control1" / STATE / "journal"), "lab")
+    names = journal.list_journals(place)
     assert names
     for name in names:
         assert journal.read_run(place, name) is None, "it has ended"

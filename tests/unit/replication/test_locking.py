@@ -30,7 +30,7 @@ class Locked:
     def regain(self) -> None:
         self.log.append("regain")
 
-    def forgo(self, name: str) -> None:
+    def drop_for_restart(self, name: str) -> None:
         self.log.append(f"forgo {name}")
 
     def check(self) -> None:
@@ -104,7 +104,7 @@ def test_clone_stops_waiting_for_the_restart_if_the_lock_is_lost(monkeypatch: py
         pool,  # type: ignore[arg-type]
         None,  # type: ignore[arg-type]
         effects.Means(),
-        before_restart=locked.forgo,
+        before_restart=locked.drop_for_restart,
         still_locked=locked.check,
     )
     monkeypatch.setattr(executor, "_require_same_server", lambda *_given: None)
@@ -130,7 +130,7 @@ class Locks:
         if self.refuses in names:
             raise HaError("locked", "another run")
 
-    def forgo(self, name: str) -> None:
+    def drop_for_restart(self, name: str) -> None:
         self.log.append(("forgo", name))
 
     def check(self) -> None:
@@ -161,7 +161,7 @@ def test_convergence_locks_all_reachable_members_and_releases_them(locked: Any) 
 
 def test_a_server_that_restarted_is_locked_again_before_the_next_step(locked: Any) -> None:
     with locked() as mine:
-        mine.forgo("s2")
+        mine.drop_for_restart("s2")
         mine.regain()
         mine.regain()
     assert LOCKS[0].log[1:] == [("forgo", "s2"), ("take", ("s2",), 1, converge.REGAIN_SECONDS), "release"]

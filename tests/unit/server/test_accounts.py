@@ -120,7 +120,7 @@ def on(monkeypatch: pytest.MonkeyPatch) -> Any:
 def converge(
     password: str = CANARY, dry: bool = False, account: accounts.Account = ACCOUNT
 ) -> account_change.Converged:
-    return account_change.converge(Login("root"), account, password, account_change.LoginTry(""), dry=dry, within=1)
+    return account_change.converge(Login("root"), account, password, account_change.LoginCheck(""), dry=dry, within=1)
 
 
 @pytest.mark.parametrize(
@@ -133,7 +133,7 @@ def converge(
     ],
 )
 def test_route_depends_on_server_role(super_read_only: bool, follows: bool, expected: str) -> None:
-    assert account_change.route(super_read_only=super_read_only, follows=follows) == expected
+    assert account_change.choose_route(super_read_only=super_read_only, follows=follows) == expected
 
 
 @pytest.mark.parametrize("duty", accounts.DUTIES)
@@ -269,7 +269,7 @@ def test_wrong_password_changes_only_the_password(on: Any) -> None:
 
 
 def changed(**given: Any) -> account_change.Converged:
-    trial = account_change.LoginTry("")
+    trial = account_change.LoginCheck("")
     return account_change.converge(Login("root"), ACCOUNT, CANARY, trial, dry=False, within=1, **given)
 
 

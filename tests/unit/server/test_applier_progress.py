@@ -10,8 +10,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import Gtid
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.applier_progress import (
     ApplierThread,
     Holder,
-    Pace,
-    Work,
+    StallTimer,
+    ApplierActivity,
     blocks,
 )
 
@@ -21,9 +21,9 @@ COORDINATOR = ApplierThread("Replica has read all relay log; waiting for more up
 IDLE = ApplierThread("Waiting for an event from Coordinator")
 
 
-def at(state: str, *, steps: int = 5, io: int = 100, row_lock: bool = False) -> Work:
+def at(state: str, *, steps: int = 5, io: int = 100, row_lock: bool = False) -> ApplierActivity:
     worker = ApplierThread(state, f"{UUID}:8", steps, row_lock)
-    return Work(DONE, (COORDINATOR, worker, IDLE), io)
+    return ApplierActivity(DONE, (COORDINATOR, worker, IDLE), io)
 
 
 ROWS = at("Applying batch of row changes (write)")
@@ -43,18 +43,18 @@ INDEX = at("alter table (read PK and internal sort)")
         (at("Waiting for global read lock"), at("Waiting for global read lock", io=101, steps=6), False),
         (at("Waiting for table metadata lock"), at("Waiting for table metadata lock", io=101), False),
         (at("updating", row_lock=True), at("updating", row_lock=True, io=101, steps=6), False),
-        (Work(DONE, (COORDINATOR, IDLE), 5), Work(DONE, (COORDINATOR, IDLE), 6), False),
+        (ApplierActivity(DONE, (COORDINATOR, IDLE), 5), ApplierActivity(DONE, (COORDINATOR, IDLE), 6), False),
         (ROWS, dataclasses.replace(ROWS, executed=GtidSet.parse(f"{UUID}:1-8")), True),
         # This server does not count file operations.
         (at("altering table", io=0), at("altering table", io=0), True),
     ],
 )
-def test_applier_progress_is_detected(before: Work, after: Work, worked: bool) -> None:
+def test_applier_progress_is_detected(before: ApplierActivity, after: ApplierActivity, worked: bool) -> None:
     assert after.progressed_since(before) == worked
 
 
 def test_long_statement_is_not_a_stall_but_a_lock_wait_is() -> None:
-    pace = Pace(10.0, 0.0)
+    pace = StallTimer(10.0, 0.0)
     for second in range(3600):
         pace.note(at("copy to tmp table", io=100 + second), float(second))
         assert pace.stuck(float(second)) == ""

@@ -33,10 +33,10 @@ class Host:
         usual = "datadir = @/lib\nsocket = @/s\nrelay_log = relay-bin\n[mysqld_lossless]\nlog_bin = binlog"
         self.put("conf.d/zz.cnf.draft", f"[mysqld]\n{usual}\n{ours}\n")
         config = f"{self.root}/conf.d/zz.cnf"
-        found = obstacles.look(
+        found = obstacles.inspect_host(
             config, f"{config}.draft", [f"{self.root}/none", f"{self.root}/my.cnf"], included=included
         )
-        return " ".join(obstacles.obstacles(found)).replace(str(self.root), "@")
+        return " ".join(obstacles.describe_problems(found)).replace(str(self.root), "@")
 
 
 @pytest.fixture

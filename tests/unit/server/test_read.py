@@ -42,7 +42,7 @@ class RecordedSession:
             read._CONNECTION: "connection",
             schema.SELECT_TERM: "term",
             schema.SELECT_HEARTBEATS: "heartbeats",
-            spoken_heartbeat.HEAR: "words",
+            spoken_heartbeat.READ_SQL: "words",
         }[sql]
         answer = self.answers.get(which, []) if which == "words" else self.answers[which]
         if isinstance(answer, dict):
@@ -110,7 +110,7 @@ def test_a_primary_and_its_replica_of_every_version(primary: str, replica: str) 
     heard = state.receiver.last_queued_committed_at, state.receiver.last_queued_at, state.receiver.last_heartbeat_at
     assert list(heard) == sorted(heard) and state.clock - 1.0 < heard[2] < state.clock
     assert (state.applier.state, state.applier.delay, state.applier.filtered) == ("ON", 0, False)
-    assert (state.lacks_applied, state.received) == (EMPTY, source.executed)
+    assert (state.unapplied, state.received) == (EMPTY, source.executed)
     semi = state.semi_sync
     assert (semi.source_enabled, semi.source_active) == (False, False)
     assert (semi.replica_installed, semi.replica_enabled, semi.replica_active) == (True, True, True)
@@ -124,8 +124,8 @@ def test_a_replica_whose_threads_failed(version: str, tagged: str) -> None:
     assert state.receiver is not None and state.applier is not None
     assert (state.receiver.state, state.receiver.error_number) == ("CONNECTING", 2003)
     assert "Can't connect to MySQL server" in state.receiver.error
-    assert state.received - primary.executed == state.lacks_applied != EMPTY
-    assert tagged in str(state.lacks_applied)
+    assert state.received - primary.executed == state.unapplied != EMPTY
+    assert tagged in str(state.unapplied)
     assert (state.applier.state, state.applier.error_number, state.applier.delay) == ("OFF", 1062, 2)
     assert state.applier.filtered
     assert state.channels == ("", "reporting")

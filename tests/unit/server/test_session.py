@@ -23,7 +23,7 @@ import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import session as sessions
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import session_variables
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.deadline import Deadline, Left
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.deadline import Deadline, RemainingTime
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import (
     ConnectFailed,
     Login,
@@ -422,8 +422,8 @@ def test_a_statement_that_outlives_its_deadline_closes_the_connection(connect: C
 def test_timeout_error_reports_the_total_deadline(connect: Connect) -> None:
     """A timeout after several statements must not report only the remainder, such as "within 0.03 s"."""
     rest = Deadline(Deadline(1.5).left).left
-    assert (type(rest), rest.whole) == (Left, 1.5)
-    failed = failing(connect, TimeoutError("timed out"), within=Left(0.0, rest.whole))
+    assert (type(rest), rest.whole) == (RemainingTime, 1.5)
+    failed = failing(connect, TimeoutError("timed out"), within=RemainingTime(0.0, rest.whole))
     assert failed.message == "db1: no response within 1.5 s"
 
 

@@ -13,7 +13,7 @@ from typing import Any
 import pymysql
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import session as sessions
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Exact, Session, StatementFailed
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import RawResult, Session, StatementFailed
 
 
 class Unbuffered:
@@ -71,7 +71,7 @@ def test_values_are_not_converted() -> None:
     row = (Decimal("1.10"), 1.5, None, "", b"\xff", datetime.timedelta(seconds=1), datetime.date(2026, 1, 1), 2**64)
     names = ("a", "a", "a", "b", "c", "d", "e", "f")
     asked, connection = session([row], names)
-    assert asked.query_exact("SELECT 100%", within=5, most=1) == Exact(names, (row,), False)
+    assert asked.query_exact("SELECT 100%", within=5, most=1) == RawResult(names, (row,), False)
     assert connection.statements == ["SELECT 100%"] and connection.closed_cursors == 1
 
 

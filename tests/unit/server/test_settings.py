@@ -9,7 +9,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.settings 
     ACKNOWLEDGED,
     DATA,
     LATER,
-    LEFT_ALONE,
+    REQUIRED_DEFAULTS,
     MUST_NOT_PERSIST,
     NAMES,
     SETTINGS,
@@ -156,7 +156,7 @@ def test_settings_that_lose_acknowledged_data_are_drift(name: str, value: str, s
 
 
 def test_every_required_default_has_a_harmful_value() -> None:
-    assert {s.name for s in LEFT_ALONE} == {name for name, *_rest in HARMFUL}
+    assert {s.name for s in REQUIRED_DEFAULTS} == {name for name, *_rest in HARMFUL}
 
 
 @pytest.mark.parametrize(

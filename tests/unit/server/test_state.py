@@ -34,12 +34,12 @@ def test_either_flag_takes_writability_away(read_only: bool, super_read_only: bo
 def test_received_includes_executed_and_unapplied() -> None:
     server = replica(term(), 2, executed=gtids("1:1-90,2:1"), receiver=receiver(retrieved=gtids("1:80-100")))
     assert server.received == gtids("1:1-100,2:1")
-    assert server.lacks_applied == gtids("1:91-100")
+    assert server.unapplied == gtids("1:91-100")
 
 
 def test_a_server_without_a_source_received_what_it_executed() -> None:
     server = bare(1, executed=gtids("1:1-5"))
-    assert (server.received, server.lacks_applied) == (gtids("1:1-5"), EMPTY)
+    assert (server.received, server.unapplied) == (gtids("1:1-5"), EMPTY)
 
 
 @pytest.mark.parametrize(

@@ -14,17 +14,17 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.stop_guar
     END_SESSIONS,
     KILL,
     LEAVE,
-    Budget,
-    Look,
+    GuardTimeouts,
+    PollResult,
     decide,
 )
 from hypothesis import given
 from hypothesis import strategies as st
 
-BUDGET = Budget(ack_timeout=5, kill_timeout=15)
+BUDGET = GuardTimeouts(ack_timeout=5, kill_timeout=15)
 
 looks = st.builds(
-    Look,
+    PollResult,
     answered=st.booleans(),
     elapsed=st.floats(0, 30),
     super_read_only=st.booleans(),
@@ -35,20 +35,20 @@ looks = st.builds(
 
 
 @given(looks)
-def test_clean_stop_requires_evidence(poll: Look) -> None:
+def test_clean_stop_requires_evidence(poll: PollResult) -> None:
     if decide(poll, BUDGET) == LEAVE:
         assert poll.answered
         assert not poll.source_enabled or (poll.super_read_only and poll.waiting == 0)
 
 
 @given(looks)
-def test_guard_always_terminates(poll: Look) -> None:
+def test_guard_always_terminates(poll: PollResult) -> None:
     if poll.elapsed >= BUDGET.kill_timeout:
         assert decide(poll, BUDGET) in (LEAVE, KILL)
 
 
 @given(looks)
-def test_guard_never_kills_early(poll: Look) -> None:
+def test_guard_never_kills_early(poll: PollResult) -> None:
     if poll.elapsed < BUDGET.kill_timeout:
         assert decide(poll, BUDGET) != KILL
 
@@ -56,19 +56,19 @@ def test_guard_never_kills_early(poll: Look) -> None:
 @pytest.mark.parametrize(
     ("poll", "expected"),
     [
-        (Look(True, 0, super_read_only=True, source_enabled=False), LEAVE),
-        (Look(True, 0, source_enabled=False), LEAVE),
-        (Look(True, 0, source_enabled=True), CLOSE),
-        (Look(True, 6, source_enabled=True, waiting=2), END_SESSIONS),
-        (Look(True, 7, source_enabled=True, waiting=2, sessions_ended=True), CLOSE),
-        (Look(True, 15, source_enabled=True, waiting=2, sessions_ended=True), KILL),
-        (Look(True, 15, source_enabled=True, waiting=0, sessions_ended=True), KILL),
-        (Look(True, 16, super_read_only=True, source_enabled=True), LEAVE),
-        (Look(False, 3), CLOSE),
-        (Look(False, 15), KILL),
+        (PollResult(True, 0, super_read_only=True, source_enabled=False), LEAVE),
+        (PollResult(True, 0, source_enabled=False), LEAVE),
+        (PollResult(True, 0, source_enabled=True), CLOSE),
+        (PollResult(True, 6, source_enabled=True, waiting=2), END_SESSIONS),
+        (PollResult(True, 7, source_enabled=True, waiting=2, sessions_ended=True), CLOSE),
+        (PollResult(True, 15, source_enabled=True, waiting=2, sessions_ended=True), KILL),
+        (PollResult(True, 15, source_enabled=True, waiting=0, sessions_ended=True), KILL),
+        (PollResult(True, 16, super_read_only=True, source_enabled=True), LEAVE),
+        (PollResult(False, 3), CLOSE),
+        (PollResult(False, 15), KILL),
     ],
 )
-def test_decisions(poll: Look, expected: str) -> None:
+def test_decisions(poll: PollResult, expected: str) -> None:
     assert decide(poll, BUDGET) == expected
 
 
@@ -97,9 +97,9 @@ class FakeServer(stop_guard.Server):
     def running(self) -> bool:
         return self.killed_at is None
 
-    def poll(self) -> Look:
+    def poll(self) -> PollResult:
         self._answer()
-        return Look(True, 0, self.read_only, True, self.waiting)
+        return PollResult(True, 0, self.read_only, True, self.waiting)
 
     def close(self) -> None:
         self._answer()
@@ -195,4 +195,4 @@ def test_no_process_to_guard(pid: str, capsys: pytest.CaptureFixture[str]) -> No
 
 
 def test_default_timeouts_are_in_order() -> None:
-    assert all(a < b for a, b in itertools.pairwise((0, Budget().ack_timeout, Budget().kill_timeout)))
+    assert all(a < b for a, b in itertools.pairwise((0, GuardTimeouts().ack_timeout, GuardTimeouts().kill_timeout)))

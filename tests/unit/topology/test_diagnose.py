@@ -653,7 +653,7 @@ def test_lag_is_unknown_without_the_primary() -> None:
 # --- signs of life ---------------------------------------------------------------------------------------------------
 def test_only_connected_receivers_count_as_connected_to_the_primary() -> None:
     seen = observe(no_answer(1), replica(T, 2), cut(replica(T, 3)), replica(T, 4, receiver=receiver(2)))
-    assert verdicts.heard_by(seen, uuid(1)) == ["db2"]
+    assert verdicts.connected_replicas(seen, uuid(1)) == ["db2"]
 
 
 @pytest.mark.parametrize(

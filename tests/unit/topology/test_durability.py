@@ -124,12 +124,12 @@ BONN_A = {"zone": "a", "city": "bonn"}
 )
 def test_survival_by_failure_domain(places: list[dict[str, str]], k: int, host: bool, zone: bool, city: bool) -> None:
     own, *others = [member(i, **place) for i, place in enumerate(places, 1)]
-    statement = durability.state(own, others, k)
+    statement = durability.assess_durability(own, others, k)
     assert [statement.level(name).survived for name in durability.LEVELS] == [host, zone, city]
 
 
 def test_semi_sync_replica_on_the_primary_host_is_lost_with_it() -> None:
-    statement = durability.state(
+    statement = durability.assess_durability(
         member(1, **BERLIN_A), [member(2, host="10.0.0.1", **BERLIN_A), member(3, **BONN_A)], 1
     )
     level = statement.level("host")
@@ -147,7 +147,7 @@ def test_a_level_is_survived_exactly_when_no_acknowledged_set_lies_inside_it(siz
         others = [member(i, zone=zone, city=city) for i, (zone, city) in enumerate(places, 2)]
         names = {m.name for m in others}
         for k in range(1, size + 1):
-            statement = durability.state(own, others, k)
+            statement = durability.assess_durability(own, others, k)
             for level in statement.levels:
                 left = names - set(level.lost_acknowledgers)
                 provable = len(left) >= durability.freeze_required(size, k)
@@ -163,7 +163,7 @@ def test_levels_nest(places: tuple[tuple[str, str], ...]) -> None:
     """A cluster that survives the loss of the city also survives the loss of the zone and of the host."""
     own = member(1, zone="a", city="x")
     others = [member(i, zone=zone, city=city) for i, (zone, city) in enumerate(places, 2)]
-    host, zone_, city_ = (set(level.lost_acknowledgers) for level in durability.state(own, others, 1).levels)
+    host, zone_, city_ = (set(level.lost_acknowledgers) for level in durability.assess_durability(own, others, 1).levels)
     assert host <= zone_ <= city_
 
 
@@ -173,13 +173,13 @@ def test_levels_nest(places: tuple[tuple[str, str], ...]) -> None:
     [(2, 1, 2, 0), (2, 2, 1, 1), (3, 1, 3, 0), (3, 2, 2, 1), (4, 2, 3, 1), (5, 3, 3, 2)],
 )
 def test_the_documented_table(n: int, k: int, required: int, may_be_lost: int) -> None:
-    statement = durability.state(member(1), [member(i) for i in range(2, n + 2)], k, "memory")
+    statement = durability.assess_durability(member(1), [member(i) for i in range(2, n + 2)], k, "memory")
     assert (statement.n, statement.k, statement.acknowledgement) == (n, k, "memory")
     assert (statement.freeze_required, statement.may_be_lost_with_primary) == (required, may_be_lost)
     assert statement.writes_continue_with == k
 
 
 def test_without_semi_sync_replicas_nothing_is_guaranteed() -> None:
-    statement = durability.state(member(1), [], 1)
+    statement = durability.assess_durability(member(1), [], 1)
     assert (statement.n, statement.freeze_required, statement.may_be_lost_with_primary) == (0, 0, 0)
     assert not any(level.survived or level.possible for level in statement.levels)

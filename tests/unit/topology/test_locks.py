@@ -365,13 +365,13 @@ def test_failed_release_closes_the_connection(servers: dict[str, Server]) -> Non
 def test_lock_is_dropped_for_a_restart_and_taken_again(servers: dict[str, Server]) -> None:
     members = pool()
     mine = taken(members)
-    mine.forgo("db2")
+    mine.drop_for_restart("db2")
     assert servers["db2"].holder is None and mine.held == ("db1", "db3")
     mine.check()
     assert mine.take(["db2"], 1) == ["db2"]
     assert mine.held == NAMES
     mine.check()
-    mine.forgo("db2")
+    mine.drop_for_restart("db2")
     other_holder(servers["db2"])
     assert error(lambda: mine.take(["db2"], 1)).code == "locked"
     assert mine.held == ("db1", "db3"), "earlier locks stay held until the run ends"

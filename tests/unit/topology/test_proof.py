@@ -22,11 +22,11 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.proof i
     UNPROVEN,
     Fact,
     Proof,
-    gather,
+    collect_proof_facts,
     prove,
 )
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.testimony import Testimony as Judgement
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.testimony import judge
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.testimony import SemiSyncReport as Judgement
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.testimony import evaluate_heartbeat
 
 from .situations import GOOD_SETTINGS, NOW, beat, frozen, gtids, receiver, replica, term, uuid
 
@@ -44,10 +44,10 @@ class Case:
 
     @property
     def testimony(self) -> Judgement:
-        return judge(self.row, self.elected, self.held)
+        return evaluate_heartbeat(self.row, self.elected, self.held)
 
     def facts(self) -> tuple[Fact, ...]:
-        return gather(self.row, self.elected, self.held, self.testimony, at=NOW)
+        return collect_proof_facts(self.row, self.elected, self.held, self.testimony, at=NOW)
 
     def prove(self, facts: Sequence[Fact] | None = None) -> Proof:
         return prove(self.row, self.elected, self.held, self.testimony, self.facts() if facts is None else facts)

@@ -9,14 +9,14 @@ from typing import Any
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.settings import MAXIMUM_TIMEOUT_MS
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import ServerState, Word
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import ServerState, OutOfBandHeartbeat
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology import proof, testimony
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.testimony import (
     FRESH_WITHIN,
     SMALLEST_TIMEOUT_MS,
-    judge,
+    evaluate_heartbeat,
 )
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.testimony import Testimony as Judgement
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.testimony import SemiSyncReport as Judgement
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -31,11 +31,11 @@ def witness(number: int = 2, **changes: Any) -> ServerState:
 
 def judge_row(**changes: Any) -> Judgement:
     """Return the evaluation of a heartbeat row with the given changes."""
-    return judge(TERM, frozen(TERM, 2, heartbeats=(beat(TERM, **changes),)), [witness()])
+    return evaluate_heartbeat(TERM, frozen(TERM, 2, heartbeats=(beat(TERM, **changes),)), [witness()])
 
 
 def test_fresh_row_with_semi_sync_enabled_holds() -> None:
-    judged = judge(TERM, witness(), [witness(), witness(3)])
+    judged = evaluate_heartbeat(TERM, witness(), [witness(), witness(3)])
     assert judged.holds
     assert judged.reasons == ()
     assert judged.heartbeat == beat(TERM)
@@ -108,13 +108,13 @@ def test_all_reasons_are_given_at_once() -> None:
 )
 def test_binlog_number_past_the_limit_fails_despite_healthy_status(version: str, log: str, holds: bool) -> None:
     heard = dataclasses.replace(witness(source_log=log), version=version)
-    judged = judge(TERM, heard, [heard, witness(3)])
+    judged = evaluate_heartbeat(TERM, heard, [heard, witness(3)])
     assert (judged.holds, judged.reasons) == (holds, () if holds else ("semi_sync_lost_count",))
 
 
 def test_missing_heartbeat_row_does_not_hold() -> None:
     for rows in ((), (beat(TERM, server_uuid=uuid(3)),)):
-        judged = judge(TERM, frozen(TERM, 2, heartbeats=rows), [witness()])
+        judged = evaluate_heartbeat(TERM, frozen(TERM, 2, heartbeats=rows), [witness()])
         assert (judged.holds, judged.reasons, judged.heartbeat) == (False, ("semi_sync_unobserved",), None)
 
 
@@ -131,7 +131,7 @@ NOBODY_HEARD = {
 def test_state_without_a_witness_does_not_hold(why: str) -> None:
     elected = frozen(TERM, 2)
     less = [dataclasses.replace(w, executed=gtids("1:1-99")) for w in NOBODY_HEARD[why]]
-    judged = judge(TERM, elected, less if "less" in why else NOBODY_HEARD[why])
+    judged = evaluate_heartbeat(TERM, elected, less if "less" in why else NOBODY_HEARD[why])
     assert (judged.holds, judged.reasons) == (False, ("semi_sync_unobserved",))
 
 
@@ -142,7 +142,7 @@ def test_state_without_a_witness_does_not_hold(why: str) -> None:
 def test_freshness_by_the_primarys_clock(gap: float, holds: bool) -> None:
     """Transactions continued for that long after the last row: the keeper had stopped."""
     row = beat(TERM, written_at=NOW - gap)
-    judged = judge(
+    judged = evaluate_heartbeat(
         TERM,
         frozen(TERM, 2, heartbeats=(row,)),
         [witness(last_queued_committed_at=NOW, last_queued_at=NOW, last_heartbeat_at=NOW)],
@@ -157,13 +157,13 @@ def test_freshness_by_the_primarys_clock(gap: float, holds: bool) -> None:
 )
 def test_freshness_by_the_replicas_clock(gap: float, holds: bool) -> None:
     """The replica had contact for that long after the last transaction, the row: the primary had stopped committing."""
-    judged = judge(TERM, frozen(TERM, 2), [witness(last_queued_at=NOW - gap, last_heartbeat_at=NOW)])
+    judged = evaluate_heartbeat(TERM, frozen(TERM, 2), [witness(last_queued_at=NOW - gap, last_heartbeat_at=NOW)])
     assert judged.holds is holds
     assert judged.gap_replica == pytest.approx(gap, abs=0.001)
 
 
 def test_a_heartbeat_before_the_last_transaction_is_no_gap() -> None:
-    judged = judge(TERM, witness(), [witness(last_queued_at=NOW, last_heartbeat_at=NOW - 900)])
+    judged = evaluate_heartbeat(TERM, witness(), [witness(last_queued_at=NOW, last_heartbeat_at=NOW - 900)])
     assert (judged.holds, judged.gap_replica) == (True, 0.0)
 
 
@@ -177,7 +177,7 @@ def test_clock_skew_has_no_effect(primary: int, replica: int, stale: bool) -> No
         last_heartbeat_at=NOW - 0.2 + late + replica,
     )
     elected = frozen(TERM, 2, heartbeats=(beat(TERM, written_at=NOW - 0.3 + primary),))
-    judged = judge(TERM, elected, [heard])
+    judged = evaluate_heartbeat(TERM, elected, [heard])
     assert judged.holds is not stale
     assert (judged.gap_primary, judged.gap_replica) == (pytest.approx(0.1, abs=0.01), pytest.approx(late, abs=0.01))
 
@@ -186,20 +186,20 @@ def test_clock_skew_has_no_effect(primary: int, replica: int, stale: bool) -> No
 def test_the_worst_witness_counts(order: tuple[int, ...]) -> None:
     """One witness with contact long after the row shows that the row was stale, whatever the others saw."""
     late = {2: NOW, 3: NOW + 30, 4: NOW + 1}
-    judged = judge(TERM, witness(), [witness(number, last_heartbeat_at=late[number]) for number in order])
+    judged = evaluate_heartbeat(TERM, witness(), [witness(number, last_heartbeat_at=late[number]) for number in order])
     assert (judged.holds, judged.reasons, judged.heard_by) == (False, ("semi_sync_unobserved",), uuid(3))
 
 
 def test_witness_ahead_of_the_elected_server_counts() -> None:
     """It received everything that the elected server did, and had contact with the primary for longer."""
     ahead = witness(3, retrieved=gtids("1:1-101"), last_queued_committed_at=NOW + 30)
-    assert not judge(TERM, witness(), [witness(), ahead]).holds
+    assert not evaluate_heartbeat(TERM, witness(), [witness(), ahead]).holds
 
 
 def test_freshness_limit_is_configurable() -> None:
     old = witness(last_heartbeat_at=NOW + 5)
-    assert not judge(TERM, witness(), [old]).holds
-    assert judge(TERM, witness(), [old], fresh_within=10.0).holds
+    assert not evaluate_heartbeat(TERM, witness(), [old]).holds
+    assert evaluate_heartbeat(TERM, witness(), [old], fresh_within=10.0).holds
 
 
 def test_every_reason_has_a_message() -> None:
@@ -216,7 +216,7 @@ ROW_AGE = 20.0
 
 def with_out_of_band(number: int = 2, *, ago: float = 0.4, heard: float = 0.0, **changes: Any) -> ServerState:
     """Return a stopped replica with its last contact ``heard`` seconds ago, and an out-of-band heartbeat ``ago``."""
-    out_of_band = Word(beat(TERM, **{"written_at": NOW - ago, **changes}), NOW - ago)
+    out_of_band = OutOfBandHeartbeat(beat(TERM, **{"written_at": NOW - ago, **changes}), NOW - ago)
     queued = NOW - ROW_AGE
     server = witness(number, last_queued_at=queued, last_queued_committed_at=queued, last_heartbeat_at=NOW - heard)
     return dataclasses.replace(server, out_of_band_heartbeats=(out_of_band,))
@@ -227,8 +227,8 @@ OLD_ROW = frozen(TERM, 2, heartbeats=(beat(TERM, written_at=NOW - ROW_AGE),))
 
 def test_crash_during_a_large_transaction_is_proven_by_out_of_band_heartbeat() -> None:
     silent = dataclasses.replace(with_out_of_band(), out_of_band_heartbeats=())
-    assert judge(TERM, OLD_ROW, [silent]).reasons == ("semi_sync_unobserved",)
-    judged = judge(TERM, OLD_ROW, [with_out_of_band(), with_out_of_band(3)])
+    assert evaluate_heartbeat(TERM, OLD_ROW, [silent]).reasons == ("semi_sync_unobserved",)
+    judged = evaluate_heartbeat(TERM, OLD_ROW, [with_out_of_band(), with_out_of_band(3)])
     assert (judged.holds, judged.way) == (True, "word")
     assert judged.heartbeat and judged.heartbeat.written_at == NOW - 0.4
     assert judged.gap_replica == pytest.approx(0.4)
@@ -237,8 +237,8 @@ def test_crash_during_a_large_transaction_is_proven_by_out_of_band_heartbeat() -
 
 @pytest.mark.parametrize(("ago", "holds"), [(FRESH_WITHIN - 0.01, True), (FRESH_WITHIN + 0.01, False)])
 def test_out_of_band_heartbeat_ages_like_a_row(ago: float, holds: bool) -> None:
-    assert judge(TERM, OLD_ROW, [with_out_of_band(ago=ago)]).holds is holds
-    assert judge(TERM, OLD_ROW, [with_out_of_band(ago=ago + 5, heard=5)]).holds is holds, (
+    assert evaluate_heartbeat(TERM, OLD_ROW, [with_out_of_band(ago=ago)]).holds is holds
+    assert evaluate_heartbeat(TERM, OLD_ROW, [with_out_of_band(ago=ago + 5, heard=5)]).holds is holds, (
         "measured up to the last contact"
     )
 
@@ -247,24 +247,24 @@ def test_later_transactions_age_an_out_of_band_heartbeat_on_the_primary_clock() 
     later = with_out_of_band(ago=10)
     assert later.receiver
     at = {"last_queued_committed_at": NOW, "last_queued_at": NOW - 10, "last_heartbeat_at": NOW - 10}
-    judged = judge(TERM, OLD_ROW, [dataclasses.replace(later, receiver=dataclasses.replace(later.receiver, **at))])
+    judged = evaluate_heartbeat(TERM, OLD_ROW, [dataclasses.replace(later, receiver=dataclasses.replace(later.receiver, **at))])
     assert not judged.holds
 
 
 @pytest.mark.parametrize(("change", "reason"), [row for row in DEGRADED if "term" not in row[0]])
 def test_degraded_out_of_band_heartbeat_overrides_an_older_row(change: dict[str, Any], reason: str) -> None:
     fresh = frozen(TERM, 2, heartbeats=(beat(TERM, written_at=NOW - 1),))
-    assert judge(TERM, fresh, [with_out_of_band(**change)]).reasons == (reason,)
+    assert evaluate_heartbeat(TERM, fresh, [with_out_of_band(**change)]).reasons == (reason,)
 
 
 @pytest.mark.parametrize("change", [{"term": 9}, {"server_uuid": uuid(4)}])
 def test_out_of_band_heartbeat_of_another_term_or_server_is_ignored(change: dict[str, Any]) -> None:
-    assert judge(TERM, OLD_ROW, [with_out_of_band(**change)]).reasons == ("semi_sync_unobserved",)
+    assert evaluate_heartbeat(TERM, OLD_ROW, [with_out_of_band(**change)]).reasons == ("semi_sync_unobserved",)
 
 
 def test_replica_without_out_of_band_heartbeat_is_judged_by_the_row() -> None:
     """It had contact for twenty seconds after the last row, and received no semi-sync state in that time."""
-    assert not judge(
+    assert not evaluate_heartbeat(
         TERM, OLD_ROW, [with_out_of_band(), dataclasses.replace(with_out_of_band(3), out_of_band_heartbeats=())]
     ).holds
 
@@ -275,8 +275,8 @@ def test_clock_skew_has_no_effect_on_out_of_band_heartbeats(primary: int, replic
     heard = witness(
         last_queued_committed_at=queued + primary, last_queued_at=queued + replica, last_heartbeat_at=NOW + replica
     )
-    out_of_band = Word(beat(TERM, written_at=NOW - ago + primary), NOW - ago + replica)
+    out_of_band = OutOfBandHeartbeat(beat(TERM, written_at=NOW - ago + primary), NOW - ago + replica)
     elected = frozen(TERM, 2, heartbeats=(beat(TERM, written_at=queued + primary),))
-    assert judge(TERM, elected, [dataclasses.replace(heard, out_of_band_heartbeats=(out_of_band,))]).holds is (
+    assert evaluate_heartbeat(TERM, elected, [dataclasses.replace(heard, out_of_band_heartbeats=(out_of_band,))]).holds is (
         ago < FRESH_WITHIN
     )

@@ -34,7 +34,7 @@ class Record:
         self._lines = 0
         path = os.path.join(self._directory, READ)
         if os.path.exists(path):
-            for line in durable_file.whole_lines(os.open(path, os.O_RDONLY | os.O_CLOEXEC)):
+            for line in durable_file.read_complete_lines(os.open(path, os.O_RDONLY | os.O_CLOEXEC)):
                 self._lines += 1
                 self._load_line(line)
         self._file = durable_file.DurableFile.open(path, mode=0o640)

@@ -55,7 +55,7 @@ class Archive:
             path = os.path.join(repository.stream, INDEX)
             lines = []
             with contextlib.suppress(FileNotFoundError):
-                lines = list(durable_file.whole_lines(os.open(path, os.O_RDONLY | os.O_CLOEXEC)))
+                lines = list(durable_file.read_complete_lines(os.open(path, os.O_RDONLY | os.O_CLOEXEC)))
         for entry in index.entries(lines):
             self._apply_entry(entry)
         self._recover()

@@ -171,7 +171,7 @@ class Connection(abc.ABC):
         try:
             return self._session.one(schema.SELECT_TERM, within=WITHIN)
         except StatementFailed as error:
-            if error.errno not in (schema.NO_SUCH_THING | {_DENIED}):
+            if error.errno not in (schema.MISSING_TABLE_ERRORS | {_DENIED}):
                 raise
             return {}
 

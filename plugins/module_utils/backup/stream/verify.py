@@ -57,7 +57,7 @@ def verify(repository: Repository, key: Optional[bytes] = None, report_progress:
     :raises HaError: ``index_broken``, ``archive_unreadable``.
     """
     try:
-        lines = list(durable_file.whole_lines(os.open(os.path.join(repository.stream, INDEX), os.O_RDONLY)))
+        lines = list(durable_file.read_complete_lines(os.open(os.path.join(repository.stream, INDEX), os.O_RDONLY)))
     except FileNotFoundError:
         return Verified()
     except OSError as error:

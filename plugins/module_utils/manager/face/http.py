@@ -14,7 +14,7 @@ import time
 from typing import Optional
 
 from ...errors import HaError
-from ...http_service import READ_S, Bounded, Listeners, Reply, Request, Say, Site, not_listening, resolve
+from ...http_service import READ_S, BoundedServer, Listeners, Reply, Request, LogFunction, Site, listen_error, resolve
 from ..api import Api
 from . import routes
 
@@ -35,7 +35,7 @@ def _site(front: routes.Front, *, trusted: bool, threads: int, read_s: float) ->
 class Server:
     """The running HTTP service. ``port``: the TCP port, or 0 without TCP."""
 
-    def __init__(self, log: Say) -> None:
+    def __init__(self, log: LogFunction) -> None:
         self._log = log
         self._listeners = Listeners()
         self._socket: Optional[tuple[str, int, int]] = None
@@ -45,7 +45,7 @@ class Server:
         try:
             target = resolve(address, port)[1]
         except OSError as error:
-            raise not_listening(f"{address}, port {port}", error.strerror or str(error)) from error
+            raise listen_error(f"{address}, port {port}", error.strerror or str(error)) from error
         loopback = ipaddress.ip_address(str(target[0]).partition("%")[0]).is_loopback
         front = routes.Front(api, token, loopback, self._log, routes.Explainer(api, EXPLAINED_S))
         site = _site(front, trusted=False, threads=THREADS, read_s=read_s)
@@ -59,9 +59,9 @@ class Server:
         # Create the socket with its final mode: permissions are checked at connect time, so a later chmod would race.
         mask = os.umask(0o177)
         try:
-            listener = Bounded(path, site, socket.AF_UNIX)
+            listener = BoundedServer(path, site, socket.AF_UNIX)
         except OSError as error:
-            raise not_listening(path, error.strerror or str(error)) from error
+            raise listen_error(path, error.strerror or str(error)) from error
         finally:
             os.umask(mask)
         found = os.stat(path)
@@ -90,7 +90,7 @@ def serve(
     port: int = 0,
     socket_path: str = "",
     token: str = "",
-    log: Say,
+    log: LogFunction,
     read_s: float = READ_S,
 ) -> Server:
     """Listen on TCP (unless ``address`` is empty) and on a Unix socket (unless its path is empty), in threads.
@@ -117,7 +117,7 @@ def _remove_stale_socket(path: str) -> None:
     """Remove the stale socket of a manager that has exited. Never remove any other file."""
     try:
         if not stat.S_ISSOCK(os.lstat(path).st_mode):
-            raise not_listening(path, "the file exists and is not a socket")
+            raise listen_error(path, "the file exists and is not a socket")
     except FileNotFoundError:
         return
     with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as probe:
@@ -128,5 +128,5 @@ def _remove_stale_socket(path: str) -> None:
             os.unlink(path)
             return
         except OSError as error:
-            raise not_listening(path, error.strerror or str(error)) from error
-    raise not_listening(path, "another manager is listening on it")
+            raise listen_error(path, error.strerror or str(error)) from error
+    raise listen_error(path, "another manager is listening on it")

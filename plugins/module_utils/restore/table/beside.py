@@ -62,7 +62,7 @@ class Primary:
         try:
             own = self.session.one(schema.SELECT_OWN_TERM, within=self.within)
         except StatementFailed as error:
-            if error.errno not in schema.NO_SUCH_THING:
+            if error.errno not in schema.MISSING_TABLE_ERRORS:
                 raise
             own = {}
         if not own or read_only:
