@@ -163,12 +163,12 @@ def read(path: Path, rows: int) -> Measured:
     :raises HarnessError: it did not find every key.
     """
     before = time.process_time()
-    with touched.scan([str(path)], directory=str(path.parent), most_bytes=rows * _KEY_BYTES // 4) as found:
+    with touched.scan([str(path)], directory=str(path.parent), max_bytes=rows * _KEY_BYTES // 4) as found:
         between = time.process_time()
         keys = sum(1 for entry in found.tables.values() for _key in entry)
         after = time.process_time()
         changes = sum(entry.changes for entry in found.tables.values())
-        if not found.complete or found.handed_over or (keys, changes) != (rows, rows):
+        if not found.complete or found.full_scans or (keys, changes) != (rows, rows):
             raise HarnessError(f"{keys} keys of {changes} changes, and {rows} rows: {found.everything}")
     return Measured(rows, path.stat().st_size, keys, between - before, after - between)
 

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from typing import Any
 
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.statement_names import Named
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.statement_names import TableName
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import recheck, tables, whole
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.findings import TableResult
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import Key, Table
@@ -70,7 +70,7 @@ class Servers:
         """
         :raises HarnessError: there is none.
         """
-        named = Named(self.schema, name)
+        named = TableName(self.schema, name)
         layout = tables.layout(self.primary, named, within=STATEMENT)
         if layout is None:
             raise HarnessError(f"there is no table {name}")

@@ -8,7 +8,7 @@ from typing import Any
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import run, status
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.effects import Means
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.wish import PRESENT, RECOVERED, Wish
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.config import OF_A_GROUP
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.config import GROUP_CONFIG_PATH
 
 from harness import access
 from harness.access import Access, Endpoint
@@ -27,7 +27,7 @@ WITHIN = 180.0
 
 
 def is_deployed(hosts: Hosts) -> bool:
-    return hosts.run("db1", "sh", "-c", f"ls {OF_A_GROUP} 2>/dev/null", check=False).strip() == OF_A_GROUP
+    return hosts.run("db1", "sh", "-c", f"ls {GROUP_CONFIG_PATH} 2>/dev/null", check=False).strip() == GROUP_CONFIG_PATH
 
 
 def deploy() -> None:

@@ -15,7 +15,7 @@ from typing import Any, Container, Iterable, Iterator, Mapping, NamedTuple, Opti
 from ..errors import HaError
 from .events import ROWS_KINDS, Kind
 from .key_rows import KeyNotLogged, KeyPlan, RowsHeader
-from .statement_names import Named
+from .statement_names import TableName
 from .tables import KeyPart, Table
 
 FOREIGN_KEYS = (
@@ -49,9 +49,9 @@ DELETED = ""
 class ForeignKey(NamedTuple):
     """A foreign key. ``on_delete``, ``on_update``: the action on the child; empty if the parent change is rejected."""
 
-    child: Named
+    child: TableName
     columns: tuple[str, ...]
-    parent: Named
+    parent: TableName
     referenced: tuple[str, ...]
     on_delete: str
     on_update: str
@@ -60,7 +60,7 @@ class ForeignKey(NamedTuple):
 class Effect(NamedTuple):
     """A delete from a table, or an update of one of its columns. Names are case-folded, because their case varies."""
 
-    table: Named
+    table: TableName
     column: str
 
 
@@ -71,9 +71,9 @@ def foreign_keys(rows: Iterable[Mapping[str, Any]]) -> tuple[ForeignKey, ...]:
         found.setdefault((str(row["schema"]), str(row["table"]), str(row["name"])), []).append(row)
     return tuple(
         ForeignKey(
-            Named(schema, table),
+            TableName(schema, table),
             tuple(str(part["part"]) for part in parts),
-            Named(str(parts[0]["parent_schema"]), str(parts[0]["parent"])),
+            TableName(str(parts[0]["parent_schema"]), str(parts[0]["parent"])),
             tuple(str(part["referenced"]) for part in parts),
             *(str(parts[0][rule]) if parts[0][rule] in _ACTIONS else "" for rule in ("on_delete", "on_update")),
         )
@@ -81,23 +81,23 @@ def foreign_keys(rows: Iterable[Mapping[str, Any]]) -> tuple[ForeignKey, ...]:
     )
 
 
-def folded(named: Named) -> Named:
-    return Named(named.schema.casefold(), named.table.casefold())
+def folded(named: TableName) -> TableName:
+    return TableName(named.schema.casefold(), named.table.casefold())
 
 
 class Cascades:
     """The foreign keys that modify child rows."""
 
     def __init__(self, keys: Sequence[ForeignKey]) -> None:
-        self._by_parent: dict[Named, list[ForeignKey]] = {}
+        self._by_parent: dict[TableName, list[ForeignKey]] = {}
         for key in keys:
             self._by_parent.setdefault(folded(key.parent), []).append(key)
 
-    def of(self, parent: Named) -> Sequence[ForeignKey]:
+    def of(self, parent: TableName) -> Sequence[ForeignKey]:
         """Return the foreign keys that reference this table."""
         return self._by_parent.get(folded(parent), ())
 
-    def any_of(self, named: Named) -> Iterator[Effect]:
+    def any_of(self, named: TableName) -> Iterator[Effect]:
         """Yield every possible effect on a table, or on all tables of the schema if the table name is empty."""
         target = folded(named)
         for parent, keys in self._by_parent.items():
@@ -116,11 +116,11 @@ class Cascades:
             elif key.on_update and effect.column in {name.casefold() for name in key.referenced}:
                 yield key, changed
 
-    def reached(self, effects: Iterable[Effect]) -> dict[Named, Effect]:
+    def reached(self, effects: Iterable[Effect]) -> dict[TableName, Effect]:
         """Return every table that these effects may cascade to, at any depth, with the first effect that reaches it."""
         queue = [(effect, effect) for effect in effects]
         seen = {effect for effect, _first in queue}
-        found: dict[Named, Effect] = {}
+        found: dict[TableName, Effect] = {}
         while queue:
             effect, first = queue.pop()
             for key, following in self.next(effect):
@@ -136,7 +136,7 @@ class Parent:
     :param table: None if the event cannot be decoded; every referenced column is then assumed to have changed.
     """
 
-    def __init__(self, named: Named, cascades: Cascades, table: Optional[Table]) -> None:
+    def __init__(self, named: TableName, cascades: Cascades, table: Optional[Table]) -> None:
         keys = cascades.of(named)
         self._table = folded(named)
         self._deletes = any(key.on_delete for key in keys)

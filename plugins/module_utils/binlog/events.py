@@ -270,7 +270,7 @@ def decode_format_description(event: bytes) -> FormatDescription:
     """
     what = "FORMAT_DESCRIPTION event"
     body = Cursor(event[: -CHECKSUM_LENGTH - 1], what, HEADER_LENGTH)
-    if not format_checksum_right(event):
+    if not format_checksum_valid(event):
         writer = _OLD_WRITER.match(event, HEADER_LENGTH)
         if writer:
             raise unreadable_format(4, writer[1].decode("ascii"))
@@ -298,7 +298,7 @@ def format_not_in_use(event: bytes) -> bytes:
     return event[:17] + flags.to_bytes(2, "little") + event[19:]
 
 
-def format_checksum_right(event: bytes) -> bool:
+def format_checksum_valid(event: bytes) -> bool:
     closed = format_not_in_use(event)
     return zlib.crc32(closed[:-CHECKSUM_LENGTH]) == int.from_bytes(closed[-CHECKSUM_LENGTH:], "little")
 

@@ -20,11 +20,11 @@ _HAS_ORIGINAL_TIMESTAMP = 1 << 55
 _MAY_HAVE_STATEMENTS = 1
 _LARGEST_GTID_EVENT = 512
 """Upper bound on the size of a GTID event in bytes, with any tag."""
-MOST = 1 << 20
+MAX_KEPT_BYTES = 1 << 20
 """Maximum number of bytes kept of a transaction that may contain statements."""
 
 
-class Head(NamedTuple):
+class ScannedTransaction(NamedTuple):
     """A scanned transaction.
 
     :param moment: its commit time on this server, in microseconds.
@@ -39,14 +39,14 @@ class Head(NamedTuple):
     data: bytes
 
 
-class Heads:
+class TransactionScanner:
     """Scanner for the transactions of one file. ``form`` is set once the first transaction has been yielded."""
 
     def __init__(self) -> None:
         self.form: Optional[FormatDescription] = None
         self.form_event = b""
 
-    def read(self, pieces: Iterable[bytes]) -> Iterator[Head]:
+    def read(self, pieces: Iterable[bytes]) -> Iterator[ScannedTransaction]:
         """Yield the transactions from the start of the file, up to the last one whose GTID event is complete.
 
         :raises HaError: ``binlog_event_malformed``, ``binlog_version_unsupported``.
@@ -75,10 +75,10 @@ class Heads:
                         self.form = events.decode_format_description(self.form_event)
                     at += max(length, HEADER_LENGTH)
                     continue
-                kept_length = min(total_length, MOST) if statements else length
+                kept_length = min(total_length, MAX_KEPT_BYTES) if statements else length
                 if at + kept_length > size:
                     break
-                yield Head(
+                yield ScannedTransaction(
                     base + at,
                     total_length,
                     moment & ~_HAS_ORIGINAL_TIMESTAMP,
@@ -101,7 +101,7 @@ class Heads:
                 total_length = event.transaction_length
                 if total_length > len(remainder):
                     return
-                yield Head(base, total_length, event.immediate_commit_timestamp, True, remainder[:total_length])
+                yield ScannedTransaction(base, total_length, event.immediate_commit_timestamp, True, remainder[:total_length])
                 length = max(total_length, length)
             base, remainder = base + length, remainder[length:]
 

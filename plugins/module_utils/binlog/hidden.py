@@ -10,18 +10,18 @@ from . import events
 from .events import GTID_KINDS, MAGIC, ROWS_KINDS, Kind
 from .files import BinlogFile
 from .key_rows import rows_header
-from .statement_names import Named
+from .statement_names import TableName
 
 
-def hidden_cascades(path: str) -> Optional[frozenset[Named]]:
+def tables_with_unlogged_cascades(path: str) -> Optional[frozenset[TableName]]:
     """Return these tables for a file that ends with a complete transaction, as an archive does.
 
     Return None if the file cannot be fully decoded: any table may then be affected.
 
     :raises HaError: ``binlog_unreadable``.
     """
-    found: set[Named] = set()
-    maps: dict[int, Named] = {}
+    found: set[TableName] = set()
+    maps: dict[int, TableName] = {}
     try:
         with BinlogFile.open(path) as log:
             for kind, body, form in log.contents(len(MAGIC), log.size):
@@ -29,7 +29,7 @@ def hidden_cascades(path: str) -> Optional[frozenset[Named]]:
                     maps.clear()
                 elif kind == Kind.TABLE_MAP:
                     table = events.decode_table_map(body, form)
-                    maps[table.table_id] = Named(table.schema, table.table)
+                    maps[table.table_id] = TableName(table.schema, table.table)
                 elif kind in ROWS_KINDS:
                     header = rows_header(kind, body, 0, form)
                     if header.cascades and header.table_id in maps:

@@ -32,9 +32,9 @@ class KeyStore:
     :param most_bytes: the approximate memory limit for all sets together.
     """
 
-    def __init__(self, directory: str, most_bytes: int) -> None:
+    def __init__(self, directory: str, max_bytes: int) -> None:
         self._directory = directory
-        self._most_bytes = most_bytes
+        self._max_bytes = max_bytes
         self._sets: dict[KeySet, None] = {}
         self._weight = 0
         self._spill_directory = ""
@@ -59,17 +59,17 @@ class KeyStore:
     def weigh(self, more: int) -> None:
         """Account for a change in a set's memory use, which may be negative."""
         self._weight += more
-        if more > 0 and self._weight > self._most_bytes:
+        if more > 0 and self._weight > self._max_bytes:
             self._spill_largest()
 
     def _spill_largest(self) -> None:
         """Spill the largest sets until half of the memory limit is free."""
         for each in self._sets:
             each.weigh()
-        if self._weight <= self._most_bytes:
+        if self._weight <= self._max_bytes:
             return
         for each in sorted(self._sets, key=lambda one: -one.weight):
-            if self._weight <= self._most_bytes // 2:
+            if self._weight <= self._max_bytes // 2:
                 return
             each.spill()
 

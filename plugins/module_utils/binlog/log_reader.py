@@ -17,8 +17,8 @@ from .cascades import Cascades, Effect, Parent
 from .events import CONTROL_KINDS, GTID_KINDS, Flag, FormatDescription, Gtid, Kind
 from .files import membership
 from .key_rows import KeyNotLogged, KeyPlan, rows_header
-from .statement_names import Named
-from .statement_reach import DDL, reach_of
+from .statement_names import TableName
+from .statement_reach import DDL, scope_of
 from .sweep import EventScanner, ScannedEvent
 from .tables import decode_table
 
@@ -56,7 +56,7 @@ _WITHOUT_ROWS = frozenset(
 _QUERY_HEADER = 13
 _BOUNDS = frozenset({b"BEGIN", b"COMMIT"})
 
-EVERYTHING = Named("", "")
+EVERYTHING = TableName("", "")
 """All tables of all schemas."""
 
 
@@ -66,7 +66,7 @@ class MappedTable(NamedTuple):
     :param parent: set if foreign keys reference the table.
     """
 
-    named: Named
+    named: TableName
     plan: Optional[KeyPlan]
     parent: Optional[Parent] = None
 
@@ -118,10 +118,10 @@ class Reader(ABC):
         self._active = True
         self._plans: dict[bytes, MappedTable] = {}
         self._maps: dict[int, MappedTable] = {}
-        self._operations: dict[Named, set[str]] = {}
+        self._operations: dict[TableName, set[str]] = {}
         """The current statement's operations on referenced tables."""
         self._prepared: set[str] = set()
-        self.unlinked: set[Named] = set()
+        self.unlinked: set[TableName] = set()
         """Tables and schemas whose foreign keys may have been different earlier."""
         self.anonymous = False
         self.begun = 0
@@ -140,7 +140,7 @@ class Reader(ABC):
     # Subclass interface
 
     @abstractmethod
-    def is_relevant(self, named: Named) -> bool:
+    def is_relevant(self, named: TableName) -> bool:
         """Return whether the rows of a table must be read."""
 
     @abstractmethod
@@ -152,7 +152,7 @@ class Reader(ABC):
         """Record effects on a table whose foreign key cascades are not in the binlog."""
 
     @abstractmethod
-    def mark_for_full_scan(self, named: Named, reason: str, detail: str) -> None:
+    def mark_for_full_scan(self, named: TableName, reason: str, detail: str) -> None:
         """Record that ``named`` needs a full scan. It may be a table, a schema, or everything."""
 
     @abstractmethod
@@ -330,7 +330,7 @@ class Reader(ABC):
 
     def _table(self, body: bytes, form: FormatDescription) -> MappedTable:
         short = events.decode_table_map(body, form)
-        named = Named(short.schema, short.table)
+        named = TableName(short.schema, short.table)
         parent = self._parent(named, body, form)
         if not self.is_relevant(named):
             return MappedTable(named, None, parent)
@@ -346,7 +346,7 @@ class Reader(ABC):
             self.mark_for_full_scan(named, UNSUPPORTED if unsupported else UNDECODABLE, error.message)
         return MappedTable(named, None, parent)
 
-    def _parent(self, named: Named, body: bytes, form: FormatDescription) -> Optional[Parent]:
+    def _parent(self, named: TableName, body: bytes, form: FormatDescription) -> Optional[Parent]:
         if not self._cascades.of(named):
             return None
         try:
@@ -397,7 +397,7 @@ class Reader(ABC):
         if [word.upper() for word in words[:2]] == ["XA", "COMMIT"]:
             self._xa_commit(words[2].strip() if len(words) > 2 else "")
             return
-        reach = reach_of(query)
+        reach = scope_of(query)
         if reach.why == DDL and _may_drop_foreign_key(query.text):
             self.unlinked.update(reach.named)
         for named in reach.named:

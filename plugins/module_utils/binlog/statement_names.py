@@ -21,7 +21,7 @@ non-ASCII character, including spaces and symbols); and punctuation.
 _WORD = re.compile(r"[\w$\x80-\U0010ffff]+", re.ASCII)
 
 
-class Named(NamedTuple):
+class TableName(NamedTuple):
     """A qualified table name. ``table`` is empty for a whole schema."""
 
     schema: str
@@ -44,16 +44,16 @@ def tokens_of(text: str) -> Iterator[str]:
             yield token
 
 
-def name_at(tokens: Sequence[str], index: int, schema: str) -> tuple[Optional[Named], int]:
+def name_at(tokens: Sequence[str], index: int, schema: str) -> tuple[Optional[TableName], int]:
     """Return the table name at a token index (None if it cannot be parsed), and the index after it."""
     first = part_at(tokens, index)
     if tokens[index + 1 : index + 2] == ["."]:
         second = part_at(tokens, index + 2)
-        return (Named(first, second) if first and second else None), index + 3
+        return (TableName(first, second) if first and second else None), index + 3
     # An all-digit word is a name only after a dot.
     if not first or not schema or tokens[index].isdecimal():
         return None, index
-    return Named(schema, first), index + 1
+    return TableName(schema, first), index + 1
 
 
 def part_at(tokens: Sequence[str], index: int) -> str:
@@ -64,7 +64,7 @@ def part_at(tokens: Sequence[str], index: int) -> str:
     return token if _WORD.fullmatch(token) else ""
 
 
-def names_at(tokens: Sequence[str], index: int, schema: str, between: Sequence[str]) -> tuple[Named, ...]:
+def names_at(tokens: Sequence[str], index: int, schema: str, between: Sequence[str]) -> tuple[TableName, ...]:
     """Parse a list of table names, separated by words in ``between``, that ends the statement.
 
     Return an empty tuple unless the whole list can be parsed.

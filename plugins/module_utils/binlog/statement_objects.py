@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import Any, Callable, Mapping, Optional, Sequence
 
-from .statement_names import Named, name_at, names_at, part_at, tokens_of
+from .statement_names import TableName, name_at, names_at, part_at, tokens_of
 
 
 class Unfit(Exception):
@@ -21,7 +21,7 @@ _KIND_WITHIN = 20
 """
 
 
-def objects_of(statement: Mapping[str, Any]) -> tuple[Named, ...]:
+def objects_of(statement: Mapping[str, Any]) -> tuple[TableName, ...]:
     """Return the tables, views and schemas whose definitions a logged statement affects.
 
     :raises Unfit: it affects another kind of object, or data that it does not identify.
@@ -31,7 +31,7 @@ def objects_of(statement: Mapping[str, Any]) -> tuple[Named, ...]:
     verb = str(statement["verb"]) or " ".join(word for word in words[:2] if word.isalpha())
     reader = _Reader(tokens, words, str(statement["schema"]))
     kind = next((word for word in words[1:_KIND_WITHIN] if word in _KINDS), "")
-    found: tuple[Named, ...] = ()
+    found: tuple[TableName, ...] = ()
     if words[:1] in (["CREATE"], ["ALTER"], ["DROP"], ["RENAME"]) and kind:
         found = _KINDS[kind](reader, words.index(kind) + 1)
     if not found:
@@ -49,16 +49,16 @@ class _Reader:
             index += 1
         return index
 
-    def name(self, index: int) -> tuple[Optional[Named], int]:
+    def name(self, index: int) -> tuple[Optional[TableName], int]:
         """Return the name at an index, and the index after it."""
         return name_at(self.tokens, self.skip_if_exists(index), self._schema)
 
-    def names(self, index: int, between: Sequence[str]) -> tuple[Named, ...]:
+    def names(self, index: int, between: Sequence[str]) -> tuple[TableName, ...]:
         """Return the names, separated by one of these words, that end the statement."""
         return names_at(self.tokens, self.skip_if_exists(index), self._schema, between)
 
 
-def _tables(reader: _Reader, index: int) -> tuple[Named, ...]:
+def _tables(reader: _Reader, index: int) -> tuple[TableName, ...]:
     if reader.words[0] == "DROP":
         return reader.names(index, (",",))
     if reader.words[0] == "RENAME":
@@ -78,18 +78,18 @@ def _tables(reader: _Reader, index: int) -> tuple[Named, ...]:
     return tuple(found)
 
 
-def _indexed(reader: _Reader, index: int) -> tuple[Named, ...]:
+def _indexed(reader: _Reader, index: int) -> tuple[TableName, ...]:
     index = reader.words.index("ON", index) + 1 if "ON" in reader.words[index:] else len(reader.words)
     named, _after = reader.name(index)
     return (named,) if named else ()
 
 
-def _schema(reader: _Reader, index: int) -> tuple[Named, ...]:
+def _schema(reader: _Reader, index: int) -> tuple[TableName, ...]:
     schema = part_at(reader.tokens, reader.skip_if_exists(index))
-    return (Named(schema, ""),) if schema else ()
+    return (TableName(schema, ""),) if schema else ()
 
 
-_KINDS: Mapping[str, Callable[[_Reader, int], tuple[Named, ...]]] = {
+_KINDS: Mapping[str, Callable[[_Reader, int], tuple[TableName, ...]]] = {
     "TABLE": _tables,
     "TABLES": _tables,
     "VIEW": _tables,

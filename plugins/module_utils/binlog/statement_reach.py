@@ -16,12 +16,12 @@ from typing import NamedTuple, Sequence
 
 from .charsets import UTF8, codec_of
 from .events import Query
-from .statement_names import Named, name_at, names_at, part_at, tokens_of
+from .statement_names import TableName, name_at, names_at, part_at, tokens_of
 
 STATEMENT, DDL = "statement", "ddl"
 
 
-class Reach(NamedTuple):
+class StatementScope(NamedTuple):
     """The tables that a statement may have changed.
 
     :param why: ``statement`` or ``ddl``; empty if it changed no rows.
@@ -31,12 +31,12 @@ class Reach(NamedTuple):
     """
 
     why: str
-    named: tuple[Named, ...] = ()
+    named: tuple[TableName, ...] = ()
     everything: bool = False
     verb: str = ""
 
 
-NOTHING = Reach("")
+NOTHING = StatementScope("")
 
 _TRANSACTION_CONTROL = frozenset({"BEGIN", "COMMIT", "ROLLBACK", "SAVEPOINT", "RELEASE", "XA"})
 """Transaction control statements. The rows of an XA transaction are attributed at XA_PREPARE (``touched``)."""
@@ -57,7 +57,7 @@ _MAX_DDL_LENGTH = 1 << 20
 """Maximum length of DDL that is parsed, in characters; the scope of longer DDL is all tables."""
 
 
-def reach_of(query: Query) -> Reach:
+def scope_of(query: Query) -> StatementScope:
     """Return the scope of a QUERY or EXECUTE_LOAD_QUERY event."""
     head = list(tokens_of(query.text[:_HEAD]))
     first = head[0].upper() if head else ""
@@ -67,7 +67,7 @@ def reach_of(query: Query) -> Reach:
         return _dml_scope(query, head)
     if first in _DDL_VERBS:
         return _ddl_scope(query, head)
-    return Reach(STATEMENT, (), True, _safe_verb(first))
+    return StatementScope(STATEMENT, (), True, _safe_verb(first))
 
 
 def _readable(query: Query) -> bool:
@@ -84,41 +84,41 @@ def _safe_verb(word: str) -> str:
     return word if word.isalpha() else ""
 
 
-def _dml_scope(query: Query, tokens: list[str]) -> Reach:
+def _dml_scope(query: Query, tokens: list[str]) -> StatementScope:
     """Return the scope of DML. The schemas define it; the table after the first words is included for display."""
     words = [token.upper() for token in tokens]
     verb = words[0]
     if not query.databases:
-        return Reach(STATEMENT, (), True, verb)
+        return StatementScope(STATEMENT, (), True, verb)
     index = 1
     if verb == "LOAD":
         index = words.index("TABLE") + 1 if "TABLE" in words else len(words)
     while words[index : index + 1] and words[index] in _AFTER_VERB | {"INTO", "FROM"}:
         index += 1
     named, _after = name_at(tokens, index, query.schema)
-    schemas = (Named(schema, "") for schema in query.databases)
-    return Reach(STATEMENT, (*((named,) if named else ()), *schemas), False, verb)
+    schemas = (TableName(schema, "") for schema in query.databases)
+    return StatementScope(STATEMENT, (*((named,) if named else ()), *schemas), False, verb)
 
 
-def _ddl_scope(query: Query, head: list[str]) -> Reach:
+def _ddl_scope(query: Query, head: list[str]) -> StatementScope:
     first, *following = (token.upper() for token in head[:_BEFORE_KIND])
     kind = next((word for word in following if word in _KINDS), "")
     verb = f"{first} {kind}".strip()
     if kind in _WITHOUT_ROWS and first != "TRUNCATE":
         return NOTHING
     if len(query.text) > _MAX_DDL_LENGTH or not _readable(query):
-        return Reach(DDL, (), True, verb)
+        return StatementScope(DDL, (), True, verb)
     definition = _Definition(list(tokens_of(query.text)), query.schema)
     if first == "TRUNCATE":
         named = definition.truncated()
-        return Reach(DDL, named, not named, "TRUNCATE")
+        return StatementScope(DDL, named, not named, "TRUNCATE")
     named = definition.named(first, kind)
     if first == "CREATE" and kind == "TABLE" and definition.takes_rows:
         # Logged as a statement, so its SELECT runs on every server, and functions that it calls may write too.
         if not query.databases:
-            return Reach(STATEMENT, named, True, verb)
-        return Reach(STATEMENT, (*named, *(Named(each, "") for each in query.databases)), not named, verb)
-    return Reach(DDL, named, not named, verb)
+            return StatementScope(STATEMENT, named, True, verb)
+        return StatementScope(STATEMENT, (*named, *(TableName(each, "") for each in query.databases)), not named, verb)
+    return StatementScope(DDL, named, not named, verb)
 
 
 class _Definition:
@@ -134,10 +134,10 @@ class _Definition:
         words = self._words
         return "SELECT" in words or words.count("TABLE") > 1 or ("VALUES", "ROW") in zip(words, words[1:])
 
-    def truncated(self) -> tuple[Named, ...]:
+    def truncated(self) -> tuple[TableName, ...]:
         return self._list(2 if self._words[1:2] == ["TABLE"] else 1, ())
 
-    def named(self, first: str, kind: str) -> tuple[Named, ...]:
+    def named(self, first: str, kind: str) -> tuple[TableName, ...]:
         """Return the objects named. ``first``: the statement's first word; ``kind``: the object type."""
         if kind not in self._words:
             return ()
@@ -146,7 +146,7 @@ class _Definition:
             index += 1
         if kind in _SCHEMAS:
             schema = part_at(self._tokens, index)
-            return (Named(schema, ""),) if schema else ()
+            return (TableName(schema, ""),) if schema else ()
         if first == "DROP" and kind in _TABLES:
             return self._list(index, (",",))
         if first == "RENAME" and kind in _TABLES:
@@ -158,10 +158,10 @@ class _Definition:
         named, _after = name_at(self._tokens, index, self._schema)
         return (named,) if named else ()
 
-    def _list(self, index: int, between: Sequence[str]) -> tuple[Named, ...]:
+    def _list(self, index: int, between: Sequence[str]) -> tuple[TableName, ...]:
         return names_at(self._tokens, index, self._schema, between)
 
-    def _altered(self, index: int) -> tuple[Named, ...]:
+    def _altered(self, index: int) -> tuple[TableName, ...]:
         """Return the altered table, its new name, and any table exchanged with a partition."""
         words = self._words
         indexes = [index]

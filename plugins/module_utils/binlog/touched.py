@@ -41,7 +41,7 @@ from .log_reader import (
     MappedTable,
     Reader,
 )
-from .statement_names import Named
+from .statement_names import TableName
 from .statement_reach import DDL, STATEMENT
 from .sweep import EventScanner
 from .tables import Column
@@ -91,7 +91,7 @@ class TouchedTable:
     of ``key``, until the scan result is closed.
     """
 
-    def __init__(self, named: Named, plan: KeyPlan, found: KeySet) -> None:
+    def __init__(self, named: TableName, plan: KeyPlan, found: KeySet) -> None:
         self.schema, self.table = named
         self.key: tuple[Column, ...] = plan.columns
         self.changes = 0
@@ -114,7 +114,7 @@ class TouchedTable:
         return (values(key) for key in self._found)
 
 
-class Touched:
+class ScanResult:
     """Result of a binlog scan. A context manager: closing it removes the key files.
 
     :param tables: the changed tables with their keys, even if their schema or all tables need a full scan.
@@ -125,8 +125,8 @@ class Touched:
 
     def __init__(
         self,
-        tables: Mapping[Named, TouchedTable],
-        handed_over: tuple[FullScan, ...],
+        tables: Mapping[TableName, TouchedTable],
+        full_scans: tuple[FullScan, ...],
         problems: tuple[Problem, ...],
         seen: GtidSet,
         missing: GtidSet,
@@ -134,15 +134,15 @@ class Touched:
         store: KeyStore,
     ) -> None:
         self.tables = tables
-        self.handed_over = handed_over
+        self.full_scans = full_scans
         self.problems = problems
         self.seen = seen
         self.missing = missing
         self.unfinished = unfinished
         self._store = store
-        self._by_name: dict[Named, list[str]] = {}
-        for each in handed_over:
-            self._by_name.setdefault(folded(Named(each.schema, each.table)), []).append(each.reason)
+        self._by_name: dict[TableName, list[str]] = {}
+        for each in full_scans:
+            self._by_name.setdefault(folded(TableName(each.schema, each.table)), []).append(each.reason)
 
     @property
     def complete(self) -> bool:
@@ -160,13 +160,13 @@ class Touched:
 
         Names are compared case-insensitively: a statement may spell a table differently than the server does.
         """
-        named = self._by_name.get(folded(Named(schema, table)), [])
-        return tuple(dict.fromkeys([*named, *self._by_name.get(folded(Named(schema, "")), []), *self.everything]))
+        named = self._by_name.get(folded(TableName(schema, table)), [])
+        return tuple(dict.fromkeys([*named, *self._by_name.get(folded(TableName(schema, "")), []), *self.everything]))
 
     def close(self) -> None:
         self._store.close()
 
-    def __enter__(self) -> Touched:
+    def __enter__(self) -> ScanResult:
         return self
 
     def __exit__(self, *_exception: object) -> None:
@@ -179,12 +179,12 @@ def scan(
     *,
     directory: str,
     max_keys: int = MAX_KEYS,
-    most_bytes: int = MAX_BYTES,
+    max_bytes: int = MAX_BYTES,
     tables: Optional[Callable[[str, str], bool]] = None,
     cascades: Cascades = _NO_CASCADES,
-    altered: Collection[Named] = (),
+    altered: Collection[TableName] = (),
     lately: GtidSet = EMPTY,
-) -> Touched:
+) -> ScanResult:
     """Read binlog files, oldest first, and return the changed tables and keys.
 
     :param wanted: read only these transactions and anonymous ones. Missing ones are then a problem, but gaps between
@@ -202,7 +202,7 @@ def scan(
         ``binlog_version_unsupported``.
     """
     with ExitStack() as undo:
-        store = undo.enter_context(KeyStore(directory, most_bytes))
+        store = undo.enter_context(KeyStore(directory, max_bytes))
         found = _Scan(store, wanted, max_keys, tables or _any_table, cascades, lately)
         _read(files, found)
         result = found.result(altered)
@@ -236,7 +236,7 @@ def last_writer(
     for file in reversed(files):
         if not requested:
             break
-        search = _LastWriterSearch(Named(schema, table), requested, cascades, wanted)
+        search = _LastWriterSearch(TableName(schema, table), requested, cascades, wanted)
         _read([file], search)
         found.update(search.found)
         requested -= search.found.keys()
@@ -262,15 +262,15 @@ class _Scan(Reader):
         self._store = store
         self._max_keys = max_keys
         self._table_filter = tables
-        self._found: dict[Named, tuple[TouchedTable, KeySet]] = {}
-        self._marked: set[Named] = set()
-        self._handed_over: dict[tuple[str, str, str], FullScan] = {}
+        self._found: dict[TableName, tuple[TouchedTable, KeySet]] = {}
+        self._marked: set[TableName] = set()
+        self._full_scans: dict[tuple[str, str, str], FullScan] = {}
         self._problems: dict[Problem, None] = {}
         self._known = self._effects = dict[Effect, str]()
         self._may_cascade = False
         self.unfinished = ""
 
-    def is_relevant(self, named: Named) -> bool:
+    def is_relevant(self, named: TableName) -> bool:
         return named not in self._marked and self._table_filter(*named)
 
     def mapped(self, table: MappedTable) -> None:
@@ -295,10 +295,10 @@ class _Scan(Reader):
         elif found.at_most > self._max_keys and found.settle() > self._max_keys:
             self.mark_for_full_scan(table.named, TOO_MANY_KEYS, f"more than {self._max_keys}")
 
-    def mark_for_full_scan(self, named: Named, reason: str, detail: str, *, gtid: Optional[str] = None) -> None:
-        if len(self._handed_over) >= _MAX_FULL_SCANS:
+    def mark_for_full_scan(self, named: TableName, reason: str, detail: str, *, gtid: Optional[str] = None) -> None:
+        if len(self._full_scans) >= _MAX_FULL_SCANS:
             named, reason, detail = EVERYTHING, TOO_MANY_TABLES, f"more than {_MAX_FULL_SCANS}"
-        self._handed_over.setdefault(
+        self._full_scans.setdefault(
             (*named, reason), FullScan(*named, reason, detail, self.gtid if gtid is None else gtid)
         )
         if named.table:
@@ -312,15 +312,15 @@ class _Scan(Reader):
         for effect in effects:
             self._effects.setdefault(effect, self.gtid)
 
-    def _mark_cascade_children(self, altered: Collection[Named]) -> None:
+    def _mark_cascade_children(self, altered: Collection[TableName]) -> None:
         """Mark the tables in which unlogged foreign key cascades may have changed rows.
 
         For a table affected by a statement, neither the changes nor its previous foreign keys are known.
         """
         effects = dict(self._effects)
-        for each in self._handed_over.values():
+        for each in self._full_scans.values():
             if each.reason == STATEMENT:
-                effects.update((effect, each.gtid) for effect in self._cascades.any_of(Named(each.schema, each.table)))
+                effects.update((effect, each.gtid) for effect in self._cascades.any_of(TableName(each.schema, each.table)))
         for named in altered if self._may_cascade else ():
             self.mark_for_full_scan(named, DDL, "", gtid="")
         for named in (*altered, *self.unlinked) if self._may_cascade else ():
@@ -331,7 +331,7 @@ class _Scan(Reader):
     def problem(self, reason: str, detail: str, path: str = "") -> None:
         self._problems.setdefault(Problem(reason, detail, path))
 
-    def result(self, altered: Collection[Named]) -> Touched:
+    def result(self, altered: Collection[TableName]) -> ScanResult:
         self._mark_cascade_children(altered)
         for named, (entry, found) in list(self._found.items()):
             entry.keys = found.settle()
@@ -341,9 +341,9 @@ class _Scan(Reader):
         missing = EMPTY if self.wanted is None else self.wanted - seen
         if missing - self._lately:
             self.problem(MISSING, str(missing - self._lately))
-        return Touched(
+        return ScanResult(
             {named: entry for named, (entry, _found) in self._found.items()},
-            tuple(self._handed_over.values()),
+            tuple(self._full_scans.values()),
             tuple(self._problems),
             seen,
             missing,
@@ -355,7 +355,7 @@ class _Scan(Reader):
 class _LastWriterSearch(Reader):
     """Reader that finds the last transaction to change given keys of one table."""
 
-    def __init__(self, named: Named, keys: Collection[KeyValue], cascades: Cascades, wanted: Optional[GtidSet]) -> None:
+    def __init__(self, named: TableName, keys: Collection[KeyValue], cascades: Cascades, wanted: Optional[GtidSet]) -> None:
         super().__init__(wanted, cascades)
         self._named = named
         self._keys = keys
@@ -367,7 +367,7 @@ class _LastWriterSearch(Reader):
         if folded(self._named) in {folded(each) for each in self._cascades.reached(effects)}:
             self._invalidate()
 
-    def mark_for_full_scan(self, named: Named, reason: str, detail: str) -> None:
+    def mark_for_full_scan(self, named: TableName, reason: str, detail: str) -> None:
         schema, table = folded(named)
         if schema in ("", self._named.schema.casefold()) and table in ("", self._named.table.casefold()):
             self._invalidate()
@@ -383,7 +383,7 @@ class _LastWriterSearch(Reader):
     def mapped(self, table: MappedTable) -> None:
         """Do nothing: cached values are already keyed by the plan that decoded them."""
 
-    def is_relevant(self, named: Named) -> bool:
+    def is_relevant(self, named: TableName) -> bool:
         return named == self._named
 
     def put(self, table: MappedTable, plan: KeyPlan, rows: int, keys: list[bytes]) -> None:

@@ -12,13 +12,13 @@ from __future__ import annotations
 import re
 from typing import Iterable
 
-from ..binlog.statement_names import Named
+from ..binlog.statement_names import TableName
 
 _PARTITION = re.compile("#p#.*", re.IGNORECASE | re.DOTALL)
 _CODE = re.compile("[0-9a-f]{4}")
 
 
-def match_tables(names: Iterable[str], tables: Iterable[Named]) -> set[Named]:
+def match_tables(names: Iterable[str], tables: Iterable[TableName]) -> set[TableName]:
     """Return the ``tables`` that match any of these InnoDB names."""
     patterns = [_pattern(name) for name in names]
     return {named for named in tables if any(pattern.fullmatch("/".join(named)) for pattern in patterns)}

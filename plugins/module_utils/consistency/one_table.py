@@ -7,7 +7,7 @@ import dataclasses
 import hashlib
 from typing import Any, Callable, Mapping, Optional, Sequence
 
-from ..binlog.statement_names import Named
+from ..binlog.statement_names import TableName
 from ..errors import HaError
 from ..rows.layout import Layout, layout_difference
 from ..rows.lookup import Unfit
@@ -344,13 +344,13 @@ def _decode_key(stored: Sequence[Any]) -> tuple[Any, ...]:
 
 
 def _uncompared_result(
-    named: Named, replica: str, mode: str, verdict: str, code: str = "", why: str = "", next_step: str = ""
+    named: TableName, replica: str, mode: str, verdict: str, code: str = "", why: str = "", next_step: str = ""
 ) -> TableResult:
     """Build the result for a table that was not compared."""
     return TableResult(named.schema, named.table, replica, mode, verdict, code, why, next_step, covered=0.0)
 
 
-def _timed_out_result(named: Named, replica: str, mode: str) -> TableResult:
+def _timed_out_result(named: TableName, replica: str, mode: str) -> TableResult:
     why = "the time limit of the run was reached"
     return _uncompared_result(
         named, replica, mode, findings.SKIPPED, "not_finished", why, "Run the check again to resume."
@@ -363,7 +363,7 @@ def _without_snapshot(listed: TableInfo, replica: str, mode: str) -> TableResult
     return _uncompared_result(listed.named, replica, mode, findings.SKIPPED, "no_snapshot", why, step)
 
 
-def _lagging_result(named: Named, replica: str, mode: str, patience: float) -> TableResult:
+def _lagging_result(named: TableName, replica: str, mode: str, patience: float) -> TableResult:
     why = f"the replica did not catch up within {patience:g} s"
     return _uncompared_result(
         named,
@@ -376,5 +376,5 @@ def _lagging_result(named: Named, replica: str, mode: str, patience: float) -> T
     )
 
 
-def _dropped_result(named: Named, replica: str, mode: str) -> TableResult:
+def _dropped_result(named: TableName, replica: str, mode: str) -> TableResult:
     return dataclasses.replace(_uncompared_result(named, replica, mode, *DROPPED), covered=1.0)

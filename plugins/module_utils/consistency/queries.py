@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from typing import Any, Mapping, Sequence
 
-from ..binlog.statement_names import Named
+from ..binlog.statement_names import TableName
 from ..rows import canonical
 from ..rows.layout import ColumnFacts, Layout
 from ..rows.lookup import Lookup, Range, Statement, Unfit, predicate, quoted, within
@@ -19,7 +19,7 @@ Rows = Mapping[Key, str]
 class Table:
     """A table's name and definition, which are the same on both servers."""
 
-    def __init__(self, named: Named, layout: Layout) -> None:
+    def __init__(self, named: TableName, layout: Layout) -> None:
         self.named = named
         self.layout = layout
         self.columns = canonical.compared(layout)

@@ -11,7 +11,7 @@ import time
 from contextlib import closing
 from typing import Any, Callable, Collection, Iterable, Mapping, Optional, Sequence
 
-from ..binlog.statement_names import Named
+from ..binlog.statement_names import TableName
 from ..errors import HaError
 from ..gtid import GtidSet
 from ..server.executed import wait_executed
@@ -173,7 +173,7 @@ class _Run:
         self._asserted: list[dict[str, Any]] = []
         self._connections = Connections(pool, statement=request.limits.statement, clock=clock)
         self._primary_name = ""
-        self._listed: dict[Named, TableInfo] = {}
+        self._listed: dict[TableName, TableInfo] = {}
         self._errant: dict[str, GtidSet] = {}
         self._seen: set[str] = set()
         self._assertions = assertions.parse(request.assertions) if findings.BUSINESS in request.modes else ()
@@ -345,7 +345,7 @@ class _Run:
         """List the tables of all servers. Return findings for the replicas that could not be queried."""
         request, within = self._request, self._limits.statement
         silent: dict[str, ServerFinding] = {}
-        everywhere: dict[Named, TableInfo] = {}
+        everywhere: dict[TableName, TableInfo] = {}
         for name in (self._primary_name, *names):
             try:
                 listed = tables(session(name), within=within)
@@ -390,7 +390,7 @@ class _Run:
                 )
             )
 
-    def _new_tables(self, modes: Sequence[str]) -> list[Named]:
+    def _new_tables(self, modes: Sequence[str]) -> list[TableName]:
         """Return the primary's tables that appeared after the listing, if any listed table has disappeared.
 
         The missing table may have been renamed, in which case none of its rows has been compared yet.
@@ -410,7 +410,7 @@ class _Run:
         return fresh
 
     def _apply_server_findings(
-        self, found: Iterable[ServerFinding], selected: Iterable[Named], modes: Sequence[str]
+        self, found: Iterable[ServerFinding], selected: Iterable[TableName], modes: Sequence[str]
     ) -> None:
         """Apply each server finding to that replica's tables that have no result yet."""
         reported = {(each.schema, each.table, each.replica, each.mode) for each in self._results}
@@ -428,7 +428,7 @@ class _Run:
         return [mode for mode in self._request.modes if mode not in (findings.BUSINESS, findings.SNAPSHOT)]
 
     def _table(
-        self, named: Named, mode: str, names: Sequence[str], session: Callable[[str], Session], pace: Throttle
+        self, named: TableName, mode: str, names: Sequence[str], session: Callable[[str], Session], pace: Throttle
     ) -> None:
         stored: dict[str, TableResult] = {}
         left: list[str] = []
@@ -468,7 +468,7 @@ class _Run:
         return bool(self._request.part) and part <= self._clock() - self._began
 
     def _compare_table(
-        self, named: Named, mode: str, names: Sequence[str], session: Callable[[str], Session], pace: Throttle
+        self, named: TableName, mode: str, names: Sequence[str], session: Callable[[str], Session], pace: Throttle
     ) -> dict[str, TableResult]:
         """Compare one table and return results by replica. A connection failure is the verdict of those affected."""
         primary_session, sessions, silent = self._connect(names, session)
@@ -579,13 +579,13 @@ class _Run:
                 TableResult(named.schema, named.table, name, findings.SNAPSHOT, *failures.CHANGED, covered=0.0)
             )
 
-    def _forget_snapshot(self, name: str, tables: Collection[Named]) -> None:
+    def _forget_snapshot(self, name: str, tables: Collection[TableName]) -> None:
         snapshot_key = (findings.SNAPSHOT, name)
         shown = {f"{named.schema}.{named.table}" for named in tables}
         self._results = [
             each
             for each in self._results
-            if (each.mode, each.replica) != snapshot_key or Named(each.schema, each.table) not in tables
+            if (each.mode, each.replica) != snapshot_key or TableName(each.schema, each.table) not in tables
         ]
         self._state.repair = [
             each
@@ -649,7 +649,7 @@ class _Run:
         )
 
 
-def _table_result_from(named: Named, mode: str, finding: ServerFinding) -> TableResult:
+def _table_result_from(named: TableName, mode: str, finding: ServerFinding) -> TableResult:
     """Convert a server finding into the result of one table."""
     return TableResult(
         named.schema, named.table, finding.replica, mode, finding.verdict, finding.code, finding.why,

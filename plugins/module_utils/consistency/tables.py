@@ -7,7 +7,7 @@ import dataclasses
 import fnmatch
 from typing import Any, Iterable, Mapping, Optional, Sequence
 
-from ..binlog.statement_names import Named
+from ..binlog.statement_names import TableName
 from ..rows.layout import COLUMNS, UNIQUE_KEYS, Layout, layout_of
 from ..server.session import Session
 
@@ -28,7 +28,7 @@ INNODB = "InnoDB"
 class TableInfo:
     """A table in information_schema.TABLES. ``estimate``: the server's row estimate."""
 
-    named: Named
+    named: TableName
     engine: str
     estimate: int
 
@@ -41,17 +41,17 @@ class TableInfo:
 _IS_TABLE = "SELECT TABLE_TYPE AS kind FROM information_schema.TABLES WHERE TABLE_SCHEMA = %s AND TABLE_NAME = %s"
 
 
-def tables(session: Session, *, within: float) -> dict[Named, TableInfo]:
+def tables(session: Session, *, within: float) -> dict[TableName, TableInfo]:
     """Return all base tables outside the system schemas."""
     return {
-        Named(row["schema"], row["table"]): TableInfo(
-            Named(row["schema"], row["table"]), str(row["engine"] or ""), int(row["estimate"] or 0)
+        TableName(row["schema"], row["table"]): TableInfo(
+            TableName(row["schema"], row["table"]), str(row["engine"] or ""), int(row["estimate"] or 0)
         )
         for row in session.query(_TABLES, SYSTEM, within=within)
     }
 
 
-def select_tables(named: Iterable[Named], include: Sequence[str], exclude: Sequence[str]) -> list[Named]:
+def select_tables(named: Iterable[TableName], include: Sequence[str], exclude: Sequence[str]) -> list[TableName]:
     """Return the sorted tables that match ``include`` (all if empty) and do not match ``exclude``. Pure.
 
     A pattern is ``schema.table`` with ``*`` and ``?``; ``schema`` alone matches all its tables.
@@ -59,13 +59,13 @@ def select_tables(named: Iterable[Named], include: Sequence[str], exclude: Seque
     return sorted(each for each in named if (not include or _fits(each, include)) and not _fits(each, exclude))
 
 
-def unmatched_patterns(named: Iterable[Named], include: Sequence[str]) -> list[str]:
+def unmatched_patterns(named: Iterable[TableName], include: Sequence[str]) -> list[str]:
     """Return the patterns that match no table; a misspelt one would silently omit its tables. Pure."""
     every = list(named)
     return [pattern for pattern in include if not any(_fits(each, [pattern]) for each in every)]
 
 
-def _fits(each: Named, patterns: Sequence[str]) -> bool:
+def _fits(each: TableName, patterns: Sequence[str]) -> bool:
     full_name = f"{each.schema}.{each.table}"
     for pattern in patterns:
         # A bracket is a literal character.
@@ -75,7 +75,7 @@ def _fits(each: Named, patterns: Sequence[str]) -> bool:
     return False
 
 
-def layout(session: Session, named: Named, *, within: float) -> Optional[Layout]:
+def layout(session: Session, named: TableName, *, within: float) -> Optional[Layout]:
     """Return the table's definition on this server; None if it does not exist or is a view."""
     if session.one(_IS_TABLE, named, within=within).get("kind") != "BASE TABLE":
         return None

@@ -24,9 +24,9 @@ from typing import Any, Callable, Iterable, Mapping, Optional, Sequence
 
 from ..binlog import archive, statement_objects
 from ..binlog.cascades import ALTERED_SINCE, FOREIGN_KEYS, Cascades, foreign_keys
-from ..binlog.hidden import hidden_cascades
+from ..binlog.hidden import tables_with_unlogged_cascades
 from ..binlog.rows_json import ROW
-from ..binlog.statement_names import Named
+from ..binlog.statement_names import TableName
 from ..binlog.statement_objects import objects_of
 from ..errors import HaError
 from ..rows.barrier import reading
@@ -155,7 +155,7 @@ def compare(
     entries = archive.objects(directory, manifest)
     undecoded = len((manifest.get("rows") or {}).get("undecoded", ()))
     comparer = _Comparer(returning, primary, limits, reveal, clock, sleep)
-    comparer.cascading_tables = hidden_cascades(os.path.join(directory, archive.LOG_NAME))
+    comparer.cascading_tables = tables_with_unlogged_cascades(os.path.join(directory, archive.LOG_NAME))
     comparer.since = min((float(each.get("timestamp") or 0) for each in manifest["transactions"]), default=0.0)
     return comparer.run(entries, undecoded)
 
@@ -163,7 +163,7 @@ def compare(
 class _Table:
     """A table under comparison: its layout on both servers, and the pending row lookups."""
 
-    def __init__(self, named: Named, layout: Layout) -> None:
+    def __init__(self, named: TableName, layout: Layout) -> None:
         self.named = named
         self.layout = layout
         self.pending: dict[Lookup, None] = {}
@@ -202,15 +202,15 @@ class _Comparer:
         self._clock = clock
         self._sleep = sleep
         self._started = clock()
-        self._tables: dict[Named, Optional[_Table]] = {}
-        self._definitions: set[Named] = set()
+        self._tables: dict[TableName, Optional[_Table]] = {}
+        self._definitions: set[TableName] = set()
         self._differences: list[Difference] = []
         self._difference_count = 0
         self._not_compared: dict[str, int] = {}
         self._for_good = False
         self._changes = self._statements = self._rows = self._found = 0
         self._children: Optional[CascadeWalker] = None
-        self.cascading_tables: Optional[frozenset[Named]] = frozenset()
+        self.cascading_tables: Optional[frozenset[TableName]] = frozenset()
         """Tables whose foreign key cascades may have changed rows that are not in the archive; None: any table."""
         self.since = 0.0
         """Timestamp of the first archived transaction."""
@@ -307,7 +307,7 @@ class _Comparer:
     # Rows
 
     def _row(self, change: Mapping[str, Any]) -> None:
-        named = Named(str(change["schema"]), str(change["table"]))
+        named = TableName(str(change["schema"]), str(change["table"]))
         if change.get("masked"):
             self._skip_permanently(f"rows of {named.schema}.{named.table}, whose values are not archived")
             return
@@ -330,13 +330,13 @@ class _Comparer:
                 if each is not None:
                     self._flush(each)
 
-    def _add_lookup(self, named: Named, lookup: Lookup) -> None:
+    def _add_lookup(self, named: TableName, lookup: Lookup) -> None:
         table = self._tables[named]
         if table is not None:
             fits(table.layout, lookup)
             self._rows += table.add_lookup(lookup)
 
-    def _layout(self, named: Named) -> Optional[Layout]:
+    def _layout(self, named: TableName) -> Optional[Layout]:
         if named not in self._tables:
             self._tables[named] = self._table(named)
         table = self._tables[named]
@@ -349,11 +349,11 @@ class _Comparer:
             Cascades(keys), lambda sql, values: self._query(self._primary, sql, values), self._layout, self._add_lookup
         )
         for row in self._query(self._primary, ALTERED_SINCE, (int(self.since) - _MAX_CLOCK_SKEW,)):
-            named = Named(str(row["schema"]), str(row["table"]))
+            named = TableName(str(row["schema"]), str(row["table"]))
             if self._layout(named) is not None:
                 self._compare_by_digest(named, None)
 
-    def _compare_by_digest(self, named: Named, lookups: Optional[Lookup]) -> None:
+    def _compare_by_digest(self, named: TableName, lookups: Optional[Lookup]) -> None:
         """Compare all rows matched by a lookup, or the whole table, with a single digest."""
         layout = self._layout(named)
         if layout is None:
@@ -374,7 +374,7 @@ class _Comparer:
         elif settling.restless:
             self._skip(f"{named.schema}.{named.table}: rows that kept changing")
 
-    def _table(self, named: Named) -> Optional[_Table]:
+    def _table(self, named: TableName) -> Optional[_Table]:
         """Return the table if its layout is identical on both servers; otherwise record the difference."""
         seen: dict[str, Optional[Layout]] = {}
 
@@ -493,7 +493,7 @@ class _Comparer:
         except statement_objects.Unfit as error:
             self._skip_permanently(str(error))
 
-    def _definition(self, named: Named) -> None:
+    def _definition(self, named: TableName) -> None:
         what = f"TABLE {identifier(named.schema)}.{identifier(named.table)}"
         if not named.table:
             what = f"DATABASE {identifier(named.schema)}"

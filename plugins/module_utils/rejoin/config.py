@@ -15,7 +15,7 @@ from .stopped_server import ServerPaths
 from .verdict import PeerTimeouts
 
 PATH = "/etc/lossless-mysql-ha/rejoin.json"
-OF_A_GROUP = "/etc/lossless-mysql-ha/group.json"
+GROUP_CONFIG_PATH = "/etc/lossless-mysql-ha/group.json"
 """If this file exists, the server belongs to an InnoDB Cluster, and terms do not apply to it."""
 
 
@@ -43,7 +43,7 @@ class Config:
     paths: ServerPaths
     archives: str
     records: str
-    patience: PeerTimeouts
+    timeouts: PeerTimeouts
 
     @property
     def peers(self) -> tuple[Member, ...]:
@@ -73,7 +73,7 @@ _OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
     "root": (str, "root"),
     "archive_directory": (str, "/var/lib/lossless-mysql-ha/archive"),
     "record_directory": (str, record.DIRECTORY),
-    "patience": (NUMBER, PeerTimeouts.whole),
+    "patience": (NUMBER, PeerTimeouts.total),
     "settle": (NUMBER, PeerTimeouts.settle),
 }
 
@@ -112,5 +112,5 @@ def parse(text: str, path: str = PATH) -> Config:
         paths=ServerPaths(values["data_directory"], values["log_bin_index"]),
         archives=values["archive_directory"],
         records=values["record_directory"],
-        patience=PeerTimeouts(float(values["patience"]), float(values["settle"])),
+        timeouts=PeerTimeouts(float(values["patience"]), float(values["settle"])),
     )

@@ -133,7 +133,7 @@ class RejoinService:
         return 0 if pending is None or self._verify(pending, again) else EXIT_AGAIN
 
     def _ask(self, state: ServerState) -> Verdict:
-        return peers.ask(self._peers, state.server_uuid, self._settings.patience, self._log, own_term=state.term)
+        return peers.ask(self._peers, state.server_uuid, self._settings.timeouts, self._log, own_term=state.term)
 
     def _rejoin(self, found: Replica) -> str:
         """Start replication if possible. Return the line to log once connected; empty if it does not replicate."""

@@ -12,7 +12,7 @@ from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
 from ..binlog.cascades import DELETED, Cascades, Effect, ForeignKey, folded
 from ..binlog.rows_json import value_of
-from ..binlog.statement_names import Named
+from ..binlog.statement_names import TableName
 from ..rows.canonical import key_of, key_values
 from ..rows.layout import Layout
 from ..rows.lookup import Lookup, Statement, Unfit, predicate, quoted
@@ -35,7 +35,7 @@ def references(
     if change.get("operation") not in ("delete", "update"):
         return
     gone = change["operation"] == "delete"
-    for key in cascades.of(Named(str(change["schema"]), str(change["table"]))):
+    for key in cascades.of(TableName(str(change["schema"]), str(change["table"]))):
         if not (key.on_delete if gone else key.on_update):
             continue
         before = _values(change.get("before") or {}, key, layout)
@@ -58,7 +58,7 @@ def _values(image: Mapping[str, Any], key: ForeignKey, layout: Layout) -> Values
     return tuple(value_of(named[name.casefold()]) for name in key.referenced)
 
 
-def referenced_values_query(table: Named, layout: Layout, lookup: Lookup, key: ForeignKey) -> Statement:
+def referenced_values_query(table: TableName, layout: Layout, lookup: Lookup, key: ForeignKey) -> Statement:
     """Build the query for the values that a foreign key references in the matching rows."""
     condition, values = predicate(layout, [lookup], "=")
     columns = [layout.column(_column_name(name, layout)) for name in key.referenced]
@@ -82,8 +82,8 @@ class CascadeWalker:
         self,
         cascades: Cascades,
         query: Callable[[str, Sequence[Any]], list[dict[str, Any]]],
-        layout_of: Callable[[Named], Optional[Layout]],
-        add_lookup: Callable[[Named, Lookup], None],
+        layout_of: Callable[[TableName], Optional[Layout]],
+        add_lookup: Callable[[TableName, Lookup], None],
     ) -> None:
         self._cascades = cascades
         self._query = query

@@ -55,7 +55,7 @@ def run_check(settings: Config, log: Log, *, now: float, host: str) -> None:
 
     :raises HaError: the check failed; mysqld may start anyway.
     """
-    if os.path.exists(config.OF_A_GROUP):
+    if os.path.exists(config.GROUP_CONFIG_PATH):
         log("Group Replication member: no unacknowledged transactions in the binlog; starting mysqld")
         return
     paths = settings.paths
@@ -72,7 +72,7 @@ def run_check(settings: Config, log: Log, *, now: float, host: str) -> None:
         return
     pool = Members(settings.peers, settings.login, connect_within=peers.POLL_TIMEOUT)
     try:
-        found = peers.ask(pool, own_uuid, settings.patience, log, skip_settle=functools.partial(_all_replicated, paths))
+        found = peers.ask(pool, own_uuid, settings.timeouts, log, skip_settle=functools.partial(_all_replicated, paths))
         if isinstance(found, StillPrimary):
             _log_still_primary(found, log)
         elif isinstance(found, Replica):

@@ -21,7 +21,7 @@ POLL_INTERVAL = 0.3
 def ask(
     peers: Members,
     own_uuid: str,
-    patience: PeerTimeouts,
+    timeouts: PeerTimeouts,
     log: Callable[[str], None],
     *,
     own_term: Optional[TermRow] = None,
@@ -44,7 +44,7 @@ def ask(
         if observation.term is not None and peers.add(m for m in observation.term.members if m.server_uuid != own_uuid):
             continue
         found = verdict.judge_peers(
-            own_uuid, observation, waited=clock() - started, patience=patience, own_term=own_term
+            own_uuid, observation, waited=clock() - started, timeouts=timeouts, own_term=own_term
         )
         if not isinstance(found, PollAgain):
             return found

@@ -65,7 +65,7 @@ class Request:
     archive_settings: ArchiveSettings
     way: str = AUTO
     given_up: GtidSet = EMPTY
-    patience: PeerTimeouts = PeerTimeouts()
+    timeouts: PeerTimeouts = PeerTimeouts()
 
 
 @dataclasses.dataclass(frozen=True)
@@ -136,7 +136,7 @@ class Rejoin:
         self._pool.member(self._request.name)
         try:
             own = self._own_uuid()
-            found = peers.ask(self._peers, own, self._request.patience, self._log)
+            found = peers.ask(self._peers, own, self._request.timeouts, self._log)
             if isinstance(found, Unknown):
                 raise Refusal((found.reason,)).as_error()
             if not isinstance(found, Replica):

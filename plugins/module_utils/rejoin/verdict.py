@@ -20,7 +20,7 @@ from ..server.state import OFF, Observation, ServerState, TermRow
 class PeerTimeouts:
     """Timeouts in seconds. ``total``: until the server starts regardless. ``settle``: for a failover to show up."""
 
-    whole: float = 30.0
+    total: float = 30.0
     settle: float = 3.0
 
 
@@ -63,7 +63,7 @@ def judge_peers(
     observation: Observation,
     *,
     waited: float,
-    patience: PeerTimeouts,
+    timeouts: PeerTimeouts,
     own_term: Optional[TermRow] = None,
 ) -> Verdict:
     """Evaluate the latest poll of the peers.
@@ -86,7 +86,7 @@ def judge_peers(
             f"Start it, or fail over. {_RERUN_HINT}",
             observation,
             waited,
-            patience,
+            timeouts,
         )
     required = max(1, len(observation.answers) - 1)
     if len(states) < required:
@@ -97,7 +97,7 @@ def judge_peers(
             f"{observation.next_step} {_RERUN_HINT}",
             observation,
             waited,
-            patience,
+            timeouts,
         )
     read_replicas = {member.server_uuid for member in term.read_replicas} if term else set()
     stopped = sorted(s.name for s in states.values() if _was_stopped(s) and s.server_uuid not in read_replicas)
@@ -105,10 +105,10 @@ def judge_peers(
         # Stopped receivers may mean a failover in progress, or just a replica under repair.
         return (
             PollAgain(f"receiver stopped on {', '.join(stopped)}: a failover may be in progress")
-            if (waited < patience.whole)
+            if (waited < timeouts.total)
             else StillPrimary(term)
         )
-    if term is not None and waited < patience.settle:
+    if term is not None and waited < timeouts.settle:
         return PollAgain("no other primary yet; a failover may be about to start")
     return StillPrimary(term)
 
@@ -128,13 +128,13 @@ def newest_term(*rows: Optional[TermRow]) -> Optional[TermRow]:
 
 
 def _or_unknown(
-    code: str, message: str, next_step: str, observation: Observation, waited: float, patience: PeerTimeouts
+    code: str, message: str, next_step: str, observation: Observation, waited: float, timeouts: PeerTimeouts
 ) -> Verdict:
-    if waited < patience.whole:
+    if waited < timeouts.total:
         return PollAgain(message)
     silent = {name: answer.message for name, answer in observation.silent.items()}
     return Unknown(
         Reason(
-            code, f"{message} (waited {patience.whole:g} s)", {"silent": silent, "waited": round(waited, 1)}, next_step
+            code, f"{message} (waited {timeouts.total:g} s)", {"silent": silent, "waited": round(waited, 1)}, next_step
         )
     )

@@ -14,7 +14,7 @@ from ..binlog.cascades import folded
 from ..binlog.events import HEADER_LENGTH, ROWS_KINDS, FormatDescription, Kind
 from ..binlog.files import Content, contents_of
 from ..binlog.rows import Decoder
-from ..binlog.statement_names import Named
+from ..binlog.statement_names import TableName
 from ..errors import HaError
 
 MOST_ROWS = 500_000
@@ -86,7 +86,7 @@ class Changed:
     tables: set[str] = dataclasses.field(default_factory=set)
 
 
-def changed(transaction: Iterable[Content], table: Optional[Named], *, count: bool = False) -> dict[str, Changed]:
+def changed(transaction: Iterable[Content], table: Optional[TableName], *, count: bool = False) -> dict[str, Changed]:
     """Return the totals of a transaction, keyed by ``write``, ``update`` and ``delete``.
 
     :param table: the table to report on; None for all tables.
@@ -100,7 +100,7 @@ def changed(transaction: Iterable[Content], table: Optional[Named], *, count: bo
             thread = int.from_bytes(body[:4], "little")
         elif kind == Kind.TABLE_MAP:
             mapped = events.decode_table_map(body, form)
-            if table is None or folded(Named(mapped.schema, mapped.table)) == folded(table):
+            if table is None or folded(TableName(mapped.schema, mapped.table)) == folded(table):
                 matching_tables[mapped.table_id] = f"{mapped.schema}.{mapped.table}"
                 count = count and _count_rows(decoder, Content(kind, body, form)) is not None
         elif matching_tables and kind in ROWS_KINDS:

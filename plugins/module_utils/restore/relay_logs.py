@@ -19,7 +19,7 @@ from ..backup.stream.part import received
 from ..binlog.cascades import folded
 from ..binlog.events import GtidEvent
 from ..binlog.files import membership
-from ..binlog.statement_names import Named
+from ..binlog.statement_names import TableName
 from ..binlog.touched import scan
 from ..clone.progress import size
 from ..errors import HaError
@@ -162,16 +162,16 @@ class RelayLogs:
         after_skipped = self._after_skipped.taken() - without
         with scan(self._files, without, directory=self.directory) as left_out:
             tables = {folded(named) for named in left_out.tables}
-            tables |= {folded(Named(each.schema, each.table)) for each in left_out.handed_over}
+            tables |= {folded(TableName(each.schema, each.table)) for each in left_out.full_scans}
 
         def is_affected(schema: str, table: str) -> bool:
-            return folded(Named(schema, table)) in tables
+            return folded(TableName(schema, table)) in tables
 
         with scan(self._files, after_skipped, directory=self.directory, tables=is_affected) as later:
             rows = {
                 (named.schema, named.table): (each.first_gtid, each.changes) for named, each in later.tables.items()
             }
-            for each in later.handed_over:
+            for each in later.full_scans:
                 if is_affected(each.schema, each.table):
                     rows.setdefault((each.schema, each.table), (each.gtid, 0))
         return tuple(Resting(*named, *found) for named, found in sorted(rows.items()))

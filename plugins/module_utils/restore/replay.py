@@ -12,7 +12,7 @@ from typing import Callable, Sequence
 
 from ..backup.programs import find
 from ..binlog.events import Gtid
-from ..binlog.statement_names import Named
+from ..binlog.statement_names import TableName
 from ..errors import HaError
 from ..gtid import GtidSet
 from ..server.executed import executed, wait_executed
@@ -55,7 +55,7 @@ def leave_out(session: Session, gtids: Sequence[Gtid], *, within: float) -> None
     session.execute("SET GTID_NEXT = 'AUTOMATIC'", within=within)
 
 
-def these_alone(session: Session, tables: Sequence[Named], *, within: float) -> None:
+def these_alone(session: Session, tables: Sequence[TableName], *, within: float) -> None:
     """Set a replication filter for these tables. Filtered transactions are still added to gtid_executed."""
     names = ", ".join(f"{identifier(each.schema)}.{identifier(each.table)}" for each in tables)
     session.execute(f"CHANGE REPLICATION FILTER REPLICATE_DO_TABLE = ({names})", within=within)

@@ -7,7 +7,7 @@ import dataclasses
 from typing import Any, Optional, Sequence
 
 from ..binlog.events import Gtid
-from ..binlog.statement_names import Named
+from ..binlog.statement_names import TableName
 from . import moment
 from .plan import Wanted
 from .target import Before, Moment, Newest, Target, Through, one_gtid
@@ -40,7 +40,7 @@ class Request:
     spec: Wanted
     cluster: str = ""
     without: Sequence[Gtid] = ()
-    tables: Sequence[Named] = ()
+    tables: Sequence[TableName] = ()
     key: Optional[bytes] = dataclasses.field(default=None, repr=False)
     workers: int = 4
     program: str = ""

@@ -24,10 +24,10 @@ from ..binlog import events
 from ..binlog.cascades import folded
 from ..binlog.events import HEADER_LENGTH, Kind
 from ..binlog.files import membership
-from ..binlog.heads import Head, Heads
+from ..binlog.heads import ScannedTransaction, TransactionScanner
 from ..binlog.rows import without_secrets
-from ..binlog.statement_names import Named, name_at, tokens_of
-from ..binlog.statement_reach import DDL, NOTHING, Reach, reach_of
+from ..binlog.statement_names import TableName, name_at, tokens_of
+from ..binlog.statement_reach import DDL, NOTHING, StatementScope, scope_of
 from ..errors import HaError
 from ..gtid import EMPTY, GtidSet
 from ..plain_words import utc
@@ -57,7 +57,7 @@ class Sought:
     reported for each kind. ``thorough``: also examine small transactions.
     """
 
-    table: Optional[Named] = None
+    table: Optional[TableName] = None
     since: int = 0
     until: int = _FOREVER
     most: int = 20
@@ -123,10 +123,10 @@ def searched(
     return {"found": [each.as_result() for each in found], "thorough": criteria.thorough}
 
 
-def table_of(text: str) -> Named:
+def table_of(text: str) -> TableName:
     """Parse ``schema.table`` as given by the user. Names with dashes are accepted with or without backticks."""
     tokens = list(tokens_of(text)) if "`" in text else text.strip().partition(".")
-    named, end = name_at(tokens, 0, "") if "`" in text else (Named(tokens[0], tokens[2]), len(tokens))
+    named, end = name_at(tokens, 0, "") if "`" in text else (TableName(tokens[0], tokens[2]), len(tokens))
     if named is None or not all(named) or end < len(tokens):
         raise HaError(
             "restore_target_unclear",
@@ -155,8 +155,8 @@ class _LargeChange(NamedTuple):
     number: int
     operation: str
     file: File
-    head: Head
-    heads: Heads
+    head: ScannedTransaction
+    heads: TransactionScanner
 
 
 def search(files: Iterable[File], criteria: Sought, key: Optional[bytes]) -> list[Found]:
@@ -170,7 +170,7 @@ def search(files: Iterable[File], criteria: Sought, key: Optional[bytes]) -> lis
     number, least = 0, 0 if criteria.thorough else SMALL
     since, until = criteria.since, criteria.until
     for file in files:
-        heads, log = Heads(), Log(file.pieces(key))
+        heads, log = TransactionScanner(), Log(file.pieces(key))
         is_repeated = membership(file.repeated) if file.repeated else None
         for head in heads.read(file.pieces(key)):
             if not since <= head.moment <= until or (
@@ -213,7 +213,7 @@ def _files(repository: Repository, criteria: Sought) -> Iterator[File]:
 
 
 # --- statements ------------------------------------------------------------------------------------------------------
-def _queries(head: Head, heads: Heads) -> Iterator[events.Query]:
+def _queries(head: ScannedTransaction, heads: TransactionScanner) -> Iterator[events.Query]:
     """Yield the statements in the retained first part of a transaction."""
     if heads.form is None:
         return
@@ -223,25 +223,25 @@ def _queries(head: Head, heads: Heads) -> Iterator[events.Query]:
                 yield events.decode_query(body, form, kind)
 
 
-def _concerns(reach: Reach, criteria: Sought) -> bool:
+def _concerns(reach: StatementScope, criteria: Sought) -> bool:
     if reach == NOTHING or criteria.table is None or reach.everything:
         return reach != NOTHING
     wanted = folded(criteria.table)
-    return any(folded(each) in (wanted, Named(wanted.schema, "")) for each in reach.named)
+    return any(folded(each) in (wanted, TableName(wanted.schema, "")) for each in reach.named)
 
 
 def _names_table(found: Found, criteria: Sought) -> bool:
     return criteria.table is None or ".".join(criteria.table).lower() in map(str.lower, found.tables)
 
 
-def concerned(head: Head, heads: Heads, criteria: Sought) -> bool:
+def concerned(head: ScannedTransaction, heads: TransactionScanner, criteria: Sought) -> bool:
     """Return whether a transaction has a statement that affects, or may affect, the table."""
     return _match_statement(head, heads, criteria) is not None
 
 
-def _match_statement(head: Head, heads: Heads, criteria: Sought) -> Optional[Found]:
+def _match_statement(head: ScannedTransaction, heads: TransactionScanner, criteria: Sought) -> Optional[Found]:
     for query in _queries(head, heads):
-        reach = reach_of(query)
+        reach = scope_of(query)
         if _concerns(reach, criteria):
             event = heads.event(head.data)
             return Found(
@@ -263,7 +263,7 @@ def _match_statement(head: Head, heads: Heads, criteria: Sought) -> Optional[Fou
 
 
 # --- rows ------------------------------------------------------------------------------------------------------------
-def _changed(log: Log, head: Head, heads: Heads, criteria: Sought, *, count: bool = False) -> dict[str, Changed]:
+def _changed(log: Log, head: ScannedTransaction, heads: TransactionScanner, criteria: Sought, *, count: bool = False) -> dict[str, Changed]:
     """Return the row changes of a transaction; none if it is still being received."""
     if heads.form is None:
         return {}

@@ -15,8 +15,8 @@ from ..backup.full.beside import ACCOUNTS, TABLESPACES
 from ..backup.full.logical import DUMP
 from ..backup.manifest import MYDUMPER, File, Manifest
 from ..binlog.events import Gtid
-from ..binlog.heads import MOST, Heads
-from ..binlog.statement_names import Named
+from ..binlog.heads import MAX_KEPT_BYTES, TransactionScanner
+from ..binlog.statement_names import TableName
 from .load import Backup, plain_name
 from .search import Sought, concerned
 
@@ -26,7 +26,7 @@ _FOREIGN_KEY = b"FOREIGN KEY"
 _PIECE = 1 << 20
 
 
-def files_of(full: Manifest, tables: Sequence[Named]) -> tuple[File, ...]:
+def files_of(full: Manifest, tables: Sequence[TableName]) -> tuple[File, ...]:
     """Return the dump files that these tables need; empty if the backup has no per-table files or lacks a table."""
     if full.method != MYDUMPER or not tables:
         return ()
@@ -52,17 +52,17 @@ def depend(backup: Backup, files: Sequence[File]) -> bool:
     return any(_FOREIGN_KEY in b"".join(backup.pieces(file)) for file in definitions)
 
 
-def rows_alone(paths: Sequence[str], tables: Sequence[Named], in_backup: Callable[[Optional[Gtid]], bool]) -> bool:
+def rows_alone(paths: Sequence[str], tables: Sequence[TableName], in_backup: Callable[[Optional[Gtid]], bool]) -> bool:
     """Return whether only row events affect these tables, ignoring transactions that are already in the backup.
 
     :raises HaError: see ``Heads.read``.
     """
     for path in paths:
-        heads = Heads()
+        heads = TransactionScanner()
         for head in heads.read(_pieces(path)):
             if not head.statements or in_backup(heads.event(head.data).gtid):
                 continue
-            if head.length > MOST or any(concerned(head, heads, Sought(table)) for table in tables):
+            if head.length > MAX_KEPT_BYTES or any(concerned(head, heads, Sought(table)) for table in tables):
                 return False
     return True
 

@@ -11,7 +11,7 @@ from typing import Any, Optional
 
 import pytest
 import scratch
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import Named, Table
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import TableName, Table
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows import canonical
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.barrier import reading
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.layout import (
@@ -153,7 +153,7 @@ def test_timestamp_digest_is_independent_of_time_zone(server: scratch.Server, se
 
 def test_sql_select_limit_is_overridden(server: scratch.Server, session: Session) -> None:
     make(session, "one", "a INT PRIMARY KEY", *map(str, range(9)))
-    table = Table(Named(SCHEMA, "one"), layout(session, "one"))
+    table = Table(TableName(SCHEMA, "one"), layout(session, "one"))
     question = table.rows_at([(number,) for number in range(9)])
     with opened(server, "few") as few:
         few.execute("SET sql_select_limit = 2", within=WITHIN)
@@ -180,7 +180,7 @@ def test_value_above_max_allowed_packet_is_an_error(server: scratch.Server, sess
 def test_invalid_string_as_range_bound_is_an_error(session: Session) -> None:
     """A conversion would turn it into NULL, which matches nothing on either server."""
     make(session, "one", "a VARCHAR(9) CHARACTER SET utf8mb4 PRIMARY KEY", "'a'")
-    table = Table(Named(SCHEMA, "one"), layout(session, "one"))
+    table = Table(TableName(SCHEMA, "one"), layout(session, "one"))
     assert len(session.query(*table.rows_at([(b"a",)]), within=WITHIN)) == 1
     with pytest.raises(StatementFailed) as caught:
         session.query(*table.rows_at([(b"\xff",)]), within=WITHIN)
@@ -248,7 +248,7 @@ def test_composite_key_range_reads_no_other_rows(session: Session) -> None:
     make(session, "one", "a INT NOT NULL, b VARCHAR(9) NOT NULL, c INT NOT NULL, PRIMARY KEY (a, b, c)")
     rows = ", ".join(f"(1, 'b{number % 2}', {number})" for number in range(2000))
     session.execute(f"INSERT INTO one VALUES {rows}", within=WITHIN)
-    table = Table(Named(SCHEMA, "one"), layout(session, "one"))
+    table = Table(TableName(SCHEMA, "one"), layout(session, "one"))
     bounds = [
         table.key_of(session.one(*table.boundary(Range(None, None), number), within=WITHIN)) for number in (900, 950)
     ]

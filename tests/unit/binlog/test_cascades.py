@@ -15,10 +15,10 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.cascades 
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.events import Kind
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.files import BinlogFile
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.statement_names import Named
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.statement_names import TableName
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.touched import (
     FullScan,
-    Touched,
+    ScanResult,
     last_writer,
     scan,
 )
@@ -28,7 +28,7 @@ from ansible_collections.lossless.mysql_ha.tests.unit.binlog.filesmith import UU
 
 FIELDS = [smith.integer(8, 8), smith.varchar(40), smith.varchar(40)]
 ENDS, NO_CHECKS, IN_THE_LOG = 0x1, 0x2, 0x10
-CHILD, GRANDCHILD = Named("bank", "child"), Named("other", "grandchild")
+CHILD, GRANDCHILD = TableName("bank", "child"), TableName("other", "grandchild")
 
 
 def key(
@@ -39,7 +39,7 @@ def key(
     on_update: str = "CASCADE",
 ) -> ForeignKey:
     """``child`` and ``parent`` are ``schema.table``."""
-    return ForeignKey(Named(*child.split(".")), ("p",), Named(*parent.split(".")), (referenced,), on_delete, on_update)
+    return ForeignKey(TableName(*child.split(".")), ("p",), TableName(*parent.split(".")), (referenced,), on_delete, on_update)
 
 
 def table_map(table: str = "t", *, names: bool = True) -> Event:
@@ -66,20 +66,20 @@ def update(before: Row, after: Row, **options: Any) -> Event:
     return rows(Kind.UPDATE_ROWS, before, after, **options)
 
 
-RunScan = Callable[..., Touched]
+RunScan = Callable[..., ScanResult]
 
 
 @pytest.fixture(name="run_scan")
 def _run_scan(tmp_path: Any) -> RunScan:
-    def run_scan(log: Log, *keys: ForeignKey, **options: Any) -> Touched:
+    def run_scan(log: Log, *keys: ForeignKey, **options: Any) -> ScanResult:
         file = BinlogFile("binlog.000001", io.BytesIO(bytes(log.data)))
         return scan([file], directory=str(tmp_path), cascades=Cascades(keys), **options)
 
     return run_scan
 
 
-def full_scan_tables(found: Touched) -> set[str]:
-    return {f"{each.schema}.{each.table}" for each in found.handed_over}
+def full_scan_tables(found: ScanResult) -> set[str]:
+    return {f"{each.schema}.{each.table}" for each in found.full_scans}
 
 
 def binlog_of(*events: Event) -> Log:
@@ -108,9 +108,9 @@ CASCADING = key("bank.child", "bank.t")
 def test_which_events_cascade_to_a_child(run_scan: RunScan, event: Event, reached: bool) -> None:
     with run_scan(binlog_of(table_map(), event), CASCADING) as found:
         assert found.reasons(*CHILD) == (("foreign_key",) if reached else ())
-        assert not found.everything and Named("bank", "t") in found.tables
+        assert not found.everything and TableName("bank", "t") in found.tables
         if reached:
-            assert found.handed_over == (FullScan(*CHILD, "foreign_key", "of bank.t", f"{UUID}:1"),)
+            assert found.full_scans == (FullScan(*CHILD, "foreign_key", "of bank.t", f"{UUID}:1"),)
 
 
 def test_replace_cascades_on_a_replica(run_scan: RunScan) -> None:
@@ -120,7 +120,7 @@ def test_replace_cascades_on_a_replica(run_scan: RunScan) -> None:
     with run_scan(binlog_of(table_map(), gone, written), CASCADING) as found:
         assert found.reasons(*CHILD) == ("foreign_key",)
     with run_scan(binlog_of(table_map(), delete(IN_THE_LOG), table_map(), written), CASCADING) as found:
-        assert not found.handed_over, "two statements"
+        assert not found.full_scans, "two statements"
 
 
 def test_cascade_flag_is_read_from_each_event(run_scan: RunScan) -> None:
@@ -190,7 +190,7 @@ def test_dropped_foreign_key_marks_its_table_and_children(run_scan: RunScan) -> 
             "it was dropped after the requested transactions"
         )
     with run_scan(binlog_of(table_map(), delete(IN_THE_LOG)), below, altered=[CHILD]) as found:
-        assert not found.handed_over, "everything is in the binlog"
+        assert not found.full_scans, "everything is in the binlog"
 
 
 def test_statement_marks_child_tables(run_scan: RunScan) -> None:
@@ -234,7 +234,7 @@ def test_foreign_keys_are_parsed_from_the_query_result() -> None:
         return {**reported_text, "referenced": referenced, "on_delete": "NO ACTION", "on_update": "RESTRICT", **rules}
 
     found = foreign_keys([part("f", "x", "k"), part("f", "y", "l"), part("g", "z", "m", on_delete="SET NULL")])
-    child, parent = Named("b", "c"), Named("a", "p")
+    child, parent = TableName("b", "c"), TableName("a", "p")
     assert found == (
         ForeignKey(child, ("x", "y"), parent, ("k", "l"), "", ""),
         ForeignKey(child, ("z",), parent, ("m",), "SET NULL", ""),

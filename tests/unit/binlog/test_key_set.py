@@ -27,15 +27,15 @@ def files(directory: Path) -> list[Path]:
     st.lists(st.tuples(st.integers(0, 2), st.lists(st.binary(min_size=1, max_size=6), max_size=30)), max_size=30),
     st.integers(0, 3000),
 )
-def test_key_set_matches_builtin_set(tmp_path: Path, steps: list[tuple[int, list[bytes]]], most_bytes: int) -> None:
-    with KeyStore(str(tmp_path / "keys"), most_bytes) as store:
+def test_key_set_matches_builtin_set(tmp_path: Path, steps: list[tuple[int, list[bytes]]], max_bytes: int) -> None:
+    with KeyStore(str(tmp_path / "keys"), max_bytes) as store:
         sets = [store.new() for _number in range(3)]
         plain: list[set[bytes]] = [set(), set(), set()]
         for number, keys in steps:
             sets[number].add(keys)
             plain[number].update(keys)
             assert sets[number].at_most >= len(plain[number])
-            assert store.in_memory <= most_bytes
+            assert store.in_memory <= max_bytes
         for ours, theirs in zip(sets, plain, strict=True):
             assert list(ours) == sorted(theirs)
             assert ours.settle() == len(theirs) == ours.at_most

@@ -10,8 +10,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.events im
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.statement_reach import (
     DDL,
     STATEMENT,
-    Reach,
-    reach_of,
+    StatementScope,
+    scope_of,
 )
 from ansible_collections.lossless.mysql_ha.tests.unit.binlog import filesmith, rowsmith
 from ansible_collections.lossless.mysql_ha.tests.unit.binlog.samples import NAMES, content, opened
@@ -21,11 +21,11 @@ from hypothesis import strategies as st
 
 def reach(
     text: str, *, schema: str = "bank", databases: tuple[str, ...] | None = ("bank",), client: int | None = 255
-) -> Reach:
-    return reach_of(Query(1, 0, schema, text, None, databases, client))
+) -> StatementScope:
+    return scope_of(Query(1, 0, schema, text, None, databases, client))
 
 
-def shown(found: Reach) -> list[str]:
+def shown(found: StatementScope) -> list[str]:
     return ["everything"] if found.everything else [f"{each.schema}.{each.table}" for each in found.named]
 
 
@@ -42,7 +42,7 @@ def shown(found: Reach) -> list[str]:
     ],
 )  # fmt: skip
 def test_statement_that_changes_no_rows_has_empty_scope(text: str) -> None:
-    assert reach(text, databases=None) == Reach("")
+    assert reach(text, databases=None) == StatementScope("")
 
 
 @pytest.mark.parametrize(
@@ -291,13 +291,13 @@ def test_scope_of_statements_logged_by_mysqld() -> None:
     assert found["INSERT INTO entry"].databases == ("bank",)
     assert found["UPDATE entry SET cents=@x"[:24]].databases == ("bank",)
     assert {query.client for query in found.values()} == {8}
-    assert [shown(reach_of(query)) for query in queries("plain") if reach_of(query).why == STATEMENT] == [
+    assert [shown(scope_of(query)) for query in queries("plain") if scope_of(query).why == STATEMENT] == [
         ["bank.entry", "bank."],
         ["bank.entry", "bank."],
     ]
     for name in NAMES:
         for query in queries(name):
-            assert not reach_of(query).everything or "näme" in query.text
+            assert not scope_of(query).everything or "näme" in query.text
 
 
 def test_status_variables_are_decoded() -> None:

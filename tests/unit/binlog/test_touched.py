@@ -24,8 +24,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog import (
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.events import Kind
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.files import BinlogFile
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.rows import Change
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.statement_names import Named
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.touched import Touched, last_writer, scan
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.statement_names import TableName
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.touched import ScanResult, last_writer, scan
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY, GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows import canonical
@@ -41,7 +41,7 @@ from hypothesis import strategies as st
 needs_zstd = pytest.mark.skipif(files._zstd is None, reason="no libzstd.so.1")
 UTF8 = smith.optional(2, smith.packed(255))
 FIELDS = [smith.integer(8, 8), smith.varchar(40)]
-T, U = Named("bank", "t"), Named("bank", "u")
+T, U = TableName("bank", "t"), TableName("bank", "u")
 
 
 def table_map(table: str = "t", *, key: bytes | None = b"\0", names: bool = True, number: int = 7) -> Event:
@@ -70,10 +70,10 @@ def file_of(log: Log, name: str = "binlog.000001") -> BinlogFile:
 
 
 @pytest.fixture(name="run_scan")
-def _run_scan(tmp_path: Path) -> Callable[..., Touched]:
+def _run_scan(tmp_path: Path) -> Callable[..., ScanResult]:
     """Return a function that runs ``scan`` on generated binlogs or other files."""
 
-    def run_scan(*logs: Any, **options: Any) -> Touched:
+    def run_scan(*logs: Any, **options: Any) -> ScanResult:
         opened_files = [
             file_of(each, f"binlog.{n:06}") if isinstance(each, Log) else each for n, each in enumerate(logs, 1)
         ]
@@ -82,17 +82,17 @@ def _run_scan(tmp_path: Path) -> Callable[..., Touched]:
     return run_scan
 
 
-RunScan = Callable[..., Touched]
+RunScan = Callable[..., ScanResult]
 
 
-def keys(found: Touched, named: Named = T) -> list[tuple[Any, ...]]:
+def keys(found: ScanResult, named: TableName = T) -> list[tuple[Any, ...]]:
     return sorted(found.tables[named]) if named in found.tables else []
 
 
 # Binlogs from real servers
 
 
-def of_rows_only(data: bytes) -> tuple[GtidSet, dict[Named, set[tuple[Any, ...]]], dict[Named, int]]:
+def of_rows_only(data: bytes) -> tuple[GtidSet, dict[TableName, set[tuple[Any, ...]]], dict[TableName, int]]:
     """Use the full decoder to find the transactions that have only rows of keyed tables, and those keys."""
     file = opened(data)
     wanted, found, counts = EMPTY, {}, {}
@@ -110,7 +110,7 @@ def of_rows_only(data: bytes) -> tuple[GtidSet, dict[Named, set[tuple[Any, ...]]
         for item in items:
             assert isinstance(item, Change)
             names = [item.table.columns[part.column].name for part in item.table.key]
-            named = Named(item.table.schema, item.table.table)
+            named = TableName(item.table.schema, item.table.table)
             counts[named] = counts.get(named, 0) + 1
             for image in (item.before, {**(item.before or {}), **item.after} if item.after else None):
                 if image:
@@ -127,7 +127,7 @@ def test_keys_match_the_full_decoder(run_scan: RunScan, name: str) -> None:
     data = gzip.decompress((FIXTURES / "types.binlog.gz").read_bytes()) if name == "types" else content(name)
     wanted, expected, counts = of_rows_only(data)
     with run_scan(opened(data), wanted=wanted) as found:
-        assert found.complete and found.seen == wanted and not found.missing and not found.handed_over
+        assert found.complete and found.seen == wanted and not found.missing and not found.full_scans
         assert {named: set(entry) for named, entry in found.tables.items()} == expected
         assert {named: entry.changes for named, entry in found.tables.items()} == counts
         assert {named: entry.keys for named, entry in found.tables.items()} == {n: len(k) for n, k in expected.items()}
@@ -155,7 +155,7 @@ def test_partial_json_update_from_a_real_server(run_scan: RunScan) -> None:
     only = [each for each in whole(content("special")) if any(t.table == "j" and t.update for t in each.tables)]
     assert len(only) == 1 and only[0].gtid is not None
     with run_scan(opened(content("special")), wanted=only[0].gtid.as_set()) as found:
-        assert found.complete and keys(found, Named("bank", "j")) == [(1,)] and not found.handed_over
+        assert found.complete and keys(found, TableName("bank", "j")) == [(1,)] and not found.full_scans
 
 
 @needs_zstd
@@ -186,7 +186,7 @@ def test_each_operation_and_each_key_once(run_scan: RunScan) -> None:
     st.integers(0, 20_000),
 )
 def test_keys_are_complete_with_any_memory_limit(
-    run_scan: RunScan, transactions: list[list[tuple[str, int]]], most_bytes: int
+    run_scan: RunScan, transactions: list[list[tuple[str, int]]], max_bytes: int
 ) -> None:
     log = Log()
     expected: dict[str, set[tuple[int]]] = {}
@@ -196,7 +196,7 @@ def test_keys_are_complete_with_any_memory_limit(
             body += [table_map(table), write(key)]
             expected.setdefault(table, set()).add((key,))
         log.transaction(*body)
-    with run_scan(log, most_bytes=most_bytes) as found:
+    with run_scan(log, max_bytes=max_bytes) as found:
         assert {named.table: set(entry) for named, entry in found.tables.items()} == expected
         assert all(entry.keys == len(list(entry)) == len(set(entry)) for entry in found.tables.values())
 
@@ -204,13 +204,13 @@ def test_keys_are_complete_with_any_memory_limit(
 def test_no_files_remain_on_disk(run_scan: RunScan, tmp_path: Path) -> None:
     log = Log()
     log.transaction(table_map(), write(*range(1000)))
-    with run_scan(log, most_bytes=10) as found:
+    with run_scan(log, max_bytes=10) as found:
         assert [path for path in tmp_path.rglob("*") if path.is_file()]
         assert len(keys(found)) == 1000
     assert not [path for path in tmp_path.rglob("*") if path.is_file()]
     log.data += b"x" * 200
     with pytest.raises(HaError, match="binlog_not_a_binlog"):
-        run_scan(log, str(Path(__file__)), most_bytes=10)
+        run_scan(log, str(Path(__file__)), max_bytes=10)
     assert not [path for path in tmp_path.rglob("*") if path.is_file()], "nor after an error"
 
 
@@ -218,11 +218,11 @@ def test_too_many_keys(run_scan: RunScan) -> None:
     log = Log()
     for base in range(0, 100, 10):
         log.transaction(table_map(), write(*range(base, base + 10)), table_map("u"), write(*range(10)))
-    for most_bytes in (1 << 20, 0):
-        with run_scan(log, max_keys=99, most_bytes=most_bytes) as found:
+    for max_bytes in (1 << 20, 0):
+        with run_scan(log, max_keys=99, max_bytes=max_bytes) as found:
             assert found.reasons(*T) == ("too_many_keys",) and T not in found.tables
             assert (found.reasons(*U), len(keys(found, U))) == ((), 10)
-        with run_scan(log, max_keys=100, most_bytes=most_bytes) as found:
+        with run_scan(log, max_keys=100, max_bytes=max_bytes) as found:
             assert found.reasons(*T) == () and len(keys(found)) == 100
 
 
@@ -246,7 +246,7 @@ def test_full_disk_during_the_final_merge(run_scan: RunScan, monkeypatch: pytest
         return put(stream, given)
 
     monkeypatch.setattr(key_set, "_put", full_when_merging)
-    with run_scan(log, most_bytes=0) as found:
+    with run_scan(log, max_bytes=0) as found:
         assert found.reasons(*T) == ("no_room",) and not found.tables
 
 
@@ -257,16 +257,16 @@ def test_full_disk_marks_tables_for_a_full_scan(run_scan: RunScan, monkeypatch: 
     log = Log()
     log.transaction(table_map(), write(1), table_map("u"), write(2))
     monkeypatch.setattr(key_set, "_put", full)
-    with run_scan(log, most_bytes=0) as found:
+    with run_scan(log, max_bytes=0) as found:
         assert found.reasons(*T) == found.reasons(*U) == ("no_room",) and not found.tables
-        assert {each.detail for each in found.handed_over} == {"No space left on device"}
+        assert {each.detail for each in found.full_scans} == {"No space left on device"}
 
 
 def test_table_filter_limits_key_extraction(run_scan: RunScan) -> None:
     log = Log()
     log.transaction(table_map(), write(1), table_map("u", key=None), write(2))
     with run_scan(log, tables=lambda _schema, table: table == "t") as found:
-        assert keys(found) == [(1,)] and not found.handed_over and set(found.tables) == {T}
+        assert keys(found) == [(1,)] and not found.full_scans and set(found.tables) == {T}
     log.statement("DROP TABLE v, U")
     with run_scan(log, tables=lambda _schema, table: table == "u") as found:
         assert found.reasons(*U) == ("no_key", "ddl"), "regardless of case in the statement"
@@ -308,7 +308,7 @@ def test_table_without_logged_keys_needs_a_full_scan(
     )
     with run_scan(log) as found:
         assert found.reasons(*T) == (reason,) and T not in found.tables
-        assert found.handed_over[0].gtid == f"{UUID}:1"
+        assert found.full_scans[0].gtid == f"{UUID}:1"
         assert found.complete and found.reasons(*U) == () and keys(found, U) == [(5,), (6,)]
 
 
@@ -348,7 +348,7 @@ def test_statement_based_dml_marks_its_schemas(run_scan: RunScan, kind: Kind) ->
         assert found.complete and found.everything == ()
         assert found.reasons(*T) == found.reasons(*U) == found.reasons("audit", "any") == ("statement",)
         assert found.reasons("other", "t") == ()
-        assert [(each.schema, each.table, each.detail) for each in found.handed_over] == [
+        assert [(each.schema, each.table, each.detail) for each in found.full_scans] == [
             ("bank", "t", text.split()[0]), ("bank", "", text.split()[0]), ("audit", "", text.split()[0]),
         ]  # fmt: skip
 
@@ -361,7 +361,7 @@ def test_ddl_marks_its_tables(run_scan: RunScan) -> None:
     with run_scan(log) as found:
         assert found.reasons(*T) == found.reasons("bank", "X") == ("ddl",), "lower_case_table_names"
         assert found.reasons(*U) == () and keys(found, U) == [(1,)]
-        assert "canary" not in repr(found.handed_over)
+        assert "canary" not in repr(found.full_scans)
 
 
 def test_too_many_marked_tables_marks_all(run_scan: RunScan, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -370,7 +370,7 @@ def test_too_many_marked_tables_marks_all(run_scan: RunScan, monkeypatch: pytest
     for number in range(20):
         log.statement(f"DROP TABLE t{number}")
     with run_scan(log) as found:
-        assert found.reasons("bank", "t19") == ("too_many_tables",) and len(found.handed_over) == 6
+        assert found.reasons("bank", "t19") == ("too_many_tables",) and len(found.full_scans) == 6
 
 
 # Transactions
@@ -410,7 +410,7 @@ def test_unrequested_transactions_are_not_read(run_scan: RunScan) -> None:
     log.transaction((int(Kind.QUERY), b"\0\0"), (200, b""), (int(Kind.INCIDENT), b"\1\0\0"))
     log.transaction(table_map(), write(1))
     with run_scan(log, wanted=GtidSet.parse(f"{UUID}:2")) as found:
-        assert found.complete and not found.handed_over and keys(found) == [(1,)]
+        assert found.complete and not found.full_scans and keys(found) == [(1,)]
 
 
 def test_anonymous_transactions_are_always_read(run_scan: RunScan) -> None:
@@ -443,7 +443,7 @@ def test_dummy_end_of_statement_event_is_ignored(run_scan: RunScan) -> None:
     log = Log()
     log.transaction(table_map(), (int(Kind.WRITE_ROWS), smith.rows(0, b"", number=0xFFFFFF, held=[[]])))
     with run_scan(log) as found:
-        assert not found.handed_over and not found.tables
+        assert not found.full_scans and not found.tables
 
 
 def test_out_of_order_and_very_many_intervals(run_scan: RunScan, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -695,7 +695,7 @@ _UPDATED = key_rows.KeyPlan._updated
     [
         (log_reader.Reader, "_payload", lambda *_arguments: None),
         (key_rows.KeyPlan, "_updated", _without_before),
-        (log_reader, "reach_of", lambda _query: statement_reach.NOTHING),
+        (log_reader, "scope_of", lambda _query: statement_reach.NOTHING),
     ],
     ids=["compressed transactions dropped", "keys before an update dropped", "statements dropped"],
 )

@@ -13,7 +13,7 @@ from unittest import mock
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import recheck, whole
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.findings import TableResult
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import Key, Named, Table
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import Key, TableName, Table
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recheck import Recheck
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
@@ -321,7 +321,7 @@ def compare(world: World, layout: Layout = NUMBERED, **limits: Any) -> dict[str,
     given = whole.Limits(recheck.Limits(catch_up=patience, lock=lock, listed=listed), **limits)
     with mock.patch.object(whole, "in_parallel", serially):
         return whole.WholeTable(
-            SymbolicTable(Named("s", "t"), layout),
+            SymbolicTable(TableName("s", "t"), layout),
             world.primary,  # type: ignore[arg-type]
             world.replicas,  # type: ignore[arg-type]
             given,
@@ -333,7 +333,7 @@ def compare(world: World, layout: Layout = NUMBERED, **limits: Any) -> dict[str,
 
 def rechecking(world: World, replica: Replica, layout: Layout = NUMBERED, **limits: Any) -> Recheck:
     return Recheck(
-        SymbolicTable(Named("s", "t"), layout),
+        SymbolicTable(TableName("s", "t"), layout),
         world.primary,  # type: ignore[arg-type]
         replica,  # type: ignore[arg-type]
         recheck.Limits(**limits),

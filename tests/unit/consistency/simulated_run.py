@@ -17,7 +17,7 @@ from unittest import mock
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import durable_file
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import chunks, one_table, run, whole
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import Key, Named, Table
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import Key, TableName, Table
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.lookup import Range, Statement
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import pool as pools
@@ -126,7 +126,7 @@ class Node:
         self.world = world
         self.name = name
         self.uuid = f"{number:08x}-0000-0000-0000-000000000000"
-        self.tables: dict[Named, Held] = {}
+        self.tables: dict[TableName, Held] = {}
         self.done = 0
         self.applier = ON
         self.until: Optional[int] = None
@@ -143,7 +143,7 @@ class Node:
         self.lock_refused = 0
         """Number of times that the global read lock times out."""
         self.locked_by: Optional[Sim] = None
-        self.changed: set[Named] = set()
+        self.changed: set[TableName] = set()
         """Tables altered since the snapshots were opened."""
         self.exchanged: set[str] = set()
         """InnoDB names of the tables that have been replaced."""
@@ -168,7 +168,7 @@ class Node:
         if not self.primary and self.until is not None and self.done >= self.until:
             self.applier, self.until = OFF, None
 
-    def change(self, change: tuple[Named, int, Optional[str]]) -> None:
+    def change(self, change: tuple[TableName, int, Optional[str]]) -> None:
         named, key, value = change
         rows = self.tables[named].rows if named in self.tables else {}
         if value is None:
@@ -208,8 +208,8 @@ class Sim:
         self.name = node.name
         self.usable = True
         self.user = user
-        self.snapshot: Optional[dict[Named, Held]] = None
-        self.holds: set[Named] = set()
+        self.snapshot: Optional[dict[TableName, Held]] = None
+        self.holds: set[TableName] = set()
         """Tables on which this transaction holds metadata locks."""
 
     def close(self) -> None:
@@ -341,7 +341,7 @@ class Sim:
                  "estimate": held.estimate or len(held.rows)}
                 for named, held in tables.items() if held.kind == "BASE TABLE"
             ]  # fmt: skip
-        held = tables.get(Named(*values))
+        held = tables.get(TableName(*values))
         if held is None:
             return []
         if "information_schema.COLUMNS" in sql:
@@ -350,7 +350,7 @@ class Sim:
             return [{"name": "PRIMARY", "part": "id", "prefix": None, "nullable": ""}] if held.keyed else []
         return [{"kind": held.kind}]
 
-    def _rows(self, word: str, named: Named, *arguments: Any) -> list[Any]:
+    def _rows(self, word: str, named: TableName, *arguments: Any) -> list[Any]:
         tables = self.node.tables if self.snapshot is None else self.snapshot
         held = tables.get(named)
         if held is None:
@@ -429,16 +429,16 @@ class World:
         self.settings: dict[str, str] = {}
         self.slow_stop = 0
         self.writer: Callable[[World], None] = lambda world: None
-        self.committed: list[tuple[Named, int, Optional[str]]] = []
-        self._waiting: list[tuple[Named, int, Optional[str]]] = []
+        self.committed: list[tuple[TableName, int, Optional[str]]] = []
+        self._waiting: list[tuple[TableName, int, Optional[str]]] = []
         self.sessions: list[Sim] = []
         names = ["p", *(f"r{number}" for number in range(1, replicas + 1))]
         self.nodes = {name: Node(self, name, number) for number, name in enumerate(names, 1)}
         self.primary = self.nodes["p"]
         for node in self.nodes.values():
-            node.tables = {Named("s", name): held.copy() for name, held in tables.items()}
+            node.tables = {TableName("s", name): held.copy() for name, held in tables.items()}
         if tables:
-            first = Named("s", next(iter(tables)))
+            first = TableName("s", next(iter(tables)))
             self.commit(first, 1, self.primary.tables[first].rows.get(1, "v1"))
         for node in self.nodes.values():
             node.apply()
@@ -449,7 +449,7 @@ class World:
     def sleep(self, seconds: float) -> None:
         self.now += seconds
 
-    def commit(self, named: Named, key: int, value: Optional[str]) -> None:
+    def commit(self, named: TableName, key: int, value: Optional[str]) -> None:
         """Commit on the primary, waiting while the global read lock is held."""
         change = (named, key, value)
         if self.primary.locked_by is not None:
@@ -465,7 +465,7 @@ class World:
             self.commit(*change)
 
     def held(self, node: str, table: str) -> Held:
-        return self.nodes[node].tables[Named("s", table)]
+        return self.nodes[node].tables[TableName("s", table)]
 
     # Replacements for the connection pool's functions
     def connect(self, name: str, host: str, port: int, login: Login, **_more: Any) -> Sim:

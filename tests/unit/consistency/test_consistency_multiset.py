@@ -10,7 +10,7 @@ from unittest import mock
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import multiset, recheck
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.findings import TableResult
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import Named
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import TableName
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.layout import layout_of
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import OFF
 from ansible_collections.lossless.mysql_ha.tests.unit.consistency.simulated_run import (
@@ -26,7 +26,7 @@ from ansible_collections.lossless.mysql_ha.tests.unit.consistency.simulated_run 
 from hypothesis import given
 from hypothesis import strategies as st
 
-T = Named("s", "bag")
+T = TableName("s", "bag")
 SCANS = frozenset({"aggregate", "buckets", "digests", "shown_with"})
 
 

@@ -23,7 +23,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency impo
     run,
     tables,
 )
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import Named
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import TableName
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.prepare import RecentOptions
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.window import Policy
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.report import summary
@@ -117,13 +117,13 @@ class Fault:
 
 def held(name: str, **changes: Any) -> Callable[[World], None]:
     def spoil(cluster: World) -> None:
-        cluster.nodes["r1"].tables[Named("s", name)] = dataclasses.replace(cluster.held("r1", name), **changes)
+        cluster.nodes["r1"].tables[TableName("s", name)] = dataclasses.replace(cluster.held("r1", name), **changes)
 
     return spoil
 
 
 def lacks(server: str, name: str) -> Callable[[World], None]:
-    return lambda cluster: cluster.nodes[server].tables.pop(Named("s", name)) and None
+    return lambda cluster: cluster.nodes[server].tables.pop(TableName("s", name)) and None
 
 
 def on_r1(**changes: Any) -> Callable[[World], None]:
@@ -136,11 +136,11 @@ def on_r1(**changes: Any) -> Callable[[World], None]:
 
 def stop_applier(cluster: World) -> None:
     cluster.nodes["r1"].applier = OFF
-    cluster.commit(Named("s", "a"), 70_000, "v7")
+    cluster.commit(TableName("s", "a"), 70_000, "v7")
 
 
 def only_on_r1(cluster: World) -> None:
-    cluster.nodes["r1"].tables[Named("s", "more")] = keyed(1)
+    cluster.nodes["r1"].tables[TableName("s", "more")] = keyed(1)
 
 
 def dies_in_the_middle(cluster: World) -> None:
@@ -229,7 +229,7 @@ def test_lagging_replica_is_waited_for_once_per_table() -> None:
     def before(sql: str) -> None:
         if behind.applier != OFF:
             behind.applier = OFF
-            cluster.commit(Named("s", "a"), 70_000, "v7")
+            cluster.commit(TableName("s", "a"), 70_000, "v7")
 
     behind.before = before
     found = verdicts(cluster.run(limits=run.Limits(catch_up=3.0)))
@@ -419,7 +419,7 @@ def mixed() -> World:
     cluster = World({**TABLES, "big": keyed(*range(1, 6))})
     cluster.held("r1", "bag").rows[2] = "z"
     cluster.held("r2", "big").rows[50_000] = "other"
-    cluster.nodes["r2"].tables.pop(Named("s", "z"))
+    cluster.nodes["r2"].tables.pop(TableName("s", "z"))
     return cluster
 
 
@@ -479,10 +479,10 @@ def big() -> World:
 
 def test_replica_absent_before_interruption_is_compared_from_start(tmp_path: Path) -> None:
     cluster = big()
-    lost = cluster.nodes["r2"].tables.pop(Named("s", "big"))
+    lost = cluster.nodes["r2"].tables.pop(TableName("s", "big"))
     cut(cluster, tmp_path)
     lost.rows[10_000] = "other"
-    cluster.nodes["r2"].tables[Named("s", "big")] = lost
+    cluster.nodes["r2"].tables[TableName("s", "big")] = lost
     report = cluster.run(include=("s.big",), state_directory=str(tmp_path))
     assert report["resumed"]
     assert verdicts(report)[("big", "r2")] == ("different", "rows_differ")
@@ -490,7 +490,7 @@ def test_replica_absent_before_interruption_is_compared_from_start(tmp_path: Pat
 
 def other_key(cluster: World) -> None:
     for node in cluster.nodes.values():
-        node.tables[Named("s", "big")].columns = OTHER_TYPE
+        node.tables[TableName("s", "big")].columns = OTHER_TYPE
 
 
 def another_server(cluster: World) -> None:
@@ -523,9 +523,9 @@ def test_changed_limit_invalidates_checkpoint(tmp_path: Path) -> None:
 def test_names_with_dots_are_not_confused() -> None:
     cluster = World({"a": keyed(1)})
     for name, node in cluster.nodes.items():
-        node.tables = {Named("a", "b.c"): keyed(1), Named("a.b", "c"): keyed(1, 2)}
+        node.tables = {TableName("a", "b.c"): keyed(1), TableName("a.b", "c"): keyed(1, 2)}
         if name != "p":
-            node.tables[Named("a.b", "c")].rows[20_000] = "other"
+            node.tables[TableName("a.b", "c")].rows[20_000] = "other"
         node.done = 0
     cluster.committed.clear()
     report = cluster.run()
@@ -540,7 +540,7 @@ def test_table_altered_during_check_does_not_pass() -> None:
     def before(sql: str) -> None:
         if sql == "edges":
             for node in cluster.nodes.values():
-                node.tables[Named("s", "big")].columns = (*COLUMNS, {**COLUMNS[1], "name": "d"})
+                node.tables[TableName("s", "big")].columns = (*COLUMNS, {**COLUMNS[1], "name": "d"})
 
     cluster.primary.before = before
     assert set(verdicts(cluster.run()).values()) == {("unstable", "definition_changed")}
@@ -552,7 +552,7 @@ def test_table_dropped_during_check_has_nothing_to_compare() -> None:
     def before(sql: str) -> None:
         if sql == "edges":
             for node in cluster.nodes.values():
-                node.tables.pop(Named("s", "a"), None)
+                node.tables.pop(TableName("s", "a"), None)
 
     cluster.primary.before = before
     report = cluster.run()
@@ -564,7 +564,7 @@ def test_table_dropped_during_check_has_nothing_to_compare() -> None:
 def test_snapshot_is_exact_under_concurrent_writes() -> None:
     """The primary's value changes with every statement, but not within the snapshot."""
     cluster = same()
-    cluster.writer = lambda each: each.commit(Named("s", "a"), 20_000, f"v{each.count}")
+    cluster.writer = lambda each: each.commit(TableName("s", "a"), 20_000, f"v{each.count}")
     report = cluster.run(modes=("snapshot",))
     assert report["verdict"] == "pass"
     cluster.held("r1", "z").rows[50_000] = "planted"
@@ -574,7 +574,7 @@ def test_snapshot_is_exact_under_concurrent_writes() -> None:
 
 def test_applier_started_by_another_client_invalidates_snapshot() -> None:
     cluster = same()
-    cluster.writer = lambda each: each.commit(Named("s", "a"), 20_000, f"v{each.count}")
+    cluster.writer = lambda each: each.commit(TableName("s", "a"), 20_000, f"v{each.count}")
 
     def before(sql: str) -> None:
         if sql.startswith("START TRANSACTION"):
@@ -654,7 +654,7 @@ def test_non_innodb_table_is_not_reported_as_different_in_snapshot(where: str) -
 @pytest.mark.parametrize("where", ["p", "r1"])
 def test_table_altered_after_snapshot_start_is_not_compared(where: str) -> None:
     cluster = same()
-    cluster.nodes[where].changed = {Named("s", "bag"), Named("s", "z")}
+    cluster.nodes[where].changed = {TableName("s", "bag"), TableName("s", "z")}
     found = verdicts(cluster.run(modes=("snapshot",)))
     replicas = ("r1", "r2") if where == "p" else ("r1",)
     changed = {(table, replica) for table in ("bag", "z") for replica in replicas}
@@ -828,7 +828,7 @@ def test_table_renamed_before_its_turn_is_compared_under_new_name() -> None:
         if sql == "aggregate" and not renamed:
             renamed.append(sql)
             for node in cluster.nodes.values():
-                node.tables[Named("s", "m_2025")] = node.tables.pop(Named("s", "m"))
+                node.tables[TableName("s", "m_2025")] = node.tables.pop(TableName("s", "m"))
 
     cluster.primary.before = rename
     found = verdicts(cluster.run())
@@ -842,7 +842,7 @@ def test_newly_created_table_is_left_to_next_run() -> None:
     def create(sql: str) -> None:
         if sql == "aggregate":
             for node in cluster.nodes.values():
-                node.tables.setdefault(Named("s", "b"), keyed(1))
+                node.tables.setdefault(TableName("s", "b"), keyed(1))
 
     cluster.primary.before = create
     assert {table for table, _replica in verdicts(cluster.run())} == {"a"}

@@ -11,7 +11,7 @@ from unittest import mock
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import snapshot
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import Named
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import TableName
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication import repoint
@@ -19,7 +19,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session i
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import OFF, ON
 from ansible_collections.lossless.mysql_ha.tests.unit.consistency.simulated_run import ADMIN, LOGIN, Sim, World, keyed
 
-T = Named("s", "t")
+T = TableName("s", "t")
 
 
 class Pair:
@@ -256,7 +256,7 @@ def test_replaced_tables_are_reported() -> None:
         assert held.changed() == set()
         pair.replica.exchanged = {"s/t"}
         assert held.changed() == {"s/t"}
-        pair.world.primary.tables[Named("s", "new")] = keyed(1)
+        pair.world.primary.tables[TableName("s", "new")] = keyed(1)
         assert held.changed() == {"s/t", "s/new"}
 
 

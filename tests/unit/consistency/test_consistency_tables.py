@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import tables as room
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import Named
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import TableName
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.tables import (
     layout,
     select_tables,
@@ -17,7 +17,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.tabl
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.layout import COLUMNS, UNIQUE_KEYS
 
 THERE = [
-    Named(*each.split("/"))
+    TableName(*each.split("/"))
     for each in ("bank/account", "bank/log_1", "bank/log_2", "bank2/account", "a.b/c", "odd/t[1]", "odd/t1", "odd/50%")
 ]
 CHOSEN = (
@@ -80,7 +80,7 @@ KEY = {"name": "PRIMARY", "part": "id", "prefix": None, "nullable": ""}
 def test_only_base_tables_have_a_layout(kind: str | None, there: bool) -> None:
     rows = [{"kind": kind}] if kind else []
     fake = Fake({room._IS_TABLE: rows, COLUMNS: [COLUMN], UNIQUE_KEYS: [KEY]})
-    found = layout(fake, Named("s", "t"), within=1.0)  # type: ignore[arg-type]
+    found = layout(fake, TableName("s", "t"), within=1.0)  # type: ignore[arg-type]
     assert (found is not None) is there
     assert found is None or found.key == ("id",)
     assert set(fake.values) == {("s", "t")}

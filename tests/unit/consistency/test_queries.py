@@ -6,7 +6,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import Named, Table
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import TableName, Table
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.layout import Layout
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.lookup import Range, Statement, Unfit
 from ansible_collections.lossless.mysql_ha.tests.unit.rows.columns import column
@@ -15,8 +15,8 @@ AWKWARD = Layout(
     (column("k0", "int"), column("x%s`", "varchar", charset="latin1", collation="latin1_bin"), column("content")),
     (("x%s`", "k0"),),
 )
-KEYED = Table(Named("s%", "t`%"), AWKWARD)
-KEYLESS = Table(Named("s", "t"), Layout((column("identity"), column("bucket", nullable=True)), ()))
+KEYED = Table(TableName("s%", "t`%"), AWKWARD)
+KEYLESS = Table(TableName("s", "t"), Layout((column("identity"), column("bucket", nullable=True)), ()))
 EVERYTHING = Range(None, None)
 
 

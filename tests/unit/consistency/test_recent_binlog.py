@@ -9,7 +9,7 @@ from typing import Any
 from unittest import mock
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.statement_names import Named
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.statement_names import TableName
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import findings, recheck, whole
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent import prepare as recent
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.by_binlog import RecentByBinlog
@@ -27,7 +27,7 @@ from ansible_collections.lossless.mysql_ha.tests.unit.consistency.simulated_pair
 )
 from ansible_collections.lossless.mysql_ha.tests.unit.rows.columns import column
 
-T = Named("s", "t")
+T = TableName("s", "t")
 UUID = "00000001-0000-0000-0000-000000000000"
 
 
@@ -155,8 +155,8 @@ def test_saving_windows_keeps_verified_gtids(tmp_path: Path) -> None:
 
 def test_names_with_dots_have_separate_windows(tmp_path: Path) -> None:
     kept = RecentState(str(tmp_path), "ledger", TABLES)
-    kept.store_window(Named("a.b", "c"), "r1", Memory(now=9, high=8, bound=7, floor=6))
-    assert kept.window(Named("a", "b.c"), "r1") is None
+    kept.store_window(TableName("a.b", "c"), "r1", Memory(now=9, high=8, bound=7, floor=6))
+    assert kept.window(TableName("a", "b.c"), "r1") is None
 
 
 @pytest.mark.parametrize("broken", ["", "[]", "{", '{"format": 9}', '{"format": 2, "windows": 3, "read": "x"}'])

@@ -3,7 +3,7 @@
 
 from __future__ import annotations
 
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import Named, Table
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import TableName, Table
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.queries import RecentTable
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.time_column import TimeColumn
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.window import SECOND
@@ -16,7 +16,7 @@ COLUMNS = (column("branch"), column("id"), CHANGED)
 
 
 def recent(*key: str) -> RecentTable:
-    table = Table(Named("bank", "100%"), Layout(COLUMNS, (key,)))
+    table = Table(TableName("bank", "100%"), Layout(COLUMNS, (key,)))
     return RecentTable(table, TimeColumn(CHANGED, "by_time", True), 100 * SECOND, 200 * SECOND)
 
 

@@ -21,7 +21,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session i
 from ansible_collections.lossless.mysql_ha.tests.unit.consistency.simulated_run import (
     Held,
     Killed,
-    Named,
+    TableName,
     World,
     verdicts,
 )
@@ -47,7 +47,7 @@ class Log:
         self.scans.append(wanted)
         self.world.now += self.seconds
         there = self.world.committed if self.upto is None else self.world.committed[: self.upto]
-        tables: dict[Named, list[int]] = {}
+        tables: dict[TableName, list[int]] = {}
         seen = EMPTY
         for number, (named, key, _value) in enumerate(there, 1):
             gtid = GtidSet.parse(f"{self.world.primary.uuid}:{number}")
@@ -92,7 +92,7 @@ def world(*, wrong: str = "b") -> tuple[World, Log]:
     """Build three tables with one transaction each. In table ``wrong``, r1 has a local change to a row."""
     cluster = World({name: Held({1: "v1", 2: "v2"}) for name in "abc"})
     for name in "abc":
-        cluster.commit(Named("s", name), 2, "new")
+        cluster.commit(TableName("s", name), 2, "new")
     for node in cluster.nodes.values():
         node.apply()
     if wrong:
@@ -128,7 +128,7 @@ def test_verified_transactions_are_not_checked_again(tmp_path: Path) -> None:
     assert go(cluster, log, tmp_path)["verdict"] == "pass"
     assert go(cluster, log, tmp_path)["verdict"] == "pass"
     assert log.scans[0] and not log.scans[1]
-    cluster.commit(Named("s", "a"), 1, "newer")
+    cluster.commit(TableName("s", "a"), 1, "newer")
     assert go(cluster, log, tmp_path)["verdict"] == "pass"
     assert log.scans[2] == GtidSet.parse(f"{cluster.primary.uuid}:5")
 
@@ -139,7 +139,7 @@ def test_difference_is_reported_until_fixed(way: Callable[..., dict[str, Any]], 
     for _run in range(3):
         report = way(cluster, log, tmp_path)
         assert verdicts(report)["a", "r1"][0] == "different" and verdicts(report)["a", "r2"][0] == "pass"
-        cluster.commit(Named("s", "c"), 1, "more")
+        cluster.commit(TableName("s", "c"), 1, "more")
     cluster.held("r1", "a").rows[2] = "new"
     assert way(cluster, log, tmp_path)["verdict"] == "pass"
 
@@ -192,7 +192,7 @@ def test_commits_between_invocations_belong_to_next_run(tmp_path: Path) -> None:
     cluster, log = world(wrong="")
     first = go(cluster, log, tmp_path, part=0.001)
     assert first["under_way"]["done"] and first["under_way"]["executed"]
-    cluster.commit(Named("s", "a"), 2, "later")
+    cluster.commit(TableName("s", "a"), 2, "later")
     for node in cluster.nodes.values():
         node.apply()
     cluster.held("r1", "a").rows[2] = "LOST"
@@ -206,7 +206,7 @@ def test_commits_between_invocations_belong_to_next_run(tmp_path: Path) -> None:
 def test_absent_replica_is_compared_from_its_last_verified_gtids(tmp_path: Path) -> None:
     cluster, log = world(wrong="")
     assert go(cluster, log, tmp_path)["verdict"] == "pass"
-    cluster.commit(Named("s", "b"), 1, "while it is away")
+    cluster.commit(TableName("s", "b"), 1, "while it is away")
     cluster.nodes["r2"].apply()
     cluster.nodes["r1"].down = True
     for _run in range(3):
@@ -228,7 +228,7 @@ def test_limits_and_reveal_do_not_invalidate_state(tmp_path: Path) -> None:
 
 def test_table_created_after_listing_belongs_to_next_run(tmp_path: Path) -> None:
     cluster, log = world(wrong="")
-    named = Named("s", "d")
+    named = TableName("s", "d")
 
     def created(sql: str) -> None:
         if "WHERE TABLE_TYPE = 'BASE TABLE'" in sql and named not in cluster.primary.tables:
@@ -252,7 +252,7 @@ def test_gtid_reset_invalidates_verified_gtids(tmp_path: Path) -> None:
     assert go(cluster, log, tmp_path)["verdict"] == "pass"
     kept = cluster.committed
     cluster.committed = []
-    cluster.commit(Named("s", "b"), 1, "after the reset")
+    cluster.commit(TableName("s", "b"), 1, "after the reset")
     for node in cluster.nodes.values():
         node.done = 0
         node.apply()
@@ -333,7 +333,7 @@ def test_server_error_is_retried_for_next_table(tmp_path: Path) -> None:
 
 def test_full_comparison_resumes_in_next_invocation(tmp_path: Path) -> None:
     cluster, log = world(wrong="")
-    named = Named("s", "b")
+    named = TableName("s", "b")
     for node in cluster.nodes.values():
         node.tables[named].rows.update({number: f"v{number}" for number in range(3, 9)})
     scan = log.scan

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple, Optional
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import whole
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.findings import TableResult
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import Named, Table
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import TableName, Table
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent import by_time
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.by_time import RecentByTime
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.time_column import TimeColumn
@@ -33,7 +33,7 @@ from hypothesis import strategies as st
 LOW, HIGH = 1000, 1100
 """The window, in seconds."""
 CHANGED = column("changed", "timestamp")
-TABLE = Table(Named("bank", "ledger"), Layout((column("id"), column("v"), CHANGED), (("id",),)))
+TABLE = Table(TableName("bank", "ledger"), Layout((column("id"), column("v"), CHANGED), (("id",),)))
 COLUMN = TimeColumn(CHANGED, "by_time", True)
 
 

@@ -9,7 +9,7 @@ import zoneinfo
 from typing import Any
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import Named
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import TableName
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.time_column import (
     COMMON,
     Skip,
@@ -24,7 +24,7 @@ from ansible_collections.lossless.mysql_ha.tests.unit.rows.columns import column
 from hypothesis import given
 from hypothesis import strategies as st
 
-NAMED = Named("bank", "led`ger")
+NAMED = TableName("bank", "led`ger")
 
 
 def layout(*times: str, key: bool = True, kind: str = "timestamp") -> Layout:

@@ -355,9 +355,9 @@ def test_waiting_for_a_replica_does_not_shrink_chunks() -> None:
 
 
 def whole_table() -> Any:
-    from ansible_collections.lossless.mysql_ha.tests.unit.consistency.simulated_pair import Named, SymbolicTable
+    from ansible_collections.lossless.mysql_ha.tests.unit.consistency.simulated_pair import TableName, SymbolicTable
 
-    return SymbolicTable(Named("s", "t"), NUMBERED)
+    return SymbolicTable(TableName("s", "t"), NUMBERED)
 
 
 def test_rows_inserted_above_maximum_are_also_chunked() -> None:

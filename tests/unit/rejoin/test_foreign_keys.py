@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.cascades import Cascades, ForeignKey
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.statement_names import Named
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.statement_names import TableName
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.foreign_keys import CascadeWalker
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.layout import Layout
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.lookup import Lookup, Unfit
@@ -19,7 +19,7 @@ Rows = Mapping[str, Sequence[tuple[int, "int | None"]]]
 
 
 def key(child: str, parent: str, on_delete: str = "CASCADE", on_update: str = "CASCADE") -> ForeignKey:
-    return ForeignKey(Named("s", child), ("up",), Named("s", parent), ("id",), on_delete, on_update)
+    return ForeignKey(TableName("s", child), ("up",), TableName("s", parent), ("id",), on_delete, on_update)
 
 
 def change(operation: str, before: Any, after: Any = None) -> dict[str, Any]:
@@ -34,7 +34,7 @@ def looked_up(what: Mapping[str, Any], keys: Sequence[ForeignKey], rows: Rows) -
         table = sql.split(" FROM `s`.`")[1].split("`")[0]
         return [{"k0": row[0]} for row in rows.get(table, ()) if row[1] == values[0]]
 
-    def want(named: Named, lookup: Lookup) -> None:
+    def want(named: TableName, lookup: Lookup) -> None:
         assert lookup.columns == ("up",)
         found.append((named.table, lookup.values[0]))
 

@@ -26,7 +26,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
 )
 from ansible_collections.lossless.mysql_ha.tests.unit.topology.situations import frozen, primary, replica, term, uuid
 
-TIMEOUTS = PeerTimeouts(whole=30, settle=3)
+TIMEOUTS = PeerTimeouts(total=30, settle=3)
 OLD = term(4, 1)
 NEW = dataclasses.replace(term(4, 1, primary=2), term=2, revision=2)
 
@@ -44,7 +44,7 @@ def peer(number: int, row: Optional[TermRow] = OLD, **changes: object) -> Server
 
 
 def verdict_of(*answers: Answer, waited: float = 10.0) -> Verdict:
-    return judge_peers(uuid(1), observation_of(*answers), waited=waited, patience=TIMEOUTS)
+    return judge_peers(uuid(1), observation_of(*answers), waited=waited, timeouts=TIMEOUTS)
 
 
 def test_reachable_new_primary_decides_immediately() -> None:

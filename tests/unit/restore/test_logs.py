@@ -8,7 +8,7 @@ from collections.abc import Iterator
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.files import BinlogFile
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.heads import Heads
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.heads import TransactionScanner
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY, union
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import moment, search
@@ -86,7 +86,7 @@ def test_incomplete_transaction_is_dropped() -> None:
 @pytest.mark.parametrize("name", NAMES)
 def test_scanner_finds_the_start_of_every_transaction(name: str, size: int) -> None:
     data = samples.content(name)
-    heads = Heads()
+    heads = TransactionScanner()
     found = list(heads.read(pieces(data, size)))
     every = [each for each in samples.whole(data) if each.announced_length]
     assert [(head.offset, head.length, head.moment) for head in found[: len(every)]] == [
@@ -102,7 +102,7 @@ def test_scanner_misses_no_statement() -> None:
     """A flag in the GTID event shows whether the transaction may contain a statement."""
     with BinlogFile.open(str(samples.FIXTURES / "plain.binlog")) as file:
         wanted = {str(each.gtid) for each in file.transactions() if each.statements}
-    heads = Heads()
+    heads = TransactionScanner()
     marked = {str(heads.event(head.data).gtid) for head in heads.read([samples.content("plain")]) if head.statements}
     assert wanted and wanted <= marked
 

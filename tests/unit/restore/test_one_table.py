@@ -8,7 +8,7 @@ import json
 from unittest import mock
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.statement_names import Named
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.statement_names import TableName
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.table import (
     merge,
     names,
@@ -109,9 +109,9 @@ def test_definition_is_parsed_with_any_identifiers() -> None:
     assert [each.name for each in found.parts[:2]] == ["id", "a,`(b"]
     assert found.tail.startswith("ENGINE=InnoDB") and found.tail.endswith("*/")
     first, second = found.foreign_keys
-    assert first.parent == Named("other", "cust`omers") and first.columns == ("id", "total")
+    assert first.parent == TableName("other", "cust`omers") and first.columns == ("id", "total")
     assert first.parent_columns == ("x", "y") and first.rest == "ON DELETE CASCADE"
-    assert second.parent == Named("shop", "orders")
+    assert second.parent == TableName("shop", "orders")
     assert found.unique == ((KeyPart("id"),), (KeyPart("a,`(b", 5), KeyPart("total")))
 
 
@@ -139,7 +139,7 @@ def test_definition_survives_serialization() -> None:
     trigger = Trigger("t", "BEFORE", "INSERT", "SET NEW.t = 'a%s'", "me@%", "ANSI", "utf8mb4", "utf8mb4_bin")
     snapshot = Past("shop", "orders", ORDERS, (trigger,), "InnoDB", 9, MARK, "then")
     assert Past.from_dict(json.loads(json.dumps(dataclasses.asdict(snapshot)))) == snapshot
-    created = trigger.create(Named("shop", BESIDE.restored), "own")
+    created = trigger.create(TableName("shop", BESIDE.restored), "own")
     assert created.startswith("CREATE DEFINER=`me`@`%` TRIGGER `shop`.`own` BEFORE INSERT ON `shop`.`orders__restored_")
 
 
@@ -161,9 +161,9 @@ def test_garbled_enum_values_are_restored() -> None:
 def test_swap_is_refused_for_each_reason() -> None:
     restored = facts(BESIDE.restored)
     assert policy.against_swap(facts(), restored, {}) == policy.against_swap(None, restored, {}) == ()
-    parent = Named("shop", "customers")
+    parent = TableName("shop", "customers")
     assert codes(policy.against_swap(None, restored, {parent: 3})) == ["recover_rows_orphaned"]
-    live = facts(more=" NOT NULL", children=(Named("shop", "items"),))
+    live = facts(more=" NOT NULL", children=(TableName("shop", "items"),))
     every = ["recover_definition_changed", "recover_table_referenced", "recover_rows_orphaned"]
     assert codes(policy.against_swap(live, restored, {parent: 1})) == every
 
@@ -229,7 +229,7 @@ def test_merge_repeats_passes_for_rows_that_precede_their_parents(
 
 
 def test_discard_reports_a_restored_table_from_another_point_in_time() -> None:
-    request = mock.MagicMock(table=Named("shop", "orders"), check_only=False)
+    request = mock.MagicMock(table=TableName("shop", "orders"), check_only=False)
     request.primary().__enter__().restored.return_value = [BESIDE.restored]
     (output,) = run.absent(request).values["summary"]
     assert output.startswith(f"shop.{BESIDE.restored} is from a different point in time")
@@ -241,7 +241,7 @@ def test_possibly_garbled_expression_is_reported() -> None:
 
 
 def test_merge_summary_names_child_tables_that_may_lack_rows() -> None:
-    assert "shop.items" in tell.merged(Named("shop", "orders"), 3, 0, (Named("shop", "items"),))[-1]
+    assert "shop.items" in tell.merged(TableName("shop", "orders"), 3, 0, (TableName("shop", "items"),))[-1]
 
 
 # --- rows as text ----------------------------------------------------------------------------------------------------
@@ -265,7 +265,7 @@ def test_checkpoint_survives_json_serialization(key: list[object]) -> None:
 
 # --- the summary -----------------------------------------------------------------------------------------------------
 def test_summary_shows_differences_and_next_steps() -> None:
-    named = Named("shop", "orders")
+    named = TableName("shop", "orders")
     checkpoint = part.Compared(restored=10, live=8, only_restored=3, only_live=1, different=2)
     checkpoint.examples = {part.ONLY_RESTORED: ["id 1", "id 2", "id 3"], part.DIFFERENT: ["id 7"]}
     output = tell.compared(named, BESIDE, "2026-12-23 11:59:58 UTC", checkpoint, live=True)

@@ -9,7 +9,7 @@ import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.changes import changes
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.events import Kind
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.files import BinlogFile
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.heads import Heads
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.heads import TransactionScanner
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.rows import Change
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import changed_rows, search
 from ansible_collections.lossless.mysql_ha.tests.unit.binlog import filesmith, rowsmith, samples
@@ -79,7 +79,7 @@ def test_transaction_still_being_received_is_ignored(tmp_path):
 @pytest.mark.parametrize("size", [1, 19, 700, 1 << 20])
 @pytest.mark.parametrize("name", ["plain", "compressed"])
 def test_rows_in_real_binlogs_are_counted_with_any_chunk_size(name, size):
-    data, heads, every = samples.content(name), Heads(), 0
+    data, heads, every = samples.content(name), TransactionScanner(), 0
     log = changed_rows.Log(data[at : at + size] for at in range(0, len(data), size))
     with BinlogFile.open(str(samples.FIXTURES / f"{name}.binlog")) as file:
         for head in heads.read([data]):

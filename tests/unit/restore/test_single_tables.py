@@ -10,13 +10,13 @@ from typing import Any
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.manifest import CLONE, MYDUMPER, File
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.statement_names import Named
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.statement_names import TableName
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import run, single_tables
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.load import Backup
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.plan import Wanted
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.target import Moment
 
-ORDERS, ITEMS = Named("shop", "orders"), Named("shop", "order_items")
+ORDERS, ITEMS = TableName("shop", "orders"), TableName("shop", "order_items")
 NAMES = (
     *("metadata", "shop-schema-create.sql", "other-schema-create.sql", "shop.orders-schema.sql", "shop.orders.sql"),
     *("shop.orders.00000.sql.zst", "shop.orders-schema-triggers.sql", "shop.orders2-schema.sql", "shop.orders2.sql"),
@@ -51,7 +51,7 @@ def test_table_with_a_foreign_key_requires_a_full_restore(tmp_path: Path, defini
 
 
 def test_partial_copy_does_not_satisfy_a_request_for_a_full_copy() -> None:
-    def wants(*tables: Named) -> run.Request:
+    def wants(*tables: TableName) -> run.Request:
         return run.Request("/r", "/copy", Wanted(Moment(1)), tables=tables)
 
     whole: dict[str, Any] = {"asked": wants().asked}

@@ -351,7 +351,7 @@ def test_pre_start_check_parses_rendered_config() -> None:
     )
     found = config.parse(text)
     assert [member.name for member in found.peers] == ["db2"]
-    assert found.patience.whole == 30 and found.patience.settle == 3
+    assert found.timeouts.total == 30 and found.timeouts.settle == 3
     assert (found.login.password, found.keeper.password) == ("reconcile secret", "keeper secret")
 
 

@@ -6,7 +6,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.statement_names import Named
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.statement_names import TableName
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import Table
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.barrier import prepare, reading
@@ -64,7 +64,7 @@ def test_session_is_closed_without_error_if_settings_cannot_be_restored() -> Non
 
 
 def test_integer_keys_are_looked_up_with_in_list() -> None:
-    sql, values = Table(Named("s", "t"), KEYED).rows_at([(5,), (-7,)])
+    sql, values = Table(TableName("s", "t"), KEYED).rows_at([(5,), (-7,)])
     assert sql.endswith("WHERE `id` IN (%s, %s)") and values == (5, -7)
 
 
@@ -76,5 +76,5 @@ def test_integer_keys_are_looked_up_with_in_list() -> None:
     ],
 )
 def test_other_keys_are_looked_up_with_one_condition_each(layout: Layout, key: tuple[Any, ...], expected: str) -> None:
-    sql, _values = Table(Named("s", "t"), layout).rows_at([key, key])
+    sql, _values = Table(TableName("s", "t"), layout).rows_at([key, key])
     assert sql.endswith(f"WHERE {expected} OR {expected}")

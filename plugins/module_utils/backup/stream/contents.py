@@ -116,7 +116,7 @@ def walk(chunks: Iterable[bytes]) -> Iterator[Event]:
         if kind == Kind.FORMAT_DESCRIPTION:
             checksums = body[-CHECKSUM_LENGTH - 1] == CRC32
             # This checksum was computed before the in-use flag was set.
-            valid = events.format_checksum_right(body)
+            valid = events.format_checksum_valid(body)
         else:
             valid = not checksums or crc == ENDS_WELL
         if not valid:

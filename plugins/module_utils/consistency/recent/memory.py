@@ -13,7 +13,7 @@ from __future__ import annotations
 import os
 from typing import Any, Collection, Mapping, Optional
 
-from ...binlog.statement_names import Named
+from ...binlog.statement_names import TableName
 from ...errors import HaError
 from ...gtid import GtidSet
 from .. import state_file
@@ -44,14 +44,14 @@ class RecentState:
         read = stored.get("read")
         self._read = dict(read) if isinstance(read, dict) and stored.get("tables") == self._tables else {}
 
-    def window(self, named: Named, replica: str) -> Optional[Memory]:
+    def window(self, named: TableName, replica: str) -> Optional[Memory]:
         """Return the state of the last window for this table and replica; None on the first run."""
         try:
             return Memory.from_state(self._windows[_key(named, replica)])
         except (KeyError, ValueError):
             return None
 
-    def store_window(self, named: Named, replica: str, memory: Memory) -> None:
+    def store_window(self, named: TableName, replica: str, memory: Memory) -> None:
         self._windows[_key(named, replica)] = memory.as_state()
         self._changed = True
 
@@ -97,5 +97,5 @@ class RecentState:
             state_file.write(self._path, stored)
 
 
-def _key(named: Named, replica: str) -> str:
+def _key(named: TableName, replica: str) -> str:
     return name_of(*named, replica)

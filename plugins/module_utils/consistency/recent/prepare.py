@@ -18,8 +18,8 @@ from ...binlog.charsets import codec_named, decoder
 from ...binlog.files import BinlogFile
 from ...binlog.index import read_index
 from ...binlog.key_rows import KeyValue
-from ...binlog.statement_names import Named
-from ...binlog.touched import Touched
+from ...binlog.statement_names import TableName
+from ...binlog.touched import ScanResult
 from ...errors import HaError
 from ...gtid import EMPTY, GtidSet
 from ...rows.layout import ColumnFacts
@@ -86,7 +86,7 @@ class Recent:
         self._now = now
         self._sleep = sleep
         self._activity: Optional[Activity] = None
-        self._touched: Optional[Touched] = None
+        self._touched: Optional[ScanResult] = None
         self._unreadable: Optional[HaError] = None
         self._servers = servers
         self._state = state
@@ -106,7 +106,7 @@ class Recent:
         return self._activity
 
     @property
-    def touched(self) -> Touched:
+    def touched(self) -> ScanResult:
         """Return the rows that the binlog shows as changed.
 
         :raises HaError: ``binlog_index_needed``, ``log_behind``, or an error from reading the files.
@@ -145,7 +145,7 @@ class Recent:
             self._executed = GtidSet.parse(response)
         return self._executed
 
-    def _scan(self) -> Touched:
+    def _scan(self) -> ScanResult:
         target_gtids = self.begin()
         known = self.remembered.read(self._servers)
         self._reset = known is not None and not known <= target_gtids
@@ -187,12 +187,12 @@ class Recent:
                 next_step="Check why the binlog files are no longer copied to this host, or use mode whole.",
             )
 
-    def reasons(self, named: Named) -> tuple[str, ...]:
+    def reasons(self, named: TableName) -> tuple[str, ...]:
         """Return the reasons why a table must be compared in full. Raises as ``touched``."""
         reasons = self.touched.reasons(*named)
         return (*reasons, GTIDS_RESET) if self._reset else reasons
 
-    def last_writers(self, named: Named, columns: Sequence[ColumnFacts], keys: Sequence[Key]) -> list[str]:
+    def last_writers(self, named: TableName, columns: Sequence[ColumnFacts], keys: Sequence[Key]) -> list[str]:
         """Return the GTID that last wrote each of these rows, according to the binlog files of this run.
 
         An entry is empty if the files do not show it or ``binlog_index`` is not set.
@@ -247,14 +247,14 @@ class Recent:
             self._foreign_keys = Cascades(cascades.foreign_keys(response))
         return self._foreign_keys
 
-    def _altered(self) -> list[Named]:
+    def _altered(self) -> list[TableName]:
         """Return the tables altered since the run started.
 
         Their DDL comes after this run's transactions in the binlog, and those may have run with other foreign keys.
         """
         since = max(0.0, self._now - self._state.started_at) + self._clock() - self._began + _CLOCK_MARGIN
         response = self._primary().query(cascades.ALTERED_WITHIN, (int(since),), within=self._statement)
-        return [Named(str(row["schema"]), str(row["table"])) for row in response]
+        return [TableName(str(row["schema"]), str(row["table"])) for row in response]
 
 
 def _as_logged(columns: Sequence[ColumnFacts], key: Key) -> KeyValue:

@@ -17,7 +17,7 @@ from __future__ import annotations
 import dataclasses
 from typing import Any, Mapping, NamedTuple, Sequence, Union
 
-from ...binlog.statement_names import Named
+from ...binlog.statement_names import TableName
 from ...rows.layout import ColumnFacts, Layout
 from ...server.session import identifier
 from .window import SECOND
@@ -86,7 +86,7 @@ class TimeColumn:
 
 
 def time_column(
-    named: Named,
+    named: TableName,
     layout: Layout,
     on_update: Sequence[Mapping[str, Any]],
     indexes: Sequence[Sequence[Mapping[str, Any]]],

@@ -8,7 +8,7 @@ its password expires after a day, and the next run removes it.
 
 from __future__ import annotations
 
-from ...binlog.statement_names import Named
+from ...binlog.statement_names import TableName
 from ...errors import HaError
 from ...server import schema
 from ...server.accounts import random_password
@@ -39,7 +39,7 @@ def acknowledged(login: Login, term: int, *, within: float) -> bool:
     return True
 
 
-def create_account(session: Session, table: Named, into: Named, host: str, password: str, *, within: float) -> str:
+def create_account(session: Session, table: TableName, into: TableName, host: str, password: str, *, within: float) -> str:
     """Create the account with privileges on the table ``into`` only.
 
     :returns: the user name.
@@ -54,7 +54,7 @@ def create_account(session: Session, table: Named, into: Named, host: str, passw
     return user
 
 
-def ended(session: Session, login: Login, table: Named, term: int, *, within: float) -> bool:
+def ended(session: Session, login: Login, table: TableName, term: int, *, within: float) -> bool:
     """Drop this table's account, and expired accounts that interrupted runs left for other tables.
 
     :returns: whether there were any.

@@ -6,7 +6,7 @@ from __future__ import annotations
 import os
 from typing import Optional, Sequence
 
-from ...binlog.statement_names import Named
+from ...binlog.statement_names import TableName
 from ...clone.progress import size
 from ...errors import HaError
 from ...rows import barrier
@@ -35,7 +35,7 @@ _COUNT_TIMEOUT = 3600
 class Primary:
     """A connection to the local server, which must be the primary. Use it as a context manager."""
 
-    def __init__(self, login: Login, table: Named, *, within: float) -> None:
+    def __init__(self, login: Login, table: TableName, *, within: float) -> None:
         """Connect, and check that this server is the writable primary.
 
         :raises HaError: ``recover_not_primary``.
@@ -92,7 +92,7 @@ class Primary:
 
     def facts(self, name: str) -> Optional[Facts]:
         """Return the facts of a table in the same schema; None if it does not exist."""
-        return facts.read(self.session, Named(self.table.schema, name), within=self.within)
+        return facts.read(self.session, TableName(self.table.schema, name), within=self.within)
 
     def require_facts(self, name: str) -> Facts:
         """Return the facts of a table that must exist.
@@ -127,7 +127,7 @@ class Primary:
             self.execute(f"SET SESSION {row['name']} = OFF")
         encrypted = live is not None and live.definition.encrypted
         self.execute(snapshot.definition.create(staging, staging.arriving, encrypted=encrypted))
-        into = Named(self.table.schema, staging.arriving)
+        into = TableName(self.table.schema, staging.arriving)
         return account.create_account(self.session, self.table, into, host, password, within=self.within)
 
     def _precheck(self, snapshot: Past) -> None:
@@ -164,7 +164,7 @@ class Primary:
         staging, existing = snapshot.staging, self.names()
         if staging.arriving not in existing:
             return False
-        arriving = Named(self.table.schema, staging.arriving)
+        arriving = TableName(self.table.schema, staging.arriving)
         count = (
             f"SELECT /*+ MAX_EXECUTION_TIME({_COUNT_TIMEOUT * 1000}) */ COUNT(*) AS number FROM {named_as(arriving)}"
         )
@@ -175,7 +175,7 @@ class Primary:
                 f"the staging table has {number} rows, but {rows} were sent",
                 next_step="Run it again; the transfer starts over.",
             )
-        self.execute(f"RENAME TABLE {named_as(arriving)} TO {named_as(Named(self.table.schema, staging.restored))}")
+        self.execute(f"RENAME TABLE {named_as(arriving)} TO {named_as(TableName(self.table.schema, staging.restored))}")
         account.ended(self.session, self.login, self.table, self.term, within=self.within)
         return True
 
@@ -225,10 +225,10 @@ class Primary:
 
     def _drop(self, tables: Sequence[str]) -> None:
         for name in tables:
-            self.execute(f"DROP TABLE IF EXISTS {named_as(Named(self.table.schema, name))}")
+            self.execute(f"DROP TABLE IF EXISTS {named_as(TableName(self.table.schema, name))}")
 
 
-def nothing_there(table: Named) -> HaError:
+def nothing_there(table: TableName) -> HaError:
     return HaError(
         "recover_nothing_there",
         f"there is no restored table for {table.schema}.{table.table} on the primary",

@@ -7,7 +7,7 @@ import dataclasses
 import re
 from typing import Any, Mapping, Sequence
 
-from ...binlog.statement_names import Named, part_at, tokens_of
+from ...binlog.statement_names import TableName, part_at, tokens_of
 from ...rows.definitions import as_now
 from ...rows.layout import Layout
 from ...rows.lookup import quoted
@@ -32,7 +32,7 @@ def identifier(name: str) -> str:
     return quoted(name).replace("%%", "%")
 
 
-def named_as(named: Named) -> str:
+def named_as(named: TableName) -> str:
     """Return the quoted table name. Without a schema it refers to the default database."""
     return ".".join(identifier(name) for name in named if name)
 
@@ -60,7 +60,7 @@ class ForeignKey:
 
     name: str
     columns: tuple[str, ...]
-    parent: Named
+    parent: TableName
     parent_columns: tuple[str, ...]
     rest: str
 
@@ -78,11 +78,11 @@ class Trigger:
     charset: str
     collation: str
 
-    def create(self, named: Named, name: str) -> str:
+    def create(self, named: TableName, name: str) -> str:
         """Return the CREATE TRIGGER statement for the given table and trigger name."""
         user, _at, host = self.definer.rpartition("@")
         definer_account = f"{identifier(user)}@{identifier(host)}"
-        trigger_name = named_as(Named(named.schema, name))
+        trigger_name = named_as(TableName(named.schema, name))
         where = f"{self.timing} {self.event} ON {named_as(named)}"
         return f"CREATE DEFINER={definer_account} TRIGGER {trigger_name} {where} FOR EACH ROW {self.body}"
 
@@ -91,7 +91,7 @@ class Trigger:
 class Definition:
     """A parsed table definition. ``tail``: the options after the columns and keys: engine, charset, partitions."""
 
-    named: Named
+    named: TableName
     parts: tuple[Part, ...]
     tail: str
 
@@ -130,7 +130,7 @@ class Definition:
         tail = self.tail
         if encrypted and not self.encrypted:
             tail = f"ENCRYPTION='Y' {tail}"
-        return f"CREATE TABLE {named_as(Named(self.named.schema, name))} ({', '.join(lines)}) {tail}"
+        return f"CREATE TABLE {named_as(TableName(self.named.schema, name))} ({', '.join(lines)}) {tail}"
 
 
 def parse(schema: str, table: str, text: str) -> Definition:
@@ -151,7 +151,7 @@ def parse(schema: str, table: str, text: str) -> Definition:
         if token == "(":
             depth += 1
     return Definition(
-        Named(schema, table), tuple(_part(each.strip()) for each in [*parts, current]), text[position:].strip()
+        TableName(schema, table), tuple(_part(each.strip()) for each in [*parts, current]), text[position:].strip()
     )
 
 
@@ -198,9 +198,9 @@ def _foreign(schema: str, part: Part) -> ForeignKey:
     tokens = list(tokens_of(part.text))
     columns, position = _names(tokens, tokens.index("("))
     position += 1  # REFERENCES
-    parent = Named(schema, part_at(tokens, position))
+    parent = TableName(schema, part_at(tokens, position))
     if tokens[position + 1] == ".":
-        parent, position = Named(parent.table, part_at(tokens, position + 2)), position + 2
+        parent, position = TableName(parent.table, part_at(tokens, position + 2)), position + 2
     parent_columns, position = _names(tokens, position + 1)
     return ForeignKey(part.name, columns, parent, parent_columns, " ".join(tokens[position:]))
 
@@ -236,13 +236,13 @@ class Facts:
     definition: Definition
     layout: Layout
     triggers: tuple[Trigger, ...] = ()
-    children: tuple[Named, ...] = ()
+    children: tuple[TableName, ...] = ()
     engine: str = "InnoDB"
     size: int = 0
     estimate: int = 0
 
     @property
-    def named(self) -> Named:
+    def named(self) -> TableName:
         return self.definition.named
 
 
@@ -264,8 +264,8 @@ class Past:
     moment: str
 
     @property
-    def named(self) -> Named:
-        return Named(self.schema, self.table)
+    def named(self) -> TableName:
+        return TableName(self.schema, self.table)
 
     @property
     def staging(self) -> Beside:

@@ -11,7 +11,7 @@ import re
 from typing import Callable
 
 from ... import durable_file
-from ...binlog.statement_names import Named
+from ...binlog.statement_names import TableName
 from ...consistency.queries import Table
 from ...errors import HaError
 from ...server.session import Session
@@ -52,7 +52,7 @@ def export(
     """
     path = path_of(directory, snapshot)
     texts = Texts(copy, table, bounds, statement=statement)
-    into = Named("", snapshot.staging.restored)
+    into = TableName("", snapshot.staging.restored)
     try:
         os.makedirs(directory, mode=0o700, exist_ok=True)
         flags = os.O_WRONLY | os.O_CREAT | os.O_NOFOLLOW | (0 if checkpoint.size else os.O_TRUNC)

@@ -6,7 +6,7 @@ from __future__ import annotations
 import dataclasses
 from typing import Any, Mapping, Optional
 
-from ...binlog.statement_names import Named
+from ...binlog.statement_names import TableName
 from ...consistency.tables import layout
 from ...server.session import Session
 from .definition import (
@@ -42,14 +42,14 @@ _CHILDREN = (
 _LABELS = "lossless_labels"
 
 
-def read(session: Session, named: Named, *, within: float) -> Optional[Facts]:
+def read(session: Session, named: TableName, *, within: float) -> Optional[Facts]:
     """Return the table's metadata; None if it does not exist or is a view."""
     status = session.one(_TABLE_STATUS, named, within=within)
     found = layout(session, named, within=within) if status else None
     if found is None:
         return None
     children = [
-        Named(str(each["schema"]), str(each["table"])) for each in session.query(_CHILDREN, named, within=within)
+        TableName(str(each["schema"]), str(each["table"])) for each in session.query(_CHILDREN, named, within=within)
     ]
     return Facts(
         parse(named.schema, named.table, _show_create(session, named, within)),
@@ -62,13 +62,13 @@ def read(session: Session, named: Named, *, within: float) -> Optional[Facts]:
     )
 
 
-def _show_create(session: Session, named: Named, within: float) -> str:
+def _show_create(session: Session, named: TableName, within: float) -> str:
     return str(session.one(f"SHOW CREATE TABLE {named_as(named)}", within=within)["Create Table"])
 
 
 def _trigger(session: Session, schema: str, row: Mapping[str, Any], within: float) -> Trigger:
     """Read a trigger with SHOW CREATE TRIGGER. The body in information_schema loses escapes and some characters."""
-    shown = session.one(f"SHOW CREATE TRIGGER {named_as(Named(schema, str(row['name'])))}", within=within)
+    shown = session.one(f"SHOW CREATE TRIGGER {named_as(TableName(schema, str(row['name'])))}", within=within)
     text = shown["SQL Original Statement"]
     known = {**row, "body": body_of(text.decode() if isinstance(text, bytes) else str(text))}
     return Trigger(**{field.name: str(known[field.name]) for field in dataclasses.fields(Trigger)})
@@ -86,7 +86,7 @@ def snapshot(session: Session, facts: Facts, mark: str, moment: str, *, within: 
 def _labels(session: Session, facts: Facts, column: Part, within: float) -> dict[int, str]:
     """Return the ENUM or SET values that SHOW CREATE TABLE garbles, by storing them in a column of the same type."""
     temporary, is_set = (
-        named_as(Named(facts.named.schema, _LABELS)),
+        named_as(TableName(facts.named.schema, _LABELS)),
         facts.layout.column(column.name).data_type == "set",
     )
     like = f"SELECT {identifier(column.name)} AS label FROM {named_as(facts.named)} LIMIT 0"

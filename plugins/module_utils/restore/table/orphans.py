@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from typing import Optional, Sequence
 
-from ...binlog.statement_names import Named
+from ...binlog.statement_names import TableName
 from ...consistency.queries import Table
 from ...rows.lookup import Bound, Range, quoted, within
 from .beside import Primary
@@ -17,12 +17,12 @@ _BATCH_ROWS = 50_000
 
 def count(
     primary: Primary, restored: Facts, keys: Sequence[ForeignKey], *, lacking_in: Optional[Facts] = None
-) -> dict[Named, int]:
+) -> dict[TableName, int]:
     """Return the number of orphaned rows for each parent table.
 
     :param lacking_in: count only rows that this table lacks. Parents in the restored table itself then count too.
     """
-    found: dict[Named, int] = {}
+    found: dict[TableName, int] = {}
     for key in keys:
         parents = [restored.named] if key.parent == primary.table else [key.parent]
         if lacking_in is not None and key.parent == primary.table:
@@ -33,7 +33,7 @@ def count(
 
 
 def _in_ranges(
-    primary: Primary, restored: Facts, key: ForeignKey, parents: Sequence[Named], lacking_in: Optional[Facts]
+    primary: Primary, restored: Facts, key: ForeignKey, parents: Sequence[TableName], lacking_in: Optional[Facts]
 ) -> list[int]:
     table, numbers, after = Table(restored.named, restored.layout), [], None
     conditions = [f"{_qualified_column(restored, name)} IS NOT NULL" for name in key.columns]
@@ -58,7 +58,7 @@ def _qualified_column(restored: Facts, column: str) -> str:
     return f"{quoted(restored.named.table)}.{quoted(column)}"
 
 
-def _missing(restored: Facts, other: Named, pairs: Sequence[tuple[str, str]]) -> str:
+def _missing(restored: Facts, other: TableName, pairs: Sequence[tuple[str, str]]) -> str:
     """Return an SQL condition: the other table has no matching row. ``pairs``: (restored column, other column)."""
     same = " AND ".join(f"other.{quoted(there)} = {_qualified_column(restored, here)}" for here, there in pairs)
     return f"NOT EXISTS (SELECT 1 FROM {source(other)} AS other WHERE {same})"

@@ -6,7 +6,7 @@ from __future__ import annotations
 import dataclasses
 from typing import Any, Iterator, Sequence
 
-from ...binlog.statement_names import Named
+from ...binlog.statement_names import TableName
 from ...consistency.queries import Table
 from ...errors import HaError
 from ...rows import literals
@@ -45,7 +45,7 @@ def said(sql: str, values: Sequence[Any]) -> Statement:
     return (sql, tuple(values)) if values else (sql.replace("%%", "%"), ())
 
 
-def source(named: Named) -> str:
+def source(named: TableName) -> str:
     """Return the quoted table name, for a statement with bound values."""
     return f"{quoted(named.schema)}.{quoted(named.table)}"
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from typing import Iterator, Mapping, Optional
 
-from ...binlog.statement_names import Named, tokens_of
+from ...binlog.statement_names import TableName, tokens_of
 from ...refusal import Reason
 from ...rows.layout import Layout
 from .definition import COLUMN, Facts, Past, differences, named_as
@@ -14,7 +14,7 @@ SWAP, MERGE = "swap", "merge"
 _MAX_LISTED = 8
 
 
-def against_swap(live: Optional[Facts], restored: Facts, orphans: Mapping[Named, int]) -> tuple[Reason, ...]:
+def against_swap(live: Optional[Facts], restored: Facts, orphans: Mapping[TableName, int]) -> tuple[Reason, ...]:
     """Return the reasons to refuse a swap.
 
     :param live: None if the live table was dropped.
@@ -23,7 +23,7 @@ def against_swap(live: Optional[Facts], restored: Facts, orphans: Mapping[Named,
     return tuple(_against_swap(live, restored, orphans))
 
 
-def _against_swap(live: Optional[Facts], restored: Facts, orphans: Mapping[Named, int]) -> Iterator[Reason]:
+def _against_swap(live: Optional[Facts], restored: Facts, orphans: Mapping[TableName, int]) -> Iterator[Reason]:
     if live is not None:
         other = differences(live.definition, restored.definition)
         if other:
@@ -45,14 +45,14 @@ def _against_swap(live: Optional[Facts], restored: Facts, orphans: Mapping[Named
 
 
 def against_merge(
-    live: Optional[Facts], restored: Facts, orphans: Mapping[Named, int], *, fire_triggers: bool
+    live: Optional[Facts], restored: Facts, orphans: Mapping[TableName, int], *, fire_triggers: bool
 ) -> tuple[Reason, ...]:
     """Return the reasons to refuse a merge. ``fire_triggers``: the operator allows INSERT triggers to fire."""
     return tuple(_against_merge(live, restored, orphans, fire_triggers))
 
 
 def _against_merge(
-    live: Optional[Facts], restored: Facts, orphans: Mapping[Named, int], fire_triggers: bool
+    live: Optional[Facts], restored: Facts, orphans: Mapping[TableName, int], fire_triggers: bool
 ) -> Iterator[Reason]:
     if live is None:
         yield Reason(
@@ -85,7 +85,7 @@ def _against_merge(
     yield from _orphans(restored, orphans)
 
 
-def _orphans(restored: Facts, orphans: Mapping[Named, int]) -> Iterator[Reason]:
+def _orphans(restored: Facts, orphans: Mapping[TableName, int]) -> Iterator[Reason]:
     for parent, number in orphans.items():
         if number:
             yield Reason(
@@ -140,5 +140,5 @@ def _needs_value(column: str) -> bool:
     return not has_default and any(pair == ("NOT", "NULL") for pair in zip(words, words[1:]))
 
 
-def _name(named: Named) -> str:
+def _name(named: TableName) -> str:
     return f"{named.schema}.{named.table}"

@@ -9,7 +9,7 @@ import time
 from typing import Any, Callable, Mapping, Optional, Sequence
 
 from ...backup.programs import program_of
-from ...binlog.statement_names import Named
+from ...binlog.statement_names import TableName
 from ...consistency.queries import Table
 from ...errors import HaError
 from ...refusal import Refusal
@@ -75,7 +75,7 @@ class CopyRequest:
     """A table of the restored copy in ``directory``. ``program``: path of mysqld, if it is not found by name."""
 
     directory: str
-    table: Named
+    table: TableName
     program: str = ""
     statement: float = 60.0
     start: float = 600.0
@@ -170,7 +170,7 @@ def sent(
         followers = Followers(others, login, catch_up_timeout=catch_up_timeout, statement=request.statement)
         try:
             barrier.prepare(primary_session, statement=request.statement, settings=WRITES)
-            into = Named(request.table.schema, copy.snapshot.staging.arriving)
+            into = TableName(request.table.schema, copy.snapshot.staging.arriving)
             send(
                 copy.session,
                 copy.table,
@@ -210,7 +210,7 @@ class BesideRequest:
     """A request for the primary. ``snapshot``: the table's definition in the copy; None if the copy is gone."""
 
     login: Login
-    table: Named
+    table: TableName
     snapshot: Optional[Past] = None
     statement: float = 60.0
     check_only: bool = False
@@ -335,7 +335,7 @@ def _compare(
     )
 
 
-def _merge_orphans(primary: Primary, live: Optional[Facts], restored: Facts) -> Mapping[Named, int]:
+def _merge_orphans(primary: Primary, live: Optional[Facts], restored: Facts) -> Mapping[TableName, int]:
     """Count the orphans among the rows that the live table lacks."""
     if live is None or not policy.same_key(live.layout, restored.layout):
         return {}

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import Callable, Mapping
 
-from ...binlog.statement_names import Named
+from ...binlog.statement_names import TableName
 from ...consistency.queries import Table
 from ...consistency.tables import layout
 from ...errors import HaError
@@ -31,7 +31,7 @@ def send(
     copy: Session,
     table: Table,
     primary: Session,
-    into: Named,
+    into: TableName,
     followers: Followers,
     checkpoint: Sent,
     *,

@@ -6,13 +6,13 @@ from __future__ import annotations
 import decimal
 from typing import Any, Iterable, Sequence
 
-from ...binlog.statement_names import Named
+from ...binlog.statement_names import TableName
 from ...rows.layout import ColumnFacts
 from ...rows.lookup import Statement
 from .definition import identifier, named_as
 
 
-def insert(named: Named, columns: Sequence[ColumnFacts], rows: Iterable[str]) -> str:
+def insert(named: TableName, columns: Sequence[ColumnFacts], rows: Iterable[str]) -> str:
     """Return one INSERT statement for rows formatted by ``literals.row``."""
     names = ", ".join(identifier(column.name) for column in columns)
     return f"INSERT INTO {named_as(named)} ({names}) VALUES\n" + ",\n".join(rows)

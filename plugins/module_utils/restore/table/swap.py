@@ -10,7 +10,7 @@ from __future__ import annotations
 import re
 from typing import Optional
 
-from ...binlog.statement_names import Named
+from ...binlog.statement_names import TableName
 from ...errors import HaError
 from ...refusal import Refusal
 from . import orphans, policy
@@ -31,8 +31,8 @@ class Swap:
         self._schema = primary.table.schema
         self.renamed: list[str] = []
 
-    def _named(self, name: str) -> Named:
-        return Named(self._schema, name)
+    def _named(self, name: str) -> TableName:
+        return TableName(self._schema, name)
 
     def run(self, *, dry: bool = False) -> bool:
         """Swap the tables. Return False if they were already swapped.

@@ -6,7 +6,7 @@ from __future__ import annotations
 import shlex
 from typing import Mapping, Sequence
 
-from ...binlog.statement_names import Named
+from ...binlog.statement_names import TableName
 from ...refusal import Reason
 from .definition import Definition, named_as
 from .names import Beside
@@ -16,7 +16,7 @@ from .policy import MERGE, SWAP
 _WIDTH = 9
 
 
-def compared(named: Named, staging: Beside, moment: str, found: Compared, *, live: bool) -> list[str]:
+def compared(named: TableName, staging: Beside, moment: str, found: Compared, *, live: bool) -> list[str]:
     """Summarize the comparison."""
     name = f"{named.schema}.{named.table}"
     lines = [
@@ -47,7 +47,7 @@ def _examples(number: int, examples: Sequence[str]) -> str:
 
 
 def next_steps(
-    named: Named, staging: Beside, found: Compared, against: Mapping[str, Sequence[Reason]], *, live: bool
+    named: TableName, staging: Beside, found: Compared, against: Mapping[str, Sequence[Reason]], *, live: bool
 ) -> list[str]:
     """List the available actions. ``against``: for each action, the reasons why it would be refused now."""
     offers = {
@@ -88,7 +88,7 @@ def garbled(definition: Definition) -> list[str]:
     ]
 
 
-def still_beside(named: Named, tables: Sequence[str]) -> list[str]:
+def still_beside(named: TableName, tables: Sequence[str]) -> list[str]:
     """Report restored tables from other restore points, which were left in place."""
     return [
         f"{named.schema}.{name} is from a different point in time than the copy on the backup host, and was kept. To"
@@ -97,7 +97,7 @@ def still_beside(named: Named, tables: Sequence[str]) -> list[str]:
     ]
 
 
-def merged(named: Named, number: int, left: int, children: Sequence[Named] = ()) -> list[str]:
+def merged(named: TableName, number: int, left: int, children: Sequence[TableName] = ()) -> list[str]:
     """Summarize a merge. ``left``: rows that are still missing; ``children``: tables that reference this one."""
     lines = [f"{_rows(number).strip()} inserted into {named.schema}.{named.table}."]
     if left:
@@ -111,7 +111,7 @@ def merged(named: Named, number: int, left: int, children: Sequence[Named] = ())
     return lines
 
 
-def swapped(named: Named, staging: Beside, renamed: Sequence[str], *, changed: bool, aside: bool) -> list[str]:
+def swapped(named: TableName, staging: Beside, renamed: Sequence[str], *, changed: bool, aside: bool) -> list[str]:
     """Summarize a swap. ``renamed``: renamed triggers and constraints; ``aside``: the previous table was kept."""
     name = f"{named.schema}.{named.table}"
     if not aside:
@@ -123,5 +123,5 @@ def swapped(named: Named, staging: Beside, renamed: Sequence[str], *, changed: b
     return [
         f"{name} is {'now' if changed else 'already'} the restored table. The previous table is {before}.",
         *renamed,
-        f"When it is no longer needed: DROP TABLE {named_as(Named(named.schema, staging.before))}",
+        f"When it is no longer needed: DROP TABLE {named_as(TableName(named.schema, staging.before))}",
     ]
