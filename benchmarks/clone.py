@@ -21,10 +21,10 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone import cop
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.facts import read_progress
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.progress import COMPLETED, FAILED, Progress
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import Means
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import ExecutionOptions
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.maintain import maintain
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.member import BRING_BACK, TAKE_OUT, Request
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import Wish
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import DesiredState
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Session
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member
 
@@ -221,8 +221,8 @@ def _maintain(cluster: Cluster, operation: str, member: Member) -> None:
         reach.members,
         reach.admin,
         Request(operation, member.name, "benchmark of clone"),
-        Wish(reach.members, user_prefix=reach.replication.user_prefix, ca=reach.replication.ca),
-        Means(reach.replication.password, reach.clone),
+        DesiredState(reach.members, user_prefix=reach.replication.user_prefix, ca=reach.replication.ca),
+        ExecutionOptions(reach.replication.password, reach.clone),
         cluster=reach.cluster,
     )
 

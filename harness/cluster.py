@@ -13,9 +13,9 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.plan im
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.report import Report
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.run import fail_over
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.config import STATUS_PATH
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import Means
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import ExecutionOptions
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.run import converge
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import Wish
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import DesiredState
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Session
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Observation, ServerState
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.diagnose import (
@@ -178,7 +178,7 @@ class Cluster:
         converge(
             reach.members,
             reach.admin,
-            Wish(
+            DesiredState(
                 reach.members,
                 k=reach.k,
                 acknowledgement=reach.acknowledgement,
@@ -186,7 +186,7 @@ class Cluster:
                 user_prefix=reach.replication.user_prefix,
                 ca=reach.replication.ca,
             ),
-            Means(reach.replication.password, reach.clone, restart=120.0),
+            ExecutionOptions(reach.replication.password, reach.clone, restart=120.0),
             cluster=reach.cluster,
         )
 

@@ -6,8 +6,8 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import run, status
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.effects import Means
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.wish import PRESENT, RECOVERED, Wish
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.effects import ExecutionOptions
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.wish import PRESENT, RECOVERED, DesiredState
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.config import GROUP_CONFIG_PATH
 
 from harness import access
@@ -65,11 +65,11 @@ class InnoDBCluster:
         return cluster
 
     def converge(self, state: str = PRESENT, **wish: Any) -> run.Report:
-        wanted = Wish(state, ca=self.access.replication.ca, **wish)
-        return run.converge(self._cluster, wanted, Means(self.access.replication.password))
+        wanted = DesiredState(state, ca=self.access.replication.ca, **wish)
+        return run.converge(self._cluster, wanted, ExecutionOptions(self.access.replication.password))
 
     def look(self) -> status.Status:
-        return run.look(self._cluster, within=3.0)
+        return run.read_status(self._cluster, within=3.0)
 
     def primary(self) -> tuple[str, str]:
         """Name and server UUID."""

@@ -310,8 +310,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone import dir
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.copy import Begun, Throttle
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.foretold import Foretold
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication import seed
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import Means
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import Wish
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import ExecutionOptions
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import DesiredState
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Session
 
 SPEC = dict(
@@ -362,7 +362,7 @@ def work(params, check_mode, warn):
     if params["directory"]:
         return _into_directory(params, throttle, begun, check_mode)
     members = glue.members(params)
-    means = Means.of(params, glue.clone_login(params))
+    means = ExecutionOptions.of(params, glue.clone_login(params))
     restored = params["restored"]
     report = seed.seed(
         members,
@@ -379,7 +379,7 @@ def work(params, check_mode, warn):
             restored=_restored(params, restored) if restored else None,
             foretold=Foretold.of(restored["foretold"]) if restored and restored["foretold"] else None,
         ),
-        Wish(
+        DesiredState(
             members,
             user_prefix=params["replication_user_prefix"],
             ca=params["replication_ca"] or "",

@@ -232,9 +232,9 @@ import dataclasses
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import ansible as glue
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import settings
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.effects import Means
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.run import Cluster, converge, lines
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.wish import Wish, Writer
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.effects import ExecutionOptions
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.run import Cluster, converge, summary_lines
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.wish import DesiredState, Writer
 
 SPEC = {
     **glue.LOGIN_SPEC,
@@ -272,7 +272,7 @@ SPEC = {
 
 def work(params, check_mode, warn):
     """Converge the cluster, or return the plan in check mode."""
-    desired = Wish(
+    desired = DesiredState(
         state=params["state"],
         mode=params["mode"] or "",
         primary="" if params["primary"] == "auto" else params["primary"],
@@ -281,7 +281,7 @@ def work(params, check_mode, warn):
         expendable=frozenset(params["expendable"]),
         migrate=params["migrate"],
         accept_data_loss=params["accept_data_loss"],
-        settings=settings.given(params["settings"]),
+        settings=settings.normalize(params["settings"]),
         writers=tuple(Writer(**each) for each in params["writers"]),
         ca=params["replication_ca"] or "",
     )
@@ -293,7 +293,7 @@ def work(params, check_mode, warn):
         params["journal_directory"],
     )
     administrator = dataclasses.replace(cluster.login, user=params["mysqlsh_user"], password=params["mysqlsh_password"])
-    options = Means(
+    options = ExecutionOptions(
         params["recovery_password"],
         params["statement_timeout"],
         params["stall_timeout"],
@@ -304,9 +304,9 @@ def work(params, check_mode, warn):
     report = converge(cluster, desired, options, check_only=check_mode)
     for warning in report.warnings:
         warn(warning)
-    after = lines(report.after) + (report.plan if check_mode else [])
+    after = summary_lines(report.after) + (report.plan if check_mode else [])
     return glue.Outcome(
-        bool(report.plan), report.as_result(), "\n".join([*lines(report.before), ""]), "\n".join([*after, ""])
+        bool(report.plan), report.as_result(), "\n".join([*summary_lines(report.before), ""]), "\n".join([*after, ""])
     )
 
 

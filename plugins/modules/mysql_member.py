@@ -188,10 +188,10 @@ next_step:
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import ansible as glue
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication import member
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import Means
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import ExecutionOptions
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.maintain import as_result, maintain
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.run import text
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import Wish
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.run import describe_topology
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import DesiredState
 
 OPERATIONS = {
     "in_service": member.BRING_BACK,
@@ -221,7 +221,7 @@ SPEC = dict(
 def work(params, check_mode, warn):
     """Run one operation on one member; see ``replication/member.py``."""
     members = glue.members(params)
-    desired = Wish(
+    desired = DesiredState(
         members,
         user_prefix=params["replication_user_prefix"],
         ca=params["replication_ca"] or "",
@@ -233,7 +233,7 @@ def work(params, check_mode, warn):
         glue.login(params),
         member.Request(OPERATIONS[params["state"]], params["name"], params["reason"]),
         desired,
-        Means.of(params),
+        ExecutionOptions.of(params),
         cluster=params["cluster"],
         connect_timeout=params["connect_timeout"],
         check_only=check_mode,
@@ -243,8 +243,8 @@ def work(params, check_mode, warn):
     return glue.Outcome(
         report.changed,
         as_result(report),
-        before=text(report.before, desired),
-        after=text(report.after, desired),
+        before=describe_topology(report.before, desired),
+        after=describe_topology(report.after, desired),
     )
 
 

@@ -197,8 +197,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.rewind im
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.run import WAYS, Rejoin, Request
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.stopped_server import ServerPaths
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.verdict import PeerTimeouts
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import Means
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import Wish
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import ExecutionOptions
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import DesiredState
 
 SPEC = dict(
     glue.LOGIN_SPEC,
@@ -232,13 +232,13 @@ def run_rejoin(params, check_mode, warn):
             GtidSet.parse(params["given_up"]),
             PeerTimeouts(params["patience"], 0.0),
         ),
-        Wish(
+        DesiredState(
             members,
             user_prefix=params["replication_user_prefix"],
             ca=ca,
             heartbeat_period=params["heartbeat_period"],
         ),
-        Means.of(params, glue.clone_login(params)),
+        ExecutionOptions.of(params, glue.clone_login(params)),
         check_only=check_mode,
         now=time.time(),
         connect_timeout=params["connect_timeout"],

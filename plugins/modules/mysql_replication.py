@@ -189,9 +189,9 @@ next_step:
 """
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import ansible as glue
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import Means
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.run import converge, text
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import Wish
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import ExecutionOptions
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.run import converge, describe_topology
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import DesiredState
 
 SPEC = dict(
     glue.LOGIN_SPEC,
@@ -212,7 +212,7 @@ SPEC = dict(
 def work(params, check_mode, warn):
     """Run one convergence; see ``replication/run.py``."""
     members = glue.members(params)
-    desired = Wish(
+    desired = DesiredState(
         members,
         k=params["acknowledgements"],
         acknowledgement=params["acknowledgement"],
@@ -224,7 +224,7 @@ def work(params, check_mode, warn):
         connect_retry=params["connect_retry"],
         heartbeat_period=params["heartbeat_period"],
     )
-    options = Means.of(params, glue.clone_login(params))
+    options = ExecutionOptions.of(params, glue.clone_login(params))
     report = converge(
         members,
         glue.login(params),
@@ -239,8 +239,8 @@ def work(params, check_mode, warn):
     return glue.Outcome(
         report.changed,
         report.as_result(),
-        before=text(report.before, desired),
-        after=text(report.after, desired),
+        before=describe_topology(report.before, desired),
+        after=describe_topology(report.after, desired),
     )
 
 

@@ -187,7 +187,7 @@ def read_topology(params, check_mode, warn):
     found["summary"] += [f"Client routing: {problem}." for problem in found["routing_problems"]]
     if group_replication_refusals(observation):
         cluster = group.Cluster(params["cluster"], pool.members, pool.login, params["connect_timeout"])
-        found.update(status.as_result(group.look(cluster, within=params["deadline"])))
+        found.update(status.as_result(group.read_status(cluster, within=params["deadline"])))
     return glue.Outcome(False, {**found, "msg": "; ".join([found["verdict"], *found["reasons"]])})
 
 

@@ -21,16 +21,16 @@ for _path in (str(_ROOT / "build" / "collections"), str(Path(__file__).parent)):
 
 import scratch  # noqa: E402
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.copy import CloneLogin  # noqa: E402
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import Means  # noqa: E402
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import ExecutionOptions  # noqa: E402
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.maintain import maintain  # noqa: E402
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.member import Request  # noqa: E402
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.run import Report, converge  # noqa: E402
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import Wish  # noqa: E402
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import DesiredState  # noqa: E402
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login  # noqa: E402
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member  # noqa: E402
 
 CA = "/scratch/ca.pem"
-MEANS = Means(
+EXECUTION_OPTIONS = ExecutionOptions(
     scratch.REPLICATION_PASSWORD,
     CloneLogin(scratch.CLONE, scratch.CLONE_PASSWORD, CA),
     statement=10.0,
@@ -101,16 +101,16 @@ class Cluster:
 
     def converge(self, servers: list[scratch.Server] | None = None, *, check: bool = False, **desired: Any) -> Report:
         members = desired.pop("members", None) or self.members(servers)
-        options = dataclasses.replace(MEANS, replication_password=desired.pop("password", MEANS.replication_password))
+        options = dataclasses.replace(EXECUTION_OPTIONS, replication_password=desired.pop("password", EXECUTION_OPTIONS.replication_password))
         return converge(
-            members, self.login, Wish(members, ca=CA, **desired), options, cluster="scratch", check_only=check
+            members, self.login, DesiredState(members, ca=CA, **desired), options, cluster="scratch", check_only=check
         )
 
     def maintain(self, operation: str, name: str, reason: str = "") -> Report:
         """Run an operation on one member; see ``replication/member.py``."""
         members = self.members()
-        request, desired = Request(operation, name, reason), Wish(members, ca=CA)
-        return maintain(members, self.login, request, desired, MEANS, cluster="scratch", connect_timeout=1.0)
+        request, desired = Request(operation, name, reason), DesiredState(members, ca=CA)
+        return maintain(members, self.login, request, desired, EXECUTION_OPTIONS, cluster="scratch", connect_timeout=1.0)
 
 
 @pytest.fixture(scope="session")

@@ -13,7 +13,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import ac
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login, Session
 
 
-class Heart:
+class HeartbeatWriter:
     """A thread that commits the heartbeat row on one server, as the keeper does, until that server is gone."""
 
     def __init__(self, cluster: Any, number: int, term: int) -> None:
@@ -41,7 +41,7 @@ class Heart:
         self._thread.join(40)
 
 
-class Mouth:
+class OutOfBandHeartbeatSender:
     """A sender of out-of-band heartbeats to the semi-sync replicas, as the keeper is while commits are blocked."""
 
     ACCOUNT, PASSWORD = accounts.Account("lossless_keeper", "%", accounts.KEEPER), "keeper-canary"

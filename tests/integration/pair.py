@@ -41,6 +41,6 @@ class Pair:
     def caught_up(self) -> None:
         self.replica.catches_up(self.primary)
 
-    def behind_its_back(self, *changes: str) -> None:
+    def change_without_binlog(self, *changes: str) -> None:
         """Change data on the replica only, without writing to the binlog."""
         self.replica.sql("SET SESSION sql_log_bin = 0", "SET SESSION foreign_key_checks = 0", *changes)

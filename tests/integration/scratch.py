@@ -223,7 +223,7 @@ class Server:
                 time.sleep(0.2)
 
     @contextmanager
-    def wearing(self, label: str) -> Iterator[None]:
+    def presenting_certificate(self, label: str) -> Iterator[None]:
         """Present the certificate with this label (see ``Farm.certify``) for the duration of the block."""
 
         def load_certificate(cursor: Any, which: str) -> None:
@@ -256,7 +256,7 @@ class Server:
         return {"name": self.name, "host": self.address, **more}
 
 
-def everything(servers: Sequence[Server]) -> list[Any]:
+def snapshot_servers(servers: Sequence[Server]) -> list[Any]:
     """Return a snapshot of the servers, which a test compares to see that nothing changed."""
     return [
         (
@@ -350,7 +350,7 @@ class Farm:
         said = docker("run", "--rm", *of_installation(), "--entrypoint", "bash", image(), "-c", ask)
         return tuple(int(part) for part in re.findall(r"Ver (\d+)\.(\d+)\.(\d+)", said)[0])
 
-    def in_its_words(self, privileges: str) -> str:
+    def translate_privileges(self, privileges: str) -> str:
         """Translate privileges to this server version's names: one has another name before 8.2."""
         return privileges.replace("SET_ANY_DEFINER", self.dialect.set_definer_privilege)
 

@@ -7,11 +7,11 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-PATIENCE = 60.0
+DEFAULT_TIMEOUT = 60.0
 """The default timeout in seconds. It is not a performance expectation."""
 
 
-def eventually(holds: Callable[[], Any], within: float = PATIENCE, what: str = "it") -> Any:
+def eventually(holds: Callable[[], Any], within: float = DEFAULT_TIMEOUT, what: str = "it") -> Any:
     """Poll until ``holds`` returns a true value, and return that value. ``what`` names the condition on timeout.
 
     Polling takes CPU time from the servers, so the interval grows with the wait.

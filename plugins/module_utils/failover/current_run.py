@@ -125,7 +125,7 @@ class Run:
 
     def poll(self) -> tuple[Observation, Diagnosis]:
         if self.request.mode == EMERGENCY:
-            observation = read_replicas.observe_without(self.effects, self.members, self.request.primary)
+            observation = read_replicas.observe_without_read_replicas(self.effects, self.members, self.request.primary)
         else:
             observation = self.effects.observe()
         diagnosis = diagnose(observation, acknowledgement=self._acknowledgement)
@@ -249,6 +249,6 @@ def require_k_replicas(elected: Elected, row: TermRow, outcome: Mapping[str, Opt
     :raises HaError: ``too_few_followers``, with the error of each replica that does not.
     """
     failures = {name: error.message for name, error in outcome.items() if error}
-    refusal = plan.enough_follow(elected, row, [name for name in outcome if name not in failures], failures)
+    refusal = plan.check_enough_replicas(elected, row, [name for name in outcome if name not in failures], failures)
     if refusal:
         raise refusal.as_error()

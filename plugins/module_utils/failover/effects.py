@@ -357,7 +357,7 @@ class LiveEffects:
             return  # the applier has just finished its last transaction
         for other in others:
             failed = self.repoint_replicas([state], other, acknowledge=False)[state.name]
-            if not failed and not repoint.read_to_an_end(session, within=CONNECT_SECONDS).begun:
+            if not failed and not repoint.wait_transaction_end(session, within=CONNECT_SECONDS).begun:
                 return
         raise HaError(
             "applier_still_on",

@@ -57,17 +57,17 @@ def _confirm_primary_down(run: Run, start: Start, before: Observation) -> None:
     if start.cut and run.effects.log_waits(start.old_primary):
         run.report.notes.append(f"the disk of {start.old_primary} is full")
         return
-    window = plan.silence_window(start, before)
+    window = plan.quiet_window(start, before)
     refuse_after = quiet_until = run.effects.clock() + window
     last = before
     while True:
         run.effects.wait(min(LISTEN_EVERY, max(quiet_until - run.effects.clock(), 0.0)))
         after = _poll_replicas(run, start, before)
         connected = verdicts.connected_replicas(after, start.old_primary_uuid)
-        if not connected or plan.shuts_down(after, start.old_primary, connected):
+        if not connected or plan.is_shutting_down(after, start.old_primary, connected):
             break
         now = run.effects.clock()
-        refusal = plan.silence(start, last, after)
+        refusal = plan.check_primary_down(start, last, after)
         if refusal and now >= refuse_after:
             run.refuse(refusal)
         if refusal:
@@ -75,7 +75,7 @@ def _confirm_primary_down(run: Run, start: Start, before: Observation) -> None:
         elif now >= quiet_until:
             break
     if start.old_primary in before.answers and not start.cut:
-        alive = plan.silence(start, last, run.effects.observe([start.old_primary]))
+        alive = plan.check_primary_down(start, last, run.effects.observe([start.old_primary]))
         if alive:
             run.refuse(alive)
 
@@ -101,7 +101,7 @@ def _stop_receivers(run: Run, start: Start) -> Observation:
                 run.report.notes.append(f"{name}: {error.message}")
         run.effects.keep_locks()
         after = run.effects.observe(list(start.acknowledgers))
-        refusal = plan.enough_held(start, after, run.request)
+        refusal = plan.check_enough_stopped(start, after, run.request)
         if refusal:
             run.refuse(refusal)
         run.unblock_appliers(after.states.values())
@@ -114,7 +114,7 @@ def _elect_and_apply(run: Run, start: Start, frozen: Observation) -> Elected:
     excluded: dict[str, str] = {}
     while True:
         with run.phase("elect"):
-            held = plan.held(start, frozen)
+            held = plan.stopped_replicas(start, frozen)
             errant = _find_errant_gtids(run, start, frozen)
             elected = election.elect_new_primary(run.request, start, held, run.members, errant, excluded=excluded)
         if isinstance(elected, Refusal):
@@ -129,7 +129,7 @@ def _elect_and_apply(run: Run, start: Start, frozen: Observation) -> Elected:
 
 def _find_errant_gtids(run: Run, start: Start, observation: Observation) -> dict[str, GtidSet]:
     found = {}
-    for server in plan.held(start, observation):
+    for server in plan.stopped_replicas(start, observation):
         errant_gtids = verdicts.errant(server, observation, None, start.old_primary_uuid)
         # A partly promoted server's own transactions are its membership record and events. They are not errant.
         if errant_gtids and not server.writable:
@@ -144,7 +144,7 @@ def _prove(run: Run, start: Start, frozen: Observation, elected: Elected) -> tup
     :returns: the zero-loss proof, and the state of the elected server that it rests on.
     """
     # Applying may have taken a long time. Poll again so that the proof describes the present state.
-    again = run.effects.observe([s.name for s in plan.held(start, frozen)])
+    again = run.effects.observe([s.name for s in plan.stopped_replicas(start, frozen)])
     now = again.states.get(elected.name)
     if now is None:
         raise HaError(
@@ -162,7 +162,7 @@ def _prove(run: Run, start: Start, frozen: Observation, elected: Elected) -> tup
             evidence={"gone_by": start.term.revision, "seen": now.term.revision},
             next_step="Run the failover again. The record is applied now and will be used.",
         )
-    held = plan.held(start, again)
+    held = plan.stopped_replicas(start, again)
     testimony = evaluate_heartbeat(start.term, now, held)
     if testimony.reasons == ("semi_sync_unobserved",) and run.carried:
         testimony = run.carried.if_applicable(start, now) or testimony
@@ -174,7 +174,7 @@ def _prove(run: Run, start: Start, frozen: Observation, elected: Elected) -> tup
 def _promote(run: Run, start: Start, frozen: Observation, elected: Elected, proof: Proof, state: ServerState) -> Report:
     """Check that the proof suffices, choose the new primary's replicas, and pass the point of no return."""
     run.report.record_proof(proof)
-    refusal = plan.may_promote(proof, run.request)
+    refusal = plan.check_proof(proof, run.request)
     errant = _find_errant_gtids(run, start, frozen)
     followers = [
         s
@@ -190,10 +190,10 @@ def _promote(run: Run, start: Start, frozen: Observation, elected: Elected, proo
         run.report.accepted_by = run.request.accept_data_loss
     run.report.notes += decision.notes
     run.write_promotion(start, elected, proof)
-    return finish(run, start, elected, decision, state, followers)
+    return finish_promotion(run, start, elected, decision, state, followers)
 
 
-def finish(
+def finish_promotion(
     run: Run, start: Start, elected: Elected, decision: NextTerm, state: ServerState, followers: Sequence[ServerState]
 ) -> Report:
     """Complete a promotion from the failover journal's ``promote`` record on. Every step is idempotent.

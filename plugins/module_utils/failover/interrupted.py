@@ -18,7 +18,7 @@ probe could make a starting run find the lock taken, and an operator who interru
 """
 
 
-class Interrupted:
+class InterruptedRuns:
     """Finder of interrupted runs in this host's failover journals, whichever user wrote them. Not thread-safe.
 
     A finished journal never changes, so it is read only once. ``wall`` is a clock that tests can replace.

@@ -133,7 +133,7 @@ def marked_never_promote(term: TermRow, members: Sequence[Member]) -> frozenset[
     return frozenset(m.name for m in (*members, *term.members) if m.never_promote or m.replication_delay)
 
 
-def may_start(request: Request, observation: Observation, diagnosis: Diagnosis) -> Union[Start, Refusal]:
+def check_preconditions(request: Request, observation: Observation, diagnosis: Diagnosis) -> Union[Start, Refusal]:
     """Check the preconditions of a failover or switchover. A refusal lists all reasons at once."""
     reasons = list(verdicts.group_replication_refusals(observation))
     names = [m.name for m in observation.members]
@@ -190,7 +190,7 @@ def may_start(request: Request, observation: Observation, diagnosis: Diagnosis) 
         return Refusal(tuple(reasons))
     connected = verdicts.connected_replicas(observation, diagnosis.primary_uuid) if request.mode == EMERGENCY else []
     connected = [name for name in connected if not _received_nothing(request, observation.states[name])]
-    if shuts_down(observation, diagnosis.primary or "", connected):
+    if is_shutting_down(observation, diagnosis.primary or "", connected):
         connected = []
     return Start(
         mode=request.mode,
@@ -448,7 +448,7 @@ def _too_few_replicas(term: TermRow, reachable: Mapping[str, str], required: int
     )
 
 
-def shuts_down(observation: Observation, primary: str, connected: Sequence[str]) -> bool:
+def is_shutting_down(observation: Observation, primary: str, connected: Sequence[str]) -> bool:
     """Return whether a primary that refuses connections is shutting down: replicas are connected but get no commits.
 
     mysqld closes its port first, then disconnects its clients, and its replicas last. A firewall that rejects
@@ -470,7 +470,7 @@ LONGEST_SHUTDOWN = 12.0
 """Seconds for which replicas may stay connected to a mysqld that is shutting down: it allows clients 8, the rest 2."""
 
 
-def silence(start: Start, before: Observation, after: Observation) -> Optional[Refusal]:
+def check_primary_down(start: Start, before: Observation, after: Observation) -> Optional[Refusal]:
     """Compare two polls, and refuse if a replica received something from the primary, which is then alive.
 
     Return None if nothing was received: the receivers only appear connected, because a hung host closes no connections.
@@ -505,7 +505,7 @@ def _not_partitioned(start: Start, heard: Sequence[str]) -> Refusal:
     )
 
 
-def silence_window(start: Start, observation: Observation) -> float:
+def quiet_window(start: Start, observation: Observation) -> float:
     """Return the seconds without traffic that show a primary is down: more than two replication heartbeat periods."""
     return _window(tuple(observation.states.values()))
 
@@ -515,7 +515,7 @@ def _window(states: Sequence[ServerState]) -> float:
     return 2 * max(periods, default=1.0) + 0.2
 
 
-def held(start: Start, observation: Observation) -> tuple[ServerState, ...]:
+def stopped_replicas(start: Start, observation: Observation) -> tuple[ServerState, ...]:
     """Return the registered semi-sync replicas that can no longer receive from or acknowledge to the old primary."""
     names = registered_names(start.term, observation)
     return tuple(state for name, state in sorted(observation.states.items()) if name in names and not why_not_stopped(state))
@@ -533,12 +533,12 @@ def still_fenced(start: Start, elected: Elected, observation: Observation) -> bo
         for name, s in observation.states.items()
         if name in names and (s.follows(elected.server_uuid) or s.server_uuid == elected.server_uuid)
     }
-    return len(repointed | {s.server_uuid for s in held(start, observation)}) >= start.required
+    return len(repointed | {s.server_uuid for s in stopped_replicas(start, observation)}) >= start.required
 
 
-def enough_held(start: Start, observation: Observation, request: Request) -> Optional[Refusal]:
+def check_enough_stopped(start: Start, observation: Observation, request: Request) -> Optional[Refusal]:
     """Refuse unless n - k + 1 registered semi-sync replicas have a stopped receiver. List the others, with reasons."""
-    servers = held(start, observation)
+    servers = stopped_replicas(start, observation)
     count = len({s.server_uuid for s in servers})
     if count >= start.required or (servers and request.accept_data_loss):
         return None
@@ -638,7 +638,7 @@ def next_term(
     return NextTerm(row, tuple(notes))
 
 
-def enough_follow(
+def check_enough_replicas(
     elected: Elected, row: TermRow, following: Sequence[str], failures: Mapping[str, str]
 ) -> Optional[Refusal]:
     """Refuse to make the elected server writable with fewer than k replicas: it could not acknowledge any commit.
@@ -662,7 +662,7 @@ def enough_follow(
     )
 
 
-def may_promote(proof: Proof, request: Request) -> Optional[Refusal]:
+def check_proof(proof: Proof, request: Request) -> Optional[Refusal]:
     """Refuse a promotion without a zero-loss proof, unless an operator accepted data loss by name."""
     if proof.zero_loss == PROVEN or request.accept_data_loss:
         return None
@@ -671,7 +671,7 @@ def may_promote(proof: Proof, request: Request) -> Optional[Refusal]:
     )
 
 
-def sentences(start: Start, observation: Observation) -> list[str]:
+def describe_plan(start: Start, observation: Observation) -> list[str]:
     """Describe the plan, for check mode and the report."""
     read_replicas = ", ".join(m.name for m in start.term.read_replicas if not m.out)
     return _promotion_sentences(start) + ([f"re-point the read replicas {read_replicas}"] if read_replicas else [])
@@ -701,7 +701,7 @@ def _promotion_sentences(start: Start) -> list[str]:
     ]
 
 
-def moved_ahead(start: Start, observation: Observation, target: str) -> tuple[str, ...]:
+def replicas_to_repoint_early(start: Start, observation: Observation, target: str) -> tuple[str, ...]:
     """Return the semi-sync replicas that may be re-pointed to the target before writes are blocked.
 
     k of the currently acknowledging replicas, including the target, must stay on the old primary so that its commits
@@ -720,7 +720,7 @@ def _attached(state: ServerState, primary_uuid: str) -> bool:
     )
 
 
-def quick_enough(start: Start, blockers: Sequence[Mapping[str, Any]]) -> Optional[Refusal]:
+def check_long_transactions(start: Start, blockers: Sequence[Mapping[str, Any]]) -> Optional[Refusal]:
     """Refuse a switchover, before any change, if long transactions would delay blocking writes. List them."""
     if not blockers:
         return None

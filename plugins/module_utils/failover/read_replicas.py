@@ -33,7 +33,7 @@ class Effects(Protocol):
     ) -> dict[str, Optional[HaError]]: ...
 
 
-def observe_without(effects: Effects, members: Sequence[Member], named: str) -> Observation:
+def observe_without_read_replicas(effects: Effects, members: Sequence[Member], named: str) -> Observation:
     """Poll all members except the read replicas, so that a hung one causes no delay and a live one no refusal.
 
     The membership record decides: a member that is configured as a read replica but still registered as a semi-sync

@@ -263,4 +263,4 @@ def _continue_promotion(
     run.journal.write("promote", **_payload(promotion.record))
     run.journal.close_other(promotion.run, f"taken up by {run.journal.run_id}")
     run.report.notes.append(f"resumed run {promotion.run.run_id}, which had begun to promote {elected.name}")
-    return emergency.finish(run, start, elected, decision, state, followers)
+    return emergency.finish_promotion(run, start, elected, decision, state, followers)

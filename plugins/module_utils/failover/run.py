@@ -183,7 +183,7 @@ def _plan_run(run: Run, observation: Observation, diagnosis: Diagnosis) -> Start
 
     :raises Refused: with all reasons.
     """
-    start = plan.may_start(run.request, observation, diagnosis)
+    start = plan.check_preconditions(run.request, observation, diagnosis)
     if isinstance(start, Refusal):
         run.refuse(start)
     if run.request.mode == PLANNED:
@@ -193,5 +193,5 @@ def _plan_run(run: Run, observation: Observation, diagnosis: Diagnosis) -> Start
         start = dataclasses.replace(start, target=str(target))
     run.report.old_primary = start.old_primary
     run.report.old_primary_uuid = start.old_primary_uuid
-    run.report.plan = plan.sentences(start, observation)
+    run.report.plan = plan.describe_plan(start, observation)
     return start

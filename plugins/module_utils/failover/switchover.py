@@ -41,12 +41,12 @@ def move_primary(run: Run, start: Start, observation: Observation) -> Report:
         evidence says.
     """
     blockers = run.effects.blockers(start.old_primary, run.request.block_budget)
-    refusal = plan.quick_enough(start, blockers)
+    refusal = plan.check_long_transactions(start, blockers)
     if refusal:
         run.refuse(refusal)
     states = observation.states
     target = states[start.target]
-    ahead = plan.moved_ahead(start, observation, start.target)
+    ahead = plan.replicas_to_repoint_early(start, observation, start.target)
     run.journal.write("switch", start=dataclasses.asdict(start), ahead=list(ahead))
     try:
         with run.phase("prepare"):

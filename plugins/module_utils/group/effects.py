@@ -35,7 +35,7 @@ _LOG = """SELECT DATA AS line FROM performance_schema.error_log WHERE PRIO = 'Er
 
 
 @dataclasses.dataclass(frozen=True)
-class Means:
+class ExecutionOptions:
     """The passwords and timeouts with which steps are executed.
 
     In seconds: ``statement`` for one statement, ``stall`` without progress, ``block`` for running transactions to end.
@@ -54,7 +54,7 @@ class Means:
 class Effects:
     """The executor of one plan, which was made from the snapshot ``seen``. ``ca`` is as in ``DesiredState``."""
 
-    def __init__(self, pool: Pool, locks: Locks, seen: Snapshot, options: Means, ca: str, run_id: str) -> None:
+    def __init__(self, pool: Pool, locks: Locks, seen: Snapshot, options: ExecutionOptions, ca: str, run_id: str) -> None:
         self._pool, self._locks, self._seen, self._options = pool, locks, seen, options
         self._ca, self._run_id = ca, run_id
         self._within = options.statement

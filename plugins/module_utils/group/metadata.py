@@ -11,7 +11,7 @@ from ..server.accounts import METADATA
 from ..server.dialect import version_tuple
 from ..server.session import Session, StatementFailed
 from . import metadata_model
-from .preflight import understood
+from .preflight import is_supported_metadata
 from .state import MULTI_PRIMARY, SINGLE_PRIMARY, Instance, Metadata, Node, address
 
 HEARTBEAT = 60
@@ -31,7 +31,7 @@ def read(session: Session, *, within: float) -> Optional[Metadata]:
         version = tuple(
             session.one(f"SELECT major, minor, patch FROM {METADATA}.schema_version", within=within).values()
         )
-        if not understood(version):
+        if not is_supported_metadata(version):
             return Metadata(version)
         cluster, rows = session.one(_CLUSTERS, within=within), session.query(_INSTANCES, within=within)
     except StatementFailed as error:

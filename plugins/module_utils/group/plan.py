@@ -21,7 +21,7 @@ from ..server.state import ON
 from . import preflight, recovery, settings, steps, writers
 from .state import MULTI_PRIMARY, OFFLINE, ONLINE, RECOVERING, SINGLE_PRIMARY, UNREACHABLE, Instance, Node, Snapshot
 from .steps import Step
-from .wish import ABSENT, PRESENT, Wish
+from .wish import ABSENT, PRESENT, DesiredState
 
 
 @dataclasses.dataclass(frozen=True)
@@ -33,14 +33,14 @@ class Plan:
     recovery: Optional[recovery.Choice] = None
 
 
-def decide(snapshot: Snapshot, desired: Wish, new_name: str) -> Union[Plan, Refusal]:
+def decide(snapshot: Snapshot, desired: DesiredState, new_name: str) -> Union[Plan, Refusal]:
     """Return the next plan, or a refusal with all reasons.
 
     :param new_name: a UUID for a group that has no name yet.
     """
-    reasons = [*preflight.of_wish(snapshot, desired), *preflight.of_identity(snapshot, desired)]
+    reasons = [*preflight.check_options(snapshot, desired), *preflight.check_identity(snapshot, desired)]
     if not snapshot.nodes:
-        reasons.append(preflight.nobody_answers(snapshot))
+        reasons.append(preflight.unreachable_members(snapshot))
     if reasons:
         return Refusal.of(reasons)
     waiting = _unsettled(snapshot)
@@ -67,14 +67,14 @@ def _unsettled(snapshot: Snapshot) -> Optional[Step]:
     return None
 
 
-def _dissolve(snapshot: Snapshot, desired: Wish) -> Union[Plan, Refusal]:
+def _dissolve(snapshot: Snapshot, desired: DesiredState) -> Union[Plan, Refusal]:
     """Plan the dissolution of the cluster. All servers end up read-only, with the same transactions."""
     source, metadata = snapshot.source, snapshot.metadata
     online = [each for each in snapshot.nodes.values() if each.has_quorum]
     expected = {each.server_uuid: each.address for each in (source.view if source else ())}
     expected.update({each.server_uuid: each.address for each in (metadata.instances if metadata else ())})
     not_online = sorted(where for uuid, where in expected.items() if uuid not in {each.uuid for each in online})
-    reasons = list(preflight.of_the_way_back(source.tables)) if source and metadata else []
+    reasons = list(preflight.check_tables_for_semi_sync(source.tables)) if source and metadata else []
     if not_online:
         message = f"cannot dissolve the cluster: {', '.join(not_online)} are not online, and would still act as members"
         reasons.append(Reason("cluster_not_whole", message, {"members": not_online}, "Recover or remove them first."))
@@ -96,9 +96,9 @@ def _dissolve(snapshot: Snapshot, desired: Wish) -> Union[Plan, Refusal]:
 class _Planner:
     """The planner for a group that must run. ``source`` is its primary, or the member that it starts from."""
 
-    def __init__(self, snapshot: Snapshot, desired: Wish, new_name: str) -> None:
+    def __init__(self, snapshot: Snapshot, desired: DesiredState, new_name: str) -> None:
         self.snapshot, self.desired, self.metadata = snapshot, desired, snapshot.metadata
-        self.choice = recovery.choose(snapshot, desired)
+        self.choice = recovery.choose_seed(snapshot, desired)
         self.runs = snapshot.source is not None
         self.source = source = snapshot.source or self.choice.seed
         self.changes = desired.state == PRESENT
@@ -117,11 +117,11 @@ class _Planner:
         self.inside = [each for each in self.staying if each is source or (each.active and source.peer(each.uuid))]
         outside = [each for each in self.staying if each not in self.inside and (self.changes or self._known(each))]
         self.unfit = {
-            each.name: [*preflight.of_server(each, source), *preflight.of_data(each, source, snapshot, desired)]
+            each.name: [*preflight.check_server(each, source), *preflight.check_data(each, source, snapshot, desired)]
             for each in outside
         }
         for each in (node for node in outside if not self._known(node)):
-            self.unfit[each.name] += preflight.of_filters(each)
+            self.unfit[each.name] += preflight.check_filters(each)
         fit = [each for each in outside if not self.unfit[each.name]]
         self.joining = sorted(fit, key=lambda each: -len(each.holds))
 
@@ -151,9 +151,9 @@ class _Planner:
             message = f"{special}: never_promote and replication_delay are not supported: a group may elect any member"
             yield Reason("cluster_option_invalid", message, {}, "Remove them. A low priority makes election unlikely.")
         if not snapshot.formed:
-            yield from preflight.of_new_group(snapshot, desired, source)
-            yield from preflight.of_server(source, source)
-            yield from preflight.of_filters(source)
+            yield from preflight.check_new_group(snapshot, desired, source)
+            yield from preflight.check_server(source, source)
+            yield from preflight.check_filters(source)
         elif not self.runs and not desired.accept_data_loss:
             yield from recovery.objections(self.choice)
         if not self.changes:
@@ -162,14 +162,14 @@ class _Planner:
             yield from reasons
         known = {each.name for each in self.metadata.instances} if self.metadata else set(snapshot.silent)
         if desired.primary in snapshot.silent or set(snapshot.silent) - known - desired.remove:
-            yield preflight.nobody_answers(snapshot)
+            yield preflight.unreachable_members(snapshot)
         elif self.runs:
             registered = set(self.metadata.instances if self.metadata else ()).difference(self._removed())
-            yield from preflight.of_view(snapshot, source, {each.server_uuid for each in registered})
+            yield from preflight.check_view(snapshot, source, {each.server_uuid for each in registered})
         if not snapshot.formed or self.now != self.mode == MULTI_PRIMARY:
-            yield from preflight.of_tables(source.tables, self.mode)
+            yield from preflight.check_tables(source.tables, self.mode)
         if self.mode == MULTI_PRIMARY:
-            yield from (reason for each in self.staying for reason in preflight.of_isolation(each))
+            yield from (reason for each in self.staying for reason in preflight.check_isolation(each))
             yield from writers.objections(source, desired.writers)
             if desired.primary:
                 yield Reason(
@@ -179,13 +179,13 @@ class _Planner:
                     "Also set mode=single_primary.",
                 )
         if not self.staying:
-            yield preflight.nobody_answers(snapshot)
+            yield preflight.unreachable_members(snapshot)
 
     def _warnings(self) -> Iterator[str]:
         yield from (each.message for name, each in self.snapshot.silent.items() if name not in self.desired.remove)
         yield from (f"{each.message}. {each.next_step}" for reasons in self.unfit.values() for each in reasons)
-        yield from (each.message for each in preflight.of_tables(self.source.tables, self.mode))
-        yield from (reason.message for each in self.inside for reason in preflight.of_filters(each))
+        yield from (each.message for each in preflight.check_tables(self.source.tables, self.mode))
+        yield from (reason.message for each in self.inside for reason in preflight.check_filters(each))
 
     # --- a group that has stopped ------------------------------------------------------------------------------------
     def _survivors(self) -> list[Node]:

@@ -15,7 +15,7 @@ from ..server import settings as server_settings
 from ..server.dialect import Dialect, version_tuple
 from . import recovery, settings
 from .state import MULTI_PRIMARY, Node, Snapshot, Tables
-from .wish import Wish
+from .wish import DesiredState
 
 MOST_MEMBERS = 9
 OLDEST = (8, 0, 27)
@@ -28,7 +28,7 @@ _NAME = re.compile(r"\w[\w.-]{0,62}", re.ASCII)
 _UUID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 
 
-def understood(version: Sequence[int]) -> bool:
+def is_supported_metadata(version: Sequence[int]) -> bool:
     """Return whether this version of the metadata is supported."""
     return (2, 1) <= tuple(version[:2]) <= NEWEST_METADATA
 
@@ -37,7 +37,7 @@ def listed(names: Sequence[str]) -> str:
     return ", ".join(names[:_LISTED]) + (f" and {len(names) - _LISTED} more" if len(names) > _LISTED else "")
 
 
-def of_wish(snapshot: Snapshot, desired: Wish) -> Iterator[Reason]:
+def check_options(snapshot: Snapshot, desired: DesiredState) -> Iterator[Reason]:
     """Yield the problems with the requested options themselves."""
     names = sorted({each.name for each in snapshot.members} - desired.remove)
     named = {desired.primary, *desired.expendable, *(each.member for each in desired.writers)} - {""}
@@ -68,7 +68,7 @@ def of_wish(snapshot: Snapshot, desired: Wish) -> Iterator[Reason]:
             " operator who accepts the data loss.",
         )
     unknown = sorted(set(desired.settings).difference(settings.TUNABLE))
-    impossible = list(settings.impossible(desired.settings))
+    impossible = list(settings.invalid_values(desired.settings))
     for wrong, message, next_step in (
         (impossible, f"settings has invalid values: {', '.join(impossible)}", "Correct these values."),
         (
@@ -96,10 +96,10 @@ def of_wish(snapshot: Snapshot, desired: Wish) -> Iterator[Reason]:
             yield Reason("cluster_option_invalid", message, next_step=next_step)
 
 
-def of_identity(snapshot: Snapshot, desired: Wish) -> Iterator[Reason]:
+def check_identity(snapshot: Snapshot, desired: DesiredState) -> Iterator[Reason]:
     """Check that these servers belong to this cluster and form one group."""
     source, metadata = snapshot.source, snapshot.metadata
-    if metadata and (not understood(metadata.version) or metadata.in_cluster_set):
+    if metadata and (not is_supported_metadata(metadata.version) or metadata.in_cluster_set):
         what = (
             "belongs to a ClusterSet"
             if metadata.in_cluster_set
@@ -152,9 +152,9 @@ def of_identity(snapshot: Snapshot, desired: Wish) -> Iterator[Reason]:
             yield Reason(f"duplicate_{what}", f"{', '.join(twice)} share a {what}", {}, "Give each a unique one.")
 
 
-def of_new_group(snapshot: Snapshot, desired: Wish, seed: Node) -> Iterator[Reason]:
+def check_new_group(snapshot: Snapshot, desired: DesiredState, seed: Node) -> Iterator[Reason]:
     if snapshot.silent:
-        yield nobody_answers(snapshot)
+        yield unreachable_members(snapshot)
     serving = [each.name for each in snapshot.nodes.values() if each.server.writable and each.tables.count]
     replicas = [each.name for each in snapshot.nodes.values() if each.server.receiver]
     if len(serving) > 1:
@@ -180,7 +180,7 @@ def of_new_group(snapshot: Snapshot, desired: Wish, seed: Node) -> Iterator[Reas
         )
 
 
-def of_view(snapshot: Snapshot, source: Node, registered: Collection[str]) -> Iterator[Reason]:
+def check_view(snapshot: Snapshot, source: Node, registered: Collection[str]) -> Iterator[Reason]:
     """Refuse group members that are neither read nor registered.
 
     Any member of the group may be elected. If it is not registered, Router does not find it and no recovery reads it.
@@ -197,7 +197,7 @@ def of_view(snapshot: Snapshot, source: Node, registered: Collection[str]) -> It
         )
 
 
-def nobody_answers(snapshot: Snapshot) -> Reason:
+def unreachable_members(snapshot: Snapshot) -> Reason:
     """Return one reason that lists all unreachable members."""
     return Reason(
         "member_does_not_answer",
@@ -207,7 +207,7 @@ def nobody_answers(snapshot: Snapshot) -> Reason:
     )
 
 
-def of_tables(tables: Tables, mode: str) -> Iterator[Reason]:
+def check_tables(tables: Tables, mode: str) -> Iterator[Reason]:
     """Yield the tables to which Group Replication refuses every change (error 3098)."""
     if tables.without_key:
         yield _tables(
@@ -220,7 +220,7 @@ def of_tables(tables: Tables, mode: str) -> Iterator[Reason]:
         yield _tables("tables_with_cascades", "whose foreign keys cascade", tables.cascading, how)
 
 
-def of_the_way_back(tables: Tables) -> Iterator[Reason]:
+def check_tables_for_semi_sync(tables: Tables) -> Iterator[Reason]:
     """Yield the tables that semi-sync would refuse after a dissolution, when no server is writable to fix them."""
     if names := tables.unfit_for_semi_sync:
         message = f"semi-sync requires InnoDB and a primary key (a unique key is not enough): {listed(names)}"
@@ -231,7 +231,7 @@ def _tables(code: str, what: str, names: Sequence[str], next_step: str) -> Reaso
     return Reason(code, f"tables {what} cannot be written: {listed(names)}", {"tables": list(names)}, next_step)
 
 
-def of_isolation(node: Node) -> Iterator[Reason]:
+def check_isolation(node: Node) -> Iterator[Reason]:
     """Check the isolation level for multi-primary mode."""
     if node.variables["transaction_isolation"] == "SERIALIZABLE":
         yield _member_reason(
@@ -246,7 +246,7 @@ def _member_reason(code: str, node: Node, message: str, next_step: str) -> Reaso
     return Reason(code, f"{node.name} {message}", {"member": node.name, "server_uuid": node.uuid}, next_step)
 
 
-def of_filters(node: Node) -> Iterator[Reason]:
+def check_filters(node: Node) -> Iterator[Reason]:
     """Refuse binlog filters: the group replicates only what is written to the binlog."""
     if node.filters:
         message = f"has {', '.join(node.filters)}: filtered commits are acknowledged but reach no other member"
@@ -264,7 +264,7 @@ def drift(node: Node) -> list[str]:
     ]
 
 
-def of_server(node: Node, source: Node) -> Iterator[Reason]:
+def check_server(node: Node, source: Node) -> Iterator[Reason]:
     """Check a server that will join the source, or that is the source and will bootstrap the group."""
     wrong = drift(node)
     equal = {name: source.variables[name] for name in ("lower_case_table_names", "default_table_encryption")}
@@ -306,7 +306,7 @@ def errant(node: Node, source: Node, snapshot: Snapshot) -> GtidSet:
     if _was_removed_unread(node, source, snapshot):
         return node.holds
     trusted = snapshot.trusted(node.uuid)
-    return recovery.surplus(node.holds, source) if trusted is None else node.holds - trusted
+    return recovery.errant_gtids(node.holds, source) if trusted is None else node.holds - trusted
 
 
 def why_cloned(node: Node, source: Node, snapshot: Snapshot) -> str:
@@ -324,7 +324,7 @@ def why_cloned(node: Node, source: Node, snapshot: Snapshot) -> str:
     return "it is empty" if source.tables.count and not node.holds else ""
 
 
-def of_data(node: Node, source: Node, snapshot: Snapshot, desired: Wish) -> Iterator[Reason]:
+def check_data(node: Node, source: Node, snapshot: Snapshot, desired: DesiredState) -> Iterator[Reason]:
     """Check that no data of a joining server is overwritten without consent, and that it can be cloned if needed."""
     why = why_cloned(node, source, snapshot)
     if not why:

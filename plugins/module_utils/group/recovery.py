@@ -24,7 +24,7 @@ from ..refusal import Reason
 from ..server import settings as server_settings
 from ..server.dialect import version_tuple
 from .state import ONLINE, Node, Snapshot
-from .wish import Wish
+from .wish import DesiredState
 
 _SYNCS = ("sync_binlog", "innodb_flush_log_at_trx_commit", "innodb_flush_method")
 
@@ -58,7 +58,7 @@ class Choice:
         }
 
 
-def choose(snapshot: Snapshot, desired: Wish) -> Choice:
+def choose_seed(snapshot: Snapshot, desired: DesiredState) -> Choice:
     """Choose the seed, the new primary of a recovered group, among the reachable members. There is at least one."""
     nodes = [each for each in snapshot.nodes.values() if snapshot.trusted(each.uuid) is None]
     held = {each.name: _counted(each, snapshot, desired) for each in nodes}
@@ -73,7 +73,7 @@ def choose(snapshot: Snapshot, desired: Wish) -> Choice:
         return (serves, of_the_group, kept, *data, node.state == ONLINE, older, node.name == desired.primary)
 
     seed = max(nodes or snapshot.nodes.values(), key=rank)
-    beyond = {name: surplus(gtids, seed) for name, gtids in held.items()}
+    beyond = {name: errant_gtids(gtids, seed) for name, gtids in held.items()}
     beyond = {name: gtids for name, gtids in beyond.items() if gtids}
     unsynced = {each.name: drifted for each in nodes if (drifted := _unsynced(each))}
     return Choice(seed, dict(_unread(snapshot)), beyond, held, unsynced)
@@ -84,7 +84,7 @@ def _unsynced(node: Node) -> str:
     return ", ".join(f"{each.name}={each.actual}" for each in drift if each.name in _SYNCS)
 
 
-def surplus(held: GtidSet, source: Node) -> GtidSet:
+def errant_gtids(held: GtidSet, source: Node) -> GtidSet:
     """Return those of the GTIDs that the source lacks.
 
     A semi-sync primary's own GTIDs do not count: it sends its transactions before it commits them.
@@ -99,7 +99,7 @@ def _origins(snapshot: Snapshot) -> set[str]:
     return {metadata.group_name} if metadata else {each.group_name for each in snapshot.nodes.values()}
 
 
-def _counted(node: Node, snapshot: Snapshot, desired: Wish) -> GtidSet:
+def _counted(node: Node, snapshot: Snapshot, desired: DesiredState) -> GtidSet:
     """Return the member's GTIDs that must be kept. Even on an expendable server, the group's transactions count."""
     return node.holds.of(_origins(snapshot)) if node.name in desired.expendable else node.holds
 

@@ -19,11 +19,11 @@ from ..server.pool import Pool
 from ..server.session import Login, Session
 from ..server.state import Member
 from . import read, status, steps
-from .effects import Effects, Means
+from .effects import Effects, ExecutionOptions
 from .plan import Plan, decide
 from .recovery import Choice
 from .state import MULTI_PRIMARY, Node, Snapshot
-from .wish import ABSENT, PRESENT, Wish
+from .wish import ABSENT, PRESENT, DesiredState
 
 _ROUNDS = 8
 """The maximum number of plans in one run, not counting waits."""
@@ -66,7 +66,7 @@ class Report:
             "phases": self.phases,
             "primary": source.name if source else None,
             "status": status.as_shell(judged) if self.after.formed else None,
-            "summary": lines(self.after),
+            "summary": summary_lines(self.after),
             "zero_loss": self.recovery and ("proven" if self.recovery.proven else "unproven"),
             "proof": self.recovery and self.recovery.as_result(),
             "auto_increment_keys": list(source.tables.auto_increment_keys) if source and several else [],
@@ -74,11 +74,11 @@ class Report:
         }
 
 
-def lines(snapshot: Snapshot) -> list[str]:
+def summary_lines(snapshot: Snapshot) -> list[str]:
     return status.summary(status.judge(snapshot)) if snapshot.formed else ["no InnoDB Cluster"]
 
 
-def look(cluster: Cluster, *, within: float) -> status.Status:
+def read_status(cluster: Cluster, *, within: float) -> status.Status:
     """Read the cluster's status without changing anything."""
 
     def more(session: Session, node: Node) -> Node:
@@ -90,7 +90,7 @@ def look(cluster: Cluster, *, within: float) -> status.Status:
         return status.judge(read.snapshot(pool, cluster.name, within=within, more=more))
 
 
-def converge(cluster: Cluster, desired: Wish, options: Means, *, check_only: bool = False) -> Report:
+def converge(cluster: Cluster, desired: DesiredState, options: ExecutionOptions, *, check_only: bool = False) -> Report:
     """Converge the cluster to the desired state.
 
     :raises HaError: the run was refused, with all reasons; or a step failed, and the next run continues from there.
@@ -106,7 +106,7 @@ def converge(cluster: Cluster, desired: Wish, options: Means, *, check_only: boo
 
 
 class _Run:
-    def __init__(self, cluster: Cluster, pool: Pool, desired: Wish, options: Means) -> None:
+    def __init__(self, cluster: Cluster, pool: Pool, desired: DesiredState, options: ExecutionOptions) -> None:
         self._cluster, self._pool, self._desired, self._options = cluster, pool, desired, options
         self._began = time.monotonic()
         self._new_name = str(uuid.uuid4())

@@ -19,9 +19,9 @@ from ..errors import HaError
 from ..server.session import Login
 from ..server.state import Member
 from . import read
-from .effects import Means
+from .effects import ExecutionOptions
 from .run import Cluster, converge
-from .wish import RECOVERED, Wish
+from .wish import RECOVERED, DesiredState
 
 EXIT_CONFIG = 78
 _MIN_PAUSE, _MAX_PAUSE = 1.0, 15.0
@@ -29,7 +29,7 @@ _MIN_PAUSE, _MAX_PAUSE = 1.0, 15.0
 _KEYS = {"members": list, **dict.fromkeys(("cluster", "name", "user", "password", "recovery_password", "ca"), str)}
 
 
-def attempt(cluster: Cluster, name: str, options: Means) -> Optional[str]:
+def attempt(cluster: Cluster, name: str, options: ExecutionOptions) -> Optional[str]:
     """Try once to recover the member. Return a message for the log, or None if nothing is left to do."""
     try:
         with cluster.pool() as pool:
@@ -39,7 +39,7 @@ def attempt(cluster: Cluster, name: str, options: Means) -> Optional[str]:
             return seen.silent[name].message
         if not seen.metadata or not seen.metadata.instance(own.uuid) or (own.has_quorum and not own.server.fenced):
             return None
-        report = converge(cluster, Wish(RECOVERED, ca=cluster.login.ca), options)
+        report = converge(cluster, DesiredState(RECOVERED, ca=cluster.login.ca), options)
     except HaError as error:
         return str(error)
     return "; ".join([*report.plan, *report.warnings])
@@ -61,7 +61,7 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
             return EXIT_CONFIG
         login = Login(values["user"], values["password"], ca=values["ca"])
         cluster = Cluster(values["cluster"], members, login, lock_wait=0)
-        message = attempt(cluster, values["name"], Means(values["recovery_password"]))
+        message = attempt(cluster, values["name"], ExecutionOptions(values["recovery_password"]))
         if message is None:
             return 0
         if message != last:

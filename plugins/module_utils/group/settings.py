@@ -83,7 +83,7 @@ def variable(name: str) -> str:
     return name if name in OF_THE_SERVER else PREFIX + name
 
 
-def given(values: Mapping[str, object]) -> dict[str, str]:
+def normalize(values: Mapping[str, object]) -> dict[str, str]:
     """Normalize user-supplied names and values to the form in which the server shows them."""
     named = {name.lower().replace("-", "_").removeprefix(PREFIX): value for name, value in values.items()}
     return {name: _normalize_value(name, value) for name, value in named.items()}
@@ -98,7 +98,7 @@ def _normalize_value(name: str, value: object) -> str:
     return str(int(text)) if text.isdecimal() else text
 
 
-def impossible(values: Mapping[str, str]) -> Iterator[str]:
+def invalid_values(values: Mapping[str, str]) -> Iterator[str]:
     """Yield the values that a server would reject in the middle of a run, or round to the nearest valid value."""
     for name, value in values.items():
         if name in _ENUMS and value not in _ENUMS[name]:

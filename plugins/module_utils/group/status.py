@@ -93,7 +93,7 @@ def judge(snapshot: Snapshot) -> Status:
         state = OK + ("" if tolerates else "_NO_TOLERANCE") + ("_PARTIAL" if online < len(rows) else "")
     else:
         state = NO_QUORUM if witness else OFFLINE if snapshot.nodes else UNREACHABLE
-    tables = [each.message for each in preflight.of_tables(source.tables, source.mode)] if source else []
+    tables = [each.message for each in preflight.check_tables(source.tables, source.mode)] if source else []
     return Status(snapshot.cluster, state, tolerates, rows, witness, (*tables, *_events(snapshot)))
 
 

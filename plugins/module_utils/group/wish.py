@@ -19,7 +19,7 @@ class Writer:
 
 
 @dataclasses.dataclass(frozen=True)
-class Wish:
+class DesiredState:
     """The desired state. An empty value leaves that aspect unchanged. ``ca``: the CA file on the members."""
 
     state: str = PRESENT

@@ -12,11 +12,11 @@ import time
 from typing import Any, Callable, Mapping
 
 from ..errors import HaError
-from ..replication.effects import Means
-from ..replication.maintain import maintain, survives
+from ..replication.effects import ExecutionOptions
+from ..replication.maintain import maintain, describe_fault_tolerance
 from ..replication.member import Request
 from ..replication.run import Report
-from ..replication.situation import Wish
+from ..replication.situation import DesiredState
 from ..replication.steps import WaitVerified
 from .config import ClusterConfig
 from .history import History
@@ -40,14 +40,14 @@ def by_plan(config: ClusterConfig, request: Request, *, check_only: bool = False
         config.members,
         config.login,
         request,
-        Wish(
+        DesiredState(
             config.members,
             user_prefix=login.user_prefix,
             ca=login.ca,
             connect_retry=login.connect_retry,
             heartbeat_period=login.heartbeat_period,
         ),
-        Means(
+        ExecutionOptions(
             login.password,
             statement=STATEMENT_SECONDS,
             connect=CONNECT_SECONDS,
@@ -127,7 +127,7 @@ class Maintenance:
             refused = "reasons" in error.evidence and not error.evidence.get("steps")
             self._end(begun, failure(error, REFUSED if refused else FAILED))
             raise
-        tolerance = survives(report)
+        tolerance = describe_fault_tolerance(report)
         done = {
             "outcome": DONE,
             "changed": report.changed,

@@ -58,7 +58,7 @@ def rehearse(config: ClusterConfig, observation: Observation, stuck: Optional[Ma
     primary = observation.by_uuid(now.primary_uuid)
     then = without_primary(observation, now.primary or "", now.primary_uuid)
     request = request_for(config, Cause())
-    start = plan.may_start(request, then, diagnose(then, acknowledgement=config.acknowledgement))
+    start = plan.check_preconditions(request, then, diagnose(then, acknowledgement=config.acknowledgement))
     if isinstance(start, Refusal):
         return Rehearsal(reasons=start.reasons, durability=tolerance)
     unhealthy = {
@@ -68,7 +68,7 @@ def rehearse(config: ClusterConfig, observation: Observation, stuck: Optional[Ma
     decided = _promotion(config, request, start, _with_receivers_stopped(then, start.term, primary), unhealthy)
     if isinstance(decided, Refusal):
         return Rehearsal(reasons=decided.reasons, durability=tolerance)
-    return Rehearsal(decided, plan=tuple(plan.sentences(start, then)), durability=tolerance)
+    return Rehearsal(decided, plan=tuple(plan.describe_plan(start, then)), durability=tolerance)
 
 
 def _with_receivers_stopped(then: Observation, term: TermRow, primary: Optional[ServerState]) -> Observation:
@@ -94,10 +94,10 @@ def _promotion(
 
     :param ill: the members that could not replicate from the elected server, with the reasons.
     """
-    too_few = plan.enough_held(start, frozen, request)
+    too_few = plan.check_enough_stopped(start, frozen, request)
     if too_few is not None:
         return too_few
-    held = plan.held(start, frozen)
+    held = plan.stopped_replicas(start, frozen)
     errant_gtids = _errant(held, frozen, start)
     # These members cannot apply or write anything until an operator fixes them.
     broken = {
@@ -112,7 +112,7 @@ def _promotion(
     state = frozen.states[elected.name]
     reported = testimony.evaluate_heartbeat(start.term, state, held)
     facts = proof.collect_proof_facts(start.term, state, held, reported, at=frozen.wall)
-    refusal = plan.may_promote(proof.prove(start.term, state, held, reported, facts), request)
+    refusal = plan.check_proof(proof.prove(start.term, state, held, reported, facts), request)
     registered = [frozen.states[name] for name in start.acknowledgers]
     others = [s for s in registered if s.name != elected.name and not errant_gtids.get(s.name)]
     following = [s.name for s in others if s.received <= state.received and s.name not in unhealthy]

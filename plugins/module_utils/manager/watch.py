@@ -22,7 +22,7 @@ import time
 from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
 from ..errors import HaError
-from ..failover.interrupted import Interrupted
+from ..failover.interrupted import InterruptedRuns
 from ..replication.member import BRING_BACK, FOLLOW, START
 from ..replication.reopen import REOPEN
 from ..topology.observe import Members
@@ -128,7 +128,7 @@ class Manager:
         self._maintain = maintain
         self._is_due = is_due
         self._links = links or Links(clock=clock)
-        self._interrupted = Interrupted(config.journal_directory, wall=wall)
+        self._interrupted = InterruptedRuns(config.journal_directory, wall=wall)
         self._started_at = wall()
         self._tick_late = 0.0
         self._tick_took: Optional[float] = None

@@ -13,9 +13,9 @@ from typing import Callable, Optional
 
 from ..errors import HaError
 from ..replication import reopen
-from ..replication.effects import Means
+from ..replication.effects import ExecutionOptions
 from ..replication.run import converge
-from ..replication.situation import Wish
+from ..replication.situation import DesiredState
 from ..server.read import read_state
 from ..server.session import Login, Session
 from ..server.state import Member, NoAnswer, Observation, ServerState, TermRow
@@ -29,7 +29,7 @@ POLL_TIMEOUT = 0.8
 STATEMENT_WITHIN = 5.0
 RECEIVED_WITHIN = 600.0
 
-MEANS = Means(statement=STATEMENT_WITHIN, connect=STATEMENT_WITHIN, stall=30.0, receive_within=RECEIVED_WITHIN)
+MEANS = ExecutionOptions(statement=STATEMENT_WITHIN, connect=STATEMENT_WITHIN, stall=30.0, receive_within=RECEIVED_WITHIN)
 
 
 def attached(own: ServerState, observation: Observation, term: TermRow) -> list[str]:
@@ -105,7 +105,7 @@ class WriteResumer:
         report = converge(
             members,
             settings.login,
-            Wish(members, user_prefix=settings.prefix),
+            DesiredState(members, user_prefix=settings.prefix),
             MEANS,
             cluster=settings.cluster,
             connect_timeout=POLL_TIMEOUT,

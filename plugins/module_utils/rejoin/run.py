@@ -24,10 +24,10 @@ from ..gtid import EMPTY, GtidSet
 from ..refusal import Reason, Refusal
 from ..replication import member, repoint
 from ..replication import run as converge
-from ..replication.effects import Means
+from ..replication.effects import ExecutionOptions
 from ..replication.plan import Decide
 from ..replication.run import Report
-from ..replication.situation import Wish
+from ..replication.situation import DesiredState
 from ..server import schema
 from ..server.read import read_state
 from ..server.session import ConnectFailed, Login
@@ -108,8 +108,8 @@ class Rejoin:
         members: Sequence[Member],
         login: Login,
         request: Request,
-        desired: Wish,
-        means: Means,
+        desired: DesiredState,
+        means: ExecutionOptions,
         *,
         check_only: bool,
         now: float,
@@ -242,7 +242,7 @@ class Rejoin:
     def _stop_replication(self, state: ServerState) -> ServerState:
         """Stop replication, so that no transactions arrive or move between the logs during archiving."""
         session, stall = self._pool.session(state.name), self._means.stall
-        repoint.set_aside(session, state, within=stall)
+        repoint.stop_errant_replica(session, state, within=stall)
         if state.applier and state.applier.state == ON and not state.applier.delay:
             repoint.wait_executed(session, within=STATEMENT_WITHIN, stall=stall)
         return read_state(session, within=STATEMENT_WITHIN)

@@ -16,18 +16,18 @@ from ..refusal import Refusal
 from ..server.state import ServerState
 from . import refusals
 from .plan import Decide, Decision, Planner, Settled
-from .situation import Situation, Wish, find_primary
+from .situation import Situation, DesiredState, find_primary
 
 
-def attaching(name: str) -> Decide:
+def attach_planner(name: str) -> Decide:
     """Return the planner function that makes this member replicate from the primary."""
     return functools.partial(next_step, name)
 
 
-def next_step(name: str, situation: Situation, desired: Wish) -> Decision:
+def next_step(name: str, situation: Situation, desired: DesiredState) -> Decision:
     """Return the next step, as ``plan.next_step`` does. Only the members and replication login of ``desired`` apply."""
     primary = find_primary(situation, desired)
-    reasons = list(refusals.of_primary(situation, desired, primary))
+    reasons = list(refusals.check_primary(situation, desired, primary))
     state = situation.state(name)
     if state is None:
         raise defect("a member that was just cloned is unreachable")
@@ -35,7 +35,7 @@ def next_step(name: str, situation: Situation, desired: Wish) -> Decision:
         return Refusal(tuple(reasons)) if reasons else Settled("")
     own = situation.state(primary.name)
     if not reasons and own is not None:
-        reasons += refusals.of_replica(situation, desired, state, own)
+        reasons += refusals.check_replica(situation, desired, state, own)
     if reasons:
         return Refusal(tuple(reasons))
     return _AttachPlanner(situation, desired, primary).of(state)

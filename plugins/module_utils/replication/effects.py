@@ -24,14 +24,14 @@ from ..topology import lineage
 from ..topology.observe import Members
 from . import repoint, semi_sync, steps
 from .facts import DUMP_THREADS
-from .situation import Situation, Wish, find_primary
+from .situation import Situation, DesiredState, find_primary
 from .steps import Step
 
 _NO_SUCH_THREAD = 1094
 
 
 @dataclasses.dataclass(frozen=True)
-class Means:
+class ExecutionOptions:
     """The passwords (secrets) and timeouts, in seconds, with which steps are executed.
 
     ``statement``: for one statement. ``connect``: for a receiver to connect. ``stall``: for a receiver or applier that
@@ -49,7 +49,7 @@ class Means:
     receive_within: float = 86400.0
 
     @classmethod
-    def of(cls, options: Mapping[str, Any], clone: Optional[CloneLogin] = None) -> Means:
+    def of(cls, options: Mapping[str, Any], clone: Optional[CloneLogin] = None) -> ExecutionOptions:
         """Build it from the options that the modules share. Modules that may clone (``CLONE_SPEC``) pass ``clone``."""
         found = cls(
             options["replication_password"] or "",
@@ -73,8 +73,8 @@ class StepExecutor:
     def __init__(
         self,
         pool: Members,
-        desired: Wish,
-        options: Means,
+        desired: DesiredState,
+        options: ExecutionOptions,
         *,
         run_id: str = "",
         before_restart: Callable[[str], None] = lambda name: None,
@@ -313,11 +313,11 @@ class StepExecutor:
             self._connected(session, situation)
 
     def _do_SetDelay(self, step: steps.SetDelay, session: Session, state: ServerState, situation: Situation) -> None:
-        repoint.guard(session, step.server_uuid, within=self._options.statement)
+        repoint.require_same_read_only_server(session, step.server_uuid, within=self._options.statement)
         repoint.set_delay(session, step.seconds, within=self._options.stall)
 
     def _do_SetAside(self, step: steps.SetAside, session: Session, state: ServerState, situation: Situation) -> None:
-        repoint.set_aside(session, state, within=self._options.connect)
+        repoint.stop_errant_replica(session, state, within=self._options.connect)
 
     def _do_GoOnline(self, step: steps.GoOnline, session: Session, state: ServerState, situation: Situation) -> None:
         seen = self._require_same_server(session, step.server_uuid)
@@ -325,7 +325,7 @@ class StepExecutor:
             self._require_primary_unchanged(session, state)
             self._guard(bool(int(seen["read_only"])), session, "it is writable")
         else:
-            repoint.guard(session, step.server_uuid, within=self._options.statement)
+            repoint.require_same_read_only_server(session, step.server_uuid, within=self._options.statement)
             threads = repoint.read_threads(session, within=self._options.statement)
             follows = (
                 threads.connected and threads.source_uuid == situation.observation.states[step.primary].server_uuid
@@ -336,7 +336,7 @@ class StepExecutor:
     def _do_StartThreads(
         self, step: steps.StartThreads, session: Session, state: ServerState, situation: Situation
     ) -> None:
-        repoint.guard(session, step.server_uuid, within=self._options.statement)
+        repoint.require_same_read_only_server(session, step.server_uuid, within=self._options.statement)
         repoint.start_applier(session, within=self._options.statement)
         repoint.start(session, within=self._options.statement)
         self._connected(session, situation)
@@ -344,7 +344,7 @@ class StepExecutor:
     def _do_StopThreads(
         self, step: steps.StopThreads, session: Session, state: ServerState, situation: Situation
     ) -> None:
-        repoint.guard(session, step.server_uuid, within=self._options.statement)
+        repoint.require_same_read_only_server(session, step.server_uuid, within=self._options.statement)
         if step.clients:
             primary = self._pool.session(step.primary)
             self._require_primary_unchanged(primary, situation.observation.states[step.primary])
@@ -384,7 +384,7 @@ class StepExecutor:
         if term is not None:
             registered = {m.server_uuid for m in term.acknowledgers}
             self._guard(step.server_uuid in registered, session, "it is not registered")
-        repoint.guard(session, step.server_uuid, within=self._options.statement)
+        repoint.require_same_read_only_server(session, step.server_uuid, within=self._options.statement)
         semi_sync.set_acknowledge(session, True, within=self._options.statement)
         repoint.stop_receiver(session, within=self._options.connect)
         repoint.start(session, within=self._options.statement)
@@ -444,7 +444,7 @@ class StepExecutor:
                         applier=threads.applier,
                         error=threads.receiver_message or threads.applier_message,
                     )
-                time.sleep(repoint.LOOK_EVERY if applied else repoint.POLL_EVERY)
+                time.sleep(repoint.ACTIVITY_POLL_EVERY if applied else repoint.POLL_EVERY)
 
         work = {name: (lambda n=name: wait(self._pool.session(n))) for name in names}
         for name, outcome in in_parallel(work, within=self._options.receive_within).items():

@@ -10,18 +10,18 @@ from ..server.session import Login
 from ..server.state import Member
 from ..topology import durability
 from . import member, reopen
-from .effects import Means
+from .effects import ExecutionOptions
 from .member import Request
 from .run import Report, converge
-from .situation import Wish
+from .situation import DesiredState
 
 
 def maintain(
     members: Sequence[Member],
     login: Login,
     request: Request,
-    desired: Wish,
-    options: Means,
+    desired: DesiredState,
+    options: ExecutionOptions,
     *,
     cluster: str,
     connect_timeout: float = 2.0,
@@ -45,7 +45,7 @@ def maintain(
     )
 
 
-def survives(report: Report) -> list[str]:
+def describe_fault_tolerance(report: Report) -> list[str]:
     """Describe which failures the cluster survives after the operation, and which it no longer tolerates."""
     term, statement = report.after.term, report.durability
     found = durability.format_durability(statement) if statement else []
@@ -56,4 +56,4 @@ def as_result(report: Report) -> dict[str, Any]:
     """Build the return values of ``mysql_member``."""
     term = report.after.term
     out = {m.name: m.out for m in term.members if m.server_uuid in term.out_of_service} if term else {}
-    return {**report.as_result(), "out_of_service": out, "survives": survives(report)}
+    return {**report.as_result(), "out_of_service": out, "survives": describe_fault_tolerance(report)}

@@ -27,7 +27,7 @@ from ..topology.diagnose import lag
 from ..topology.durability import availability_risks
 from . import refusals, steps
 from .plan import LAG_ALLOWED, Decision, Planner, Settled
-from .situation import Primary, Situation, Wish, account_of, find_primary
+from .situation import Primary, Situation, DesiredState, account_of, find_primary
 
 TAKE_OUT, BRING_BACK, REPOINT, START, STOP = "take_out", "bring_back", "repoint", "start", "stop"
 OPERATIONS = (TAKE_OUT, BRING_BACK, REPOINT, START, STOP)
@@ -57,7 +57,7 @@ class Request:
         return self.reason[:_REASON] or "maintenance"
 
 
-def next_step(request: Request, situation: Situation, desired: Wish) -> Decision:
+def next_step(request: Request, situation: Situation, desired: DesiredState) -> Decision:
     """Return the next step, as ``plan.next_step`` does.
 
     Only the members and the replication login of ``desired`` apply. The membership record supplies the rest.
@@ -74,7 +74,7 @@ def next_step(request: Request, situation: Situation, desired: Wish) -> Decision
     return Refusal(reasons) if reasons else planner.decide()
 
 
-def _as_registered(request: Request, situation: Situation, desired: Wish) -> Wish:
+def _as_registered(request: Request, situation: Situation, desired: DesiredState) -> DesiredState:
     """Derive the desired state from the membership record. A member being brought back keeps its configured role."""
     term = situation.term
     if term is None:
@@ -103,7 +103,7 @@ def _reason(code: str, message: str, next_step: str, **evidence: Any) -> Reason:
 
 
 def _common_problems(
-    request: Request, situation: Situation, desired: Wish, primary: Optional[Primary]
+    request: Request, situation: Situation, desired: DesiredState, primary: Optional[Primary]
 ) -> Iterator[Reason]:
     """Yield the reasons against any operation, which must be ruled out before a planner can be built."""
     if request.member not in desired.names:
@@ -117,13 +117,13 @@ def _common_problems(
         yield _reason(
             "acknowledgers_unknown", "there is no membership record: no semi-sync replica is registered", _CONVERGE
         )
-    yield from refusals.of_primary(situation, desired, primary)
+    yield from refusals.check_primary(situation, desired, primary)
 
 
 class _MemberPlanner(Planner):
     """The planner for an operation on one member. ``target`` is that member's state, or None if it is unreachable."""
 
-    def __init__(self, request: Request, situation: Situation, desired: Wish, primary: Primary) -> None:
+    def __init__(self, request: Request, situation: Situation, desired: DesiredState, primary: Primary) -> None:
         super().__init__(situation, desired, primary)
         self.request = request
         self.target = situation.state(request.member)
@@ -224,7 +224,7 @@ class _MemberPlanner(Planner):
                 "To resume replication, re-point it (mysql_member, state repointed).",
                 member=state.name,
             )
-        found = list(refusals.of_replica(self.situation, self.desired, state, self.primary))
+        found = list(refusals.check_replica(self.situation, self.desired, state, self.primary))
         if operation == START:
             # An operator who fixed the applier's error may start it. If it stops again, that is reported.
             found = [reason for reason in found if reason.code != "applier_broken"]
@@ -239,7 +239,7 @@ class _MemberPlanner(Planner):
         else:
             member = self.desired.member(state.name)
             if member is not None:
-                yield from refusals.of_server(self.situation, self.desired, member, state)
+                yield from refusals.check_server(self.situation, self.desired, member, state)
         yield from found
         empty = not state.executed and not (state.receiver and state.receiver.source_host)
         if empty or self.situation.facts_of(state.name).wrecked:

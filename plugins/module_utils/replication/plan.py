@@ -32,7 +32,7 @@ from ..server.settings import MAXIMUM_TIMEOUT_MS
 from ..server.state import CONNECTING, DIFFERENT, OFF, ON, PENDING, TO_BE_CLONED, Member, ServerState, TermRow
 from ..topology.durability import availability_risks
 from . import refusals, steps
-from .situation import Primary, Situation, Wish, account_of, find_primary, respecting
+from .situation import Primary, Situation, DesiredState, account_of, find_primary, apply_out_of_service
 from .steps import Step
 
 LAG_ALLOWED = 100
@@ -50,16 +50,16 @@ class Settled:
 
 
 Decision = Union[Step, Settled, Refusal]
-Decide = Callable[[Situation, Wish], Decision]
+Decide = Callable[[Situation, DesiredState], Decision]
 """A planner function: ``next_step``, or another plan for the same situation."""
 _Stage = Callable[[], Optional[Decision]]
 
 
-def next_step(situation: Situation, desired: Wish) -> Decision:
+def next_step(situation: Situation, desired: DesiredState) -> Decision:
     """Return the next step, ``Settled`` if there is none, or a ``Refusal`` with all reasons if the run must stop."""
-    desired = respecting(desired, situation)
+    desired = apply_out_of_service(desired, situation)
     primary = find_primary(situation, desired)
-    reasons = refusals.find(situation, desired, primary)
+    reasons = refusals.find_reasons(situation, desired, primary)
     if reasons:
         return Refusal(reasons)
     if primary is None:
@@ -70,7 +70,7 @@ def next_step(situation: Situation, desired: Wish) -> Decision:
 class Planner:
     """The planner for one situation. Its methods are the stages from which every plan is built."""
 
-    def __init__(self, situation: Situation, desired: Wish, primary: Primary) -> None:
+    def __init__(self, situation: Situation, desired: DesiredState, primary: Primary) -> None:
         self.situation = situation
         self.desired = desired
         state = situation.state(primary.name)

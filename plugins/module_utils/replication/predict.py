@@ -16,7 +16,7 @@ from ..server.settings import MAXIMUM_TIMEOUT_MS
 from ..server.state import OFF, ON, VERIFIED, Answer, Applier, Receiver, SemiSync, ServerState
 from . import steps
 from .plan import Decide, Settled, next_step
-from .situation import ServerFacts, Situation, Wish
+from .situation import ServerFacts, Situation, DesiredState
 from .steps import Step
 
 MAX_STEPS = 1000
@@ -24,7 +24,7 @@ MAX_STEPS = 1000
 
 
 def plan(
-    situation: Situation, desired: Wish, decide: Decide = next_step
+    situation: Situation, desired: DesiredState, decide: Decide = next_step
 ) -> tuple[tuple[Step, ...], Union[Settled, Refusal], Situation]:
     """Return all predicted steps, the final decision, and the resulting situation."""
     taken: list[Step] = []
@@ -33,11 +33,11 @@ def plan(
         if isinstance(decision, (Settled, Refusal)):
             return tuple(taken), decision, situation
         taken.append(decision)
-        situation = after(situation, desired, decision)
+        situation = predict_step(situation, desired, decision)
     raise AssertionError(f"no end after {MAX_STEPS} steps; the last ones: {taken[-3:]}")
 
 
-def after(situation: Situation, desired: Wish, step: Step) -> Situation:
+def predict_step(situation: Situation, desired: DesiredState, step: Step) -> Situation:
     """Return the situation that the step is expected to produce."""
     state = situation.observation.states[step.name]
     facts = dict(situation.facts)
@@ -77,7 +77,7 @@ def _semi(state: ServerState, **changes: Any) -> SemiSync:
     return dataclasses.replace(state.semi_sync, **changes)
 
 
-def _state(situation: Situation, desired: Wish, step: Step, state: ServerState) -> ServerState:
+def _state(situation: Situation, desired: DesiredState, step: Step, state: ServerState) -> ServerState:
     change = dataclasses.replace
     if isinstance(step, steps.OpenForAdministration):
         return change(state, super_read_only=False, read_only=True)
@@ -172,7 +172,7 @@ def _source_uuid(situation: Situation, receiver: Receiver) -> str:
     return receiver.source_uuid
 
 
-def _repointed(situation: Situation, desired: Wish, step: steps.Repoint, state: ServerState) -> ServerState:
+def _repointed(situation: Situation, desired: DesiredState, step: steps.Repoint, state: ServerState) -> ServerState:
     primary = situation.observation.states[step.primary]
     member = situation.observation.member(step.primary)
     receiver = dataclasses.replace(

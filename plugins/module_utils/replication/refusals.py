@@ -15,7 +15,7 @@ from ..server import settings
 from ..server.dialect import version_tuple
 from ..server.state import DIFFERENT, NOT_SUPPORTED, OFF, TO_BE_CLONED, Member, NoAnswer, ServerState
 from ..topology import diagnose, durability, lineage
-from .situation import Primary, Situation, Wish, account_of
+from .situation import Primary, Situation, DesiredState, account_of
 
 LISTED = 50
 """The maximum number of tables that a reason names. The rest are counted."""
@@ -28,10 +28,10 @@ def _reason(code: str, message: str, next_step: str, **evidence: Any) -> Reason:
     return Reason(code, message, evidence, next_step)
 
 
-def find(situation: Situation, desired: Wish, primary: Optional[Primary]) -> tuple[Reason, ...]:
+def find_reasons(situation: Situation, desired: DesiredState, primary: Optional[Primary]) -> tuple[Reason, ...]:
     """Return every reason against converging now."""
     reasons = [*_invalid_options(situation, desired), *_unusable(situation, desired), *_identities(situation, desired)]
-    found = list(of_primary(situation, desired, primary))
+    found = list(check_primary(situation, desired, primary))
     reasons += found
     if primary and not found:
         state = situation.state(primary.name)
@@ -43,13 +43,13 @@ def find(situation: Situation, desired: Wish, primary: Optional[Primary]) -> tup
         for member in desired.members:
             seen = situation.state(member.name)
             if seen is not None and not member.out and member.name not in desired.untouched:
-                reasons += of_server(situation, desired, member, seen)
+                reasons += check_server(situation, desired, member, seen)
                 if seen.server_uuid != primary.server_uuid:
-                    reasons += of_replica(situation, desired, seen, state)
+                    reasons += check_replica(situation, desired, seen, state)
     return tuple(reasons)
 
 
-def _invalid_options(situation: Situation, desired: Wish) -> Iterator[Reason]:
+def _invalid_options(situation: Situation, desired: DesiredState) -> Iterator[Reason]:
     names = sorted(desired.names)
     if desired.primary and desired.primary not in desired.names:
         yield _reason(
@@ -76,7 +76,7 @@ def _invalid_options(situation: Situation, desired: Wish) -> Iterator[Reason]:
         )
 
 
-def _delays(desired: Wish) -> Iterator[Reason]:
+def _delays(desired: DesiredState) -> Iterator[Reason]:
     for member in desired.members:
         if not 0 <= member.replication_delay <= LONGEST_DELAY:
             yield _reason(
@@ -95,7 +95,7 @@ def _delays(desired: Wish) -> Iterator[Reason]:
             )
 
 
-def _candidates(situation: Situation, desired: Wish, primary: Primary) -> Iterator[Reason]:
+def _candidates(situation: Situation, desired: DesiredState, primary: Primary) -> Iterator[Reason]:
     """Check that a server can be promoted. This is about the inventory, so members out of service count."""
     others = [m for m in desired.members if m.name != primary.name and not m.read_replica]
     if others and all(m.never_promote for m in others):
@@ -115,7 +115,7 @@ def _candidates(situation: Situation, desired: Wish, primary: Primary) -> Iterat
         )
 
 
-def _unusable(situation: Situation, desired: Wish) -> Iterator[Reason]:
+def _unusable(situation: Situation, desired: DesiredState) -> Iterator[Reason]:
     """Refuse servers that respond but cannot become members. If skipped, they would never join the cluster.
 
     A registered member that refuses the login is treated as unreachable, and the others are converged without it.
@@ -134,7 +134,7 @@ def _unusable(situation: Situation, desired: Wish) -> Iterator[Reason]:
             )
 
 
-def _identities(situation: Situation, desired: Wish) -> Iterator[Reason]:
+def _identities(situation: Situation, desired: DesiredState) -> Iterator[Reason]:
     states = [situation.state(m.name) for m in desired.members]
     for what in ("server_uuid", "server_id"):
         groups: dict[str, list[str]] = collections.defaultdict(list)
@@ -154,7 +154,7 @@ def _identities(situation: Situation, desired: Wish) -> Iterator[Reason]:
                 )
 
 
-def of_primary(situation: Situation, desired: Wish, primary: Optional[Primary]) -> Iterator[Reason]:
+def check_primary(situation: Situation, desired: DesiredState, primary: Optional[Primary]) -> Iterator[Reason]:
     observation = situation.observation
     yield from diagnose.group_replication_refusals(observation)
     # An offline server accepts no application writes. Whether it may be brought online is checked per server.
@@ -229,7 +229,7 @@ def _hint_for_missing_primary(silent: Optional[NoAnswer]) -> str:
     return "Convergence does not fail over. Run mysql_failover (mode emergency), or bring the primary back."
 
 
-def _unreachable_before_registration(situation: Situation, desired: Wish) -> Iterator[Reason]:
+def _unreachable_before_registration(situation: Situation, desired: DesiredState) -> Iterator[Reason]:
     observation = situation.observation
     evidence = {m.name: observation.silent[m.name].message for m in desired.members if m.name in observation.silent}
     if evidence and not observation.states:
@@ -249,7 +249,7 @@ def _unreachable_before_registration(situation: Situation, desired: Wish) -> Ite
         )
 
 
-def _primary_quorum(situation: Situation, desired: Wish, primary: Primary, state: ServerState) -> Iterator[Reason]:
+def _primary_quorum(situation: Situation, desired: DesiredState, primary: Primary, state: ServerState) -> Iterator[Reason]:
     """Check that enough semi-sync replicas confirm a read-only server before it is treated as the primary."""
     observation, term = situation.observation, situation.term
     silent = sorted(m.name for m in desired.members if m.name in observation.silent)
@@ -292,7 +292,7 @@ def _follows_another(state: Optional[ServerState], primary: Primary) -> bool:
     return bool(receiver and receiver.source_uuid and receiver.source_uuid != primary.server_uuid)
 
 
-def _disaster_levels(situation: Situation, desired: Wish, primary: Primary) -> Iterator[Reason]:
+def _disaster_levels(situation: Situation, desired: DesiredState, primary: Primary) -> Iterator[Reason]:
     own = desired.member(primary.name)
     if own is None:
         raise AssertionError("the primary was found among the desired members")
@@ -319,7 +319,7 @@ def _disaster_levels(situation: Situation, desired: Wish, primary: Primary) -> I
             )
 
 
-def _data(situation: Situation, desired: Wish, primary: Primary) -> Iterator[Reason]:
+def _data(situation: Situation, desired: DesiredState, primary: Primary) -> Iterator[Reason]:
     facts = situation.facts_of(primary.name)
     for code, tables, message, fix in (
         (
@@ -360,7 +360,7 @@ def _hint_for_drift(names: Sequence[str]) -> str:
     return "Run the server role on that host: these settings belong in its configuration file."
 
 
-def of_server(situation: Situation, desired: Wish, member: Member, state: ServerState) -> Iterator[Reason]:
+def check_server(situation: Situation, desired: DesiredState, member: Member, state: ServerState) -> Iterator[Reason]:
     filter_drift = settings.filters(state.settings)  # refused below with their own code
     found = settings.drift(state.settings, desired.acknowledgement)
     drifted = [d for d in found if d.safety and d.spoils != settings.LATER and d not in filter_drift]
@@ -405,7 +405,7 @@ def of_server(situation: Situation, desired: Wish, member: Member, state: Server
         )
 
 
-def of_replica(situation: Situation, desired: Wish, state: ServerState, primary: ServerState) -> Iterator[Reason]:
+def check_replica(situation: Situation, desired: DesiredState, state: ServerState, primary: ServerState) -> Iterator[Reason]:
     if version_tuple(state.version)[:2] < version_tuple(primary.version)[:2]:
         yield _reason(
             "replica_older_than_primary",

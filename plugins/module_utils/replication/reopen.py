@@ -19,7 +19,7 @@ from ..refusal import Reason, Refusal
 from ..server.state import Member, ServerState, TermRow
 from . import refusals, steps
 from .plan import Decision, Planner, Settled
-from .situation import Situation, Wish, find_primary
+from .situation import Situation, DesiredState, find_primary
 
 REOPEN = "reopen"
 """The name of this operation. Those that an operator can request are in ``member.py``."""
@@ -28,14 +28,14 @@ FINISH_WITHIN = 60.0
 """Seconds after the record of a restart during which a half-open primary counts as still being reopened."""
 
 
-def next_step(situation: Situation, desired: Wish) -> Decision:
+def next_step(situation: Situation, desired: DesiredState) -> Decision:
     """Return the next step, as ``plan.next_step`` does. Only the names and addresses in ``desired`` apply."""
     term = situation.term
     if term is None:
         return _refuse("no_term", "no member has a membership record", "Run the playbook lossless.mysql_ha.site.")
     desired = dataclasses.replace(desired, k=term.k, acknowledgement=term.acknowledgement)
     primary = find_primary(situation, desired)
-    reasons = tuple(refusals.of_primary(situation, desired, primary))
+    reasons = tuple(refusals.check_primary(situation, desired, primary))
     if reasons:
         return Refusal(reasons)
     own = situation.state(primary.name) if primary else None

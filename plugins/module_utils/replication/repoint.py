@@ -34,7 +34,7 @@ from . import semi_sync
 
 DEFAULT_CA = "/etc/lossless-mysql-ha/tls/ca.pem"
 POLL_EVERY = 0.05
-LOOK_EVERY = 0.25
+ACTIVITY_POLL_EVERY = 0.25
 """Seconds between reads of the applier's activity, which cost more than reads of its position."""
 _STOP_TIMED_OUT = frozenset({1875, 1876})
 """Errors of a STOP REPLICA that timed out (rpl_stop_replica_timeout). The thread still stops by itself."""
@@ -115,7 +115,7 @@ def read_threads(session: Session, *, within: float) -> Threads:
     )
 
 
-def read_to_an_end(session: Session, *, within: float) -> Threads:
+def wait_transaction_end(session: Session, *, within: float) -> Threads:
     """Wait until the applier is not inside a transaction, or until the timeout. Return the threads' state."""
     return _wait(session, lambda threads: not threads.begun, Deadline(within))
 
@@ -268,7 +268,7 @@ def wait_executed(
         stuck = pace.stuck(time.monotonic())
         if stuck:
             raise _threads_error(session, threads, "not_applied", stuck, "Fix what blocks the applier, then run again.")
-        time.sleep(LOOK_EVERY)
+        time.sleep(ACTIVITY_POLL_EVERY)
 
 
 def wait_connected(session: Session, source_uuid: str = "", *, within: float) -> Threads:
@@ -352,11 +352,11 @@ def repoint(
         ``not_applied``, ``relay_log_lost``, ``errant_transactions``.
     """
     deadline = Deadline(within)
-    guard(session, state.server_uuid, within=deadline.left)
+    require_same_read_only_server(session, state.server_uuid, within=deadline.left)
     before = stop_receiver(session, within=deadline.left)
     errant_gtids = errant(before.retrieved | before.executed)
     if errant_gtids:
-        set_aside(session, state, within=deadline.left)
+        stop_errant_replica(session, state, within=deadline.left)
         raise HaError(
             "errant_transactions",
             f"replication stopped on {session.name}: it has errant GTIDs {errant_gtids}, which {target.name} lacks",
@@ -394,7 +394,7 @@ def repoint(
     return read_threads(session, within=deadline.left)
 
 
-def set_aside(session: Session, state: ServerState, *, within: float) -> None:
+def stop_errant_replica(session: Session, state: ServerState, *, within: float) -> None:
     """Stop a replica that has errant transactions. A delayed one must not apply them, so that it needs no clone."""
     deadline = Deadline(within)
     stop_receiver(session, within=deadline.left)
@@ -433,7 +433,7 @@ def discard_relay_logs(session: Session, *, within: float) -> None:
         raise _threads_error(session, after, "situation_changed", "the relay logs were not deleted", "Run again.")
 
 
-def guard(session: Session, server_uuid: str, *, within: float) -> None:
+def require_same_read_only_server(session: Session, server_uuid: str, *, within: float) -> None:
     """Check that the server is the observed one and is read-only. A writable server must not become a replica.
 
     :raises HaError: ``another_server``, ``server_is_writable``.

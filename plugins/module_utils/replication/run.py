@@ -23,10 +23,10 @@ from ..server.state import ON, Member, NoAnswer, Observation, ServerState
 from ..topology import durability
 from ..topology.observe import Members
 from . import predict
-from .effects import Means, StepExecutor
+from .effects import ExecutionOptions, StepExecutor
 from .facts import read_facts
 from .plan import Decide, Settled, next_step
-from .situation import ServerFacts, Situation, Wish, find_primary
+from .situation import ServerFacts, Situation, DesiredState, find_primary
 
 REPEATS = 3
 """How often the same step may be executed. Needing it more often means that it has no effect."""
@@ -47,7 +47,7 @@ class Report:
     steps: tuple[dict[str, Any], ...]
     before: Situation
     after: Situation
-    desired: Wish
+    desired: DesiredState
     warnings: tuple[str, ...] = ()
 
     @property
@@ -74,8 +74,8 @@ class Report:
 def converge(
     members: Sequence[Member],
     login: Login,
-    desired: Wish,
-    options: Means,
+    desired: DesiredState,
+    options: ExecutionOptions,
     *,
     cluster: str,
     connect_timeout: float = 2.0,
@@ -125,8 +125,8 @@ def converge(
 
 def _execute_steps(
     reader: _SituationReader,
-    desired: Wish,
-    options: Means,
+    desired: DesiredState,
+    options: ExecutionOptions,
     before: Situation,
     locked: _Locked,
     decide: Optional[Decide] = None,
@@ -192,8 +192,8 @@ class _SituationReader:
         self,
         members: Sequence[Member],
         login: Login,
-        desired: Wish,
-        options: Means,
+        desired: DesiredState,
+        options: ExecutionOptions,
         connect_timeout: float,
         *,
         tables: bool = True,
@@ -368,7 +368,7 @@ def _drift_warnings(situation: Situation) -> list[str]:
     return found
 
 
-def text(situation: Situation, desired: Wish) -> str:
+def describe_topology(situation: Situation, desired: DesiredState) -> str:
     """Describe the topology for diffs, in a few lines that change only when it does."""
     primary = find_primary(situation, desired)
     term = situation.term

@@ -25,10 +25,10 @@ from ..server.locks import Locks
 from ..server.session import PROGRAM, Login, Session
 from ..server.state import Member, Observation
 from ..topology.observe import Members
-from .attach import attaching
-from .effects import Means
+from .attach import attach_planner
+from .effects import ExecutionOptions
 from .run import Report, converge
-from .situation import Wish
+from .situation import DesiredState
 
 START_SECONDS = 5.0
 """Seconds to wait for the copy to begin before the lock is released."""
@@ -105,8 +105,8 @@ def seed(
     members: Sequence[Member],
     login: Login,
     request: Request,
-    desired: Wish,
-    options: Means,
+    desired: DesiredState,
+    options: ExecutionOptions,
     *,
     cluster: str,
     connect_timeout: float = 2.0,
@@ -130,8 +130,8 @@ class _Seeding:
         members: Sequence[Member],
         login: Login,
         request: Request,
-        desired: Wish,
-        options: Means,
+        desired: DesiredState,
+        options: ExecutionOptions,
         cluster: str,
         connect_timeout: float,
     ) -> None:
@@ -360,7 +360,7 @@ class _Seeding:
             cluster=self._cluster,
             connect_timeout=self._connect_timeout,
             check_only=check_only,
-            decide=attaching(self._request.recipient),
+            decide=attach_planner(self._request.recipient),
         )
 
     @staticmethod

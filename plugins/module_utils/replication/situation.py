@@ -12,7 +12,7 @@ from ..topology.diagnose import primary_of_record
 
 
 @dataclasses.dataclass(frozen=True)
-class Wish:
+class DesiredState:
     """The desired state of replication. Durations are in seconds.
 
     * ``members``: the servers that belong in the cluster.
@@ -106,7 +106,7 @@ class Primary:
     why: str
 
 
-def find_primary(situation: Situation, desired: Wish) -> Optional[Primary]:
+def find_primary(situation: Situation, desired: DesiredState) -> Optional[Primary]:
     """Identify the current primary from the observation. Use the desired state only if nothing identifies one.
 
     It is the server named by the newest membership record, else the writable one, else the replicas' source. Failing
@@ -136,7 +136,7 @@ def find_primary(situation: Situation, desired: Wish) -> Optional[Primary]:
     return Primary(chosen, states[chosen].server_uuid, why)
 
 
-def respecting(desired: Wish, situation: Situation) -> Wish:
+def apply_out_of_service(desired: DesiredState, situation: Situation) -> DesiredState:
     """Adjust the desired state so that a member taken out of service stays out until it is brought back.
 
     ``read_replica`` preserves the configured value of ``acknowledges``.
@@ -155,6 +155,6 @@ def respecting(desired: Wish, situation: Situation) -> Wish:
     return dataclasses.replace(desired, members=members)
 
 
-def account_of(desired: Wish, state: ServerState) -> str:
+def account_of(desired: DesiredState, state: ServerState) -> str:
     """Return the name of a server's replication account."""
     return replication_user(desired.user_prefix, state.server_id)

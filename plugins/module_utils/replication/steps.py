@@ -141,7 +141,7 @@ class SetDelay:
 
 @dataclasses.dataclass(frozen=True)
 class SetAside:
-    """Stop replication on a read replica that has errant transactions; see ``repoint.set_aside``."""
+    """Stop replication on a read replica that has errant transactions; see ``repoint.stop_errant_replica``."""
 
     name: str
     server_uuid: str

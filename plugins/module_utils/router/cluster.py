@@ -25,7 +25,7 @@ def connect(address: str, login: Login, within: float) -> contextlib.closing[Ses
     return contextlib.closing(Session.connect(address, host.strip("[]"), int(port), login, within=within))
 
 
-def look(members: Sequence[Member], login: Login, sidecar: Sidecar, *, connect_within: float) -> Cluster:
+def read_cluster(members: Sequence[Member], login: Login, sidecar: Sidecar, *, connect_within: float) -> Cluster:
     """Read the cluster from the first member that has quorum.
 
     :raises HaError: ``cluster_does_not_serve``.

@@ -39,7 +39,7 @@ class Target:
     connect_within: float
 
     def read_cluster(self, sidecar: Sidecar) -> plan.Cluster:
-        return cluster.look(self.members, self.login, sidecar, connect_within=self.connect_within)
+        return cluster.read_cluster(self.members, self.login, sidecar, connect_within=self.connect_within)
 
 
 def present(sidecar: Sidecar, target: Target, program: str, *, check_only: bool) -> dict[str, Any]:

@@ -121,10 +121,10 @@ TABLES = "account", "ledger", "orders", "order_line"
 def restore_replica(both: Both) -> Iterator[None]:
     """Restore the replica's tables from copies after the test."""
     for table in TABLES:
-        both.behind_its_back(f"CREATE TABLE shop.{table}_kept AS SELECT * FROM shop.{table}")
+        both.change_without_binlog(f"CREATE TABLE shop.{table}_kept AS SELECT * FROM shop.{table}")
     yield
     for table in TABLES:
-        both.behind_its_back(
+        both.change_without_binlog(
             f"DELETE FROM shop.{table}",
             f"INSERT INTO shop.{table} SELECT * FROM shop.{table}_kept",
             f"DROP TABLE shop.{table}_kept",
@@ -134,7 +134,7 @@ def restore_replica(both: Both) -> Iterator[None]:
 @pytest.mark.usefixtures("restore_replica")
 @pytest.mark.parametrize(("change", "expected"), BREAKS, ids=[change for change, _expected in BREAKS])
 def test_change_on_replica_is_detected(both: Both, change: str, expected: Any) -> None:
-    both.behind_its_back(change)
+    both.change_without_binlog(change)
     assert failing(both.run(examples())) == expected
 
 
@@ -178,10 +178,10 @@ def test_busy_primary_neither_causes_nor_hides_differences(both: Both) -> None:
     try:
         for _number in range(5):
             assert {each.verdict for each in both.run(busy).verdicts} <= {"pass", "unstable", "lagging"}
-        both.behind_its_back("UPDATE shop.account SET balance = balance + 1 WHERE id = 2")
+        both.change_without_binlog("UPDATE shop.account SET balance = balance + 1 WHERE id = 2")
         assert [each.verdict for each in both.run(resting).verdicts] == ["different"]
         assert {each.verdict for each in both.run(busy).verdicts} <= {"different", "unstable", "lagging"}
-        both.behind_its_back("UPDATE shop.account SET balance = balance - 1 WHERE id = 2")
+        both.change_without_binlog("UPDATE shop.account SET balance = balance - 1 WHERE id = 2")
     finally:
         stop.set()
         writer.join()

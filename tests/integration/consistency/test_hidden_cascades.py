@@ -112,9 +112,9 @@ def recent(family: Family, index: str) -> dict[str, set[str]]:
 def test_recent_binlog_checks_child_tables(family: Family) -> None:
     index = str(family.logs / "binlog.index")
     assert set(recent(family, index)) == {"pass"}
-    family.behind_its_back("DELETE FROM fk_apart.grandchild WHERE id = 111")
+    family.change_without_binlog("DELETE FROM fk_apart.grandchild WHERE id = 111")
     assert recent(family, index)["different"] == {"grandchild"}
-    family.behind_its_back("INSERT INTO fk_apart.grandchild VALUES (111, NULL)")
+    family.change_without_binlog("INSERT INTO fk_apart.grandchild VALUES (111, NULL)")
 
 
 @pytest.fixture(scope="module")
@@ -158,10 +158,10 @@ def test_rows_not_restored_by_rewind_are_detected(
 ) -> None:
     family, path = undone
     assert compared(family, path).verdict == "equal"
-    family.behind_its_back(lost)
+    family.change_without_binlog(lost)
     result = compared(family, path)
     assert result.verdict == "different" and {each.table for each in result.differences} == {table}, result
-    family.behind_its_back(found)
+    family.change_without_binlog(found)
 
 
 def test_replace_that_cascades_only_on_the_replica(undone: tuple[Family, str], tmp_path: Path) -> None:

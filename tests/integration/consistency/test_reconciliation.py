@@ -162,11 +162,11 @@ PLANTED = (
 @pytest.fixture
 def restore_replica(pair: CheckedPair) -> Iterator[None]:
     tables = ("account", "types", "journal")
-    pair.behind_its_back("CREATE DATABASE kept", *(f"CREATE TABLE kept.{t} AS SELECT * FROM run.{t}" for t in tables))
+    pair.change_without_binlog("CREATE DATABASE kept", *(f"CREATE TABLE kept.{t} AS SELECT * FROM run.{t}" for t in tables))
     yield
     zero = "SET SESSION sql_mode = 'NO_AUTO_VALUE_ON_ZERO'"
     back = [part for t in tables for part in (f"DELETE FROM run.{t}", f"INSERT INTO run.{t} SELECT * FROM kept.{t}")]
-    pair.behind_its_back(zero, *back, "DROP DATABASE kept")
+    pair.change_without_binlog(zero, *back, "DROP DATABASE kept")
 
 
 def first_of(every: Sequence[Any], few: int) -> list[Any]:
@@ -177,7 +177,7 @@ def first_of(every: Sequence[Any], few: int) -> list[Any]:
 @pytest.mark.usefixtures("restore_replica")
 @pytest.mark.parametrize("injected", first_of(PLANTED, 3), ids=lambda injected: injected.sql)
 def test_injected_difference_is_detected_and_repair_plan_fixes_it(pair: CheckedPair, injected: Injected) -> None:
-    pair.behind_its_back(injected.sql)
+    pair.change_without_binlog(injected.sql)
     result = pair.compare(reveal=True)
     assert result["verdict"] == "different"
     assert {name: said for name, said in verdicts(result).items() if said[0] != "pass"} == {
@@ -195,7 +195,7 @@ def test_injected_difference_is_detected_and_repair_plan_fixes_it(pair: CheckedP
 
 @pytest.mark.usefixtures("restore_replica")
 def test_row_of_keyless_table_is_counted(pair: CheckedPair) -> None:
-    pair.behind_its_back("DELETE FROM run.journal WHERE what = 'a' LIMIT 1")
+    pair.change_without_binlog("DELETE FROM run.journal WHERE what = 'a' LIMIT 1")
     result = pair.compare()
     assert verdicts(result) == {**PASSED, "journal": ("different", "rows_differ")}
     (plan,) = result["repair"]
@@ -205,7 +205,7 @@ def test_row_of_keyless_table_is_counted(pair: CheckedPair) -> None:
 @pytest.mark.usefixtures("restore_replica")
 def test_many_rows_of_keyless_table_are_counted_and_shown(pair: CheckedPair) -> None:
     """One query covers them all, first by many digest prefixes and then by many digests."""
-    pair.behind_its_back(
+    pair.change_without_binlog(
         "INSERT INTO run.journal WITH RECURSIVE s (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM s WHERE n < 300)"
         " SELECT '2024-01-02', CONCAT('row ', n) FROM s",
         "DELETE FROM run.journal WHERE what = 'a' LIMIT 1",
@@ -222,7 +222,7 @@ def test_many_rows_of_keyless_table_are_counted_and_shown(pair: CheckedPair) -> 
 
 @pytest.mark.usefixtures("restore_replica")
 def test_values_are_shown_only_with_reveal(pair: CheckedPair) -> None:
-    pair.behind_its_back("UPDATE run.types SET t = 'value-canary' WHERE id = 1")
+    pair.change_without_binlog("UPDATE run.types SET t = 'value-canary' WHERE id = 1")
     hidden, printed = run_module(MODULE, pair.given(), fails=True)
     assert hidden["code"] == "not_the_same"
     assert hidden["evidence"]["report"]["verdict"] == "different"
@@ -235,7 +235,7 @@ def test_repair_plan_restores_any_string(pair: CheckedPair) -> None:
     quoted = pymysql.converters.escape_string(ODD + "\n")
     pair.primary.sql(f"UPDATE run.types SET t = '{quoted}' WHERE id = 1")
     pair.caught_up()
-    pair.behind_its_back("UPDATE run.types SET t = 'gone' WHERE id = 1")
+    pair.change_without_binlog("UPDATE run.types SET t = 'gone' WHERE id = 1")
     (plan,) = pair.compare(reveal=True)["repair"]
     pair.replica.sql(*plan["sql"])
     assert pair.replica.value("(SELECT t FROM run.types WHERE id = 1)") == ODD + "\n"
@@ -305,12 +305,12 @@ SPOILT: tuple[tuple[str, str, str, dict[str, tuple[str, str]]], ...] = (
 @pytest.mark.parametrize("case", first_of(SPOILT, 2), ids=lambda case: case[0])
 def test_schema_difference_is_detected(pair: CheckedPair, case: tuple[Any, ...]) -> None:
     _name, break_sql, fix, wrong = case
-    pair.behind_its_back(*break_sql.split("; "))
+    pair.change_without_binlog(*break_sql.split("; "))
     try:
         result = pair.compare()
         failed = pair.refused()
     finally:
-        pair.behind_its_back(*fix.split("; "))
+        pair.change_without_binlog(*fix.split("; "))
     assert result["verdict"] == "schema_differs"
     assert verdicts(result) == {**PASSED, **wrong}
     assert failed["code"] == "not_compared"
@@ -540,7 +540,7 @@ def test_generated_invisible_primary_keys_are_compared(pair: CheckedPair) -> Non
         for server in (pair.primary, pair.replica):
             server.sql(hides % "OFF")
         assert verdicts(pair.compare(include=["run.hidden"])) == {"hidden": ("pass", "")}
-        pair.behind_its_back(
+        pair.change_without_binlog(
             "DELETE FROM run.hidden WHERE c = 7", "INSERT INTO run.hidden (my_row_id, c) VALUES (99, 7)"
         )
         found = pair.compare(include=["run.hidden"])

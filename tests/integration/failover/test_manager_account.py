@@ -227,7 +227,7 @@ def test_every_privilege_is_tested() -> None:
 def test_manager_account_needs_the_privilege(server: scratch.Server, privilege: str, subject: str) -> None:
     """Without this privilege, a statement of a failover or of taking a member out fails."""
     statement = NEEDED[privilege, subject]
-    privilege = server.farm.in_its_words(privilege)
+    privilege = server.farm.translate_privileges(privilege)
     assert attempt(server, statement) == 0
     server.sql(f"REVOKE {privilege} ON {subject} FROM {MANAGER}@'%'")
     try:

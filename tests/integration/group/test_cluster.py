@@ -17,8 +17,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream im
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import run as comparison
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import run, status
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.effects import Means
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.wish import ABSENT, RECOVERED, Wish, Writer
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.effects import ExecutionOptions
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.wish import ABSENT, RECOVERED, DesiredState, Writer
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import accounts
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login, Session
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.diagnose import primary_of_record
@@ -61,8 +61,8 @@ class Scenario:
     def converge(self, *state, servers=None, name="scratch", check=False, **desired):
         # On a busy machine a member may pause for 5 s.
         desired.setdefault("settings", {"start_on_boot": "OFF", "member_expel_timeout": "5"})
-        wanted = Wish(*state, ca="/scratch/ca.pem", **desired)
-        return run.converge(self.cluster(servers, name), wanted, Means(PASSWORD), check_only=check)
+        wanted = DesiredState(*state, ca="/scratch/ca.pem", **desired)
+        return run.converge(self.cluster(servers, name), wanted, ExecutionOptions(PASSWORD), check_only=check)
 
     def refused(self, *state, **desired):
         with pytest.raises(HaError) as raised:
@@ -70,7 +70,7 @@ class Scenario:
         return {each["code"] for each in raised.value.evidence.get("reasons", [{"code": raised.value.code}])}
 
     def read_status(self):
-        return run.look(self.cluster(), within=5)
+        return run.read_status(self.cluster(), within=5)
 
     def until(self, state):
         ends = time.monotonic() + 60
@@ -111,11 +111,11 @@ def test_refused_migration_and_check_mode_change_nothing(before):
     was = scratch.everything(before.servers)
     assert "s1: bootstrap the group" in before.converge(migrate=True, check=True).plan
     before.semi_sync.farm.certify(3, "-other", authority=scratch.Authority("other"))
-    wrong = Wish(migrate=True, ca="/scratch/ca-other.pem")
+    wrong = DesiredState(migrate=True, ca="/scratch/ca-other.pem")
     with pytest.raises(HaError, match="member_not_reached"):
-        run.converge(before.cluster(), wrong, Means(PASSWORD))
+        run.converge(before.cluster(), wrong, ExecutionOptions(PASSWORD))
     with pytest.raises(HaError, match="rejects recovery_password"):
-        run.converge(before.cluster(), Wish(migrate=True, ca="/scratch/ca.pem"), Means("another"))
+        run.converge(before.cluster(), DesiredState(migrate=True, ca="/scratch/ca.pem"), ExecutionOptions("another"))
     assert scratch.everything(before.servers) == was
     assert [each.status("Rpl_semi_sync_replica_status") for each in before.servers[1:]] == ["ON", "ON"]
 
@@ -160,7 +160,7 @@ def test_backups_and_consistency_checks_follow_the_election_and_tolerate_lag(sce
     s1, s2, s3 = scenario.servers
     s1.sql("CREATE EVENT bank.fees ON SCHEDULE EVERY 1 DAY DO DO 1")
     scenario.converge(primary="s2")
-    found = run.look(dataclasses.replace(scenario.cluster(), login=scenario.semi_sync.login), within=5)
+    found = run.read_status(dataclasses.replace(scenario.cluster(), login=scenario.semi_sync.login), within=5)
     s2.sql("DROP EVENT bank.fees")
     assert found.reasons == ["events that are enabled on no primary do not run: bank.fees"]
     members, login = scenario.semi_sync.members(), scenario.login("reconcile")

@@ -173,7 +173,7 @@ def using_certificate(server: scratch.Server, label: str) -> Iterator[None]:
     if label == "-expired":
         server.farm.certify(server.number, label, seconds=EXPIRES)
         expires = time.monotonic() + EXPIRES
-    with server.wearing(label) if label else contextlib.nullcontext():
+    with server.presenting_certificate(label) if label else contextlib.nullcontext():
         if label == "-expired":
             time.sleep(max(expires - time.monotonic(), 0))
         yield

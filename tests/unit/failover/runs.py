@@ -37,7 +37,7 @@ def boundaries(make: Callable[[], Cluster], request: Request, directory: Path) -
     return effects.boundaries
 
 
-def everybody_commits(cluster: Cluster) -> None:
+def commit_on_all_writable(cluster: Cluster) -> None:
     """Try a commit on every writable server, and complete waiting commits that can now be acknowledged."""
     cluster.revive_receivers()
     cluster.settle_waiting()
@@ -64,7 +64,7 @@ def after_control_host_partition(size: int = 3, k: int = 1) -> Cluster:
     return cluster
 
 
-def after_replication_cut(size: int = 3, k: int = 1, receivers: str = CONNECTING) -> Cluster:
+def after_replica_partition(size: int = 3, k: int = 1, receivers: str = CONNECTING) -> Cluster:
     """Return a cluster whose primary is reachable from the control host but partitioned from its replicas."""
     cluster = Cluster(size, k)
     cluster.commit("db1")
@@ -101,7 +101,7 @@ def check(cluster: Cluster, new_primary: str) -> None:
         assert not (deposed_after and name != new_primary), f"{name} acknowledged after {new_primary} did"
 
 
-def check_cut(cluster: Cluster, new_primary: str) -> None:
+def check_after_partition(cluster: Cluster, new_primary: str) -> None:
     """Check as ``check`` does, and that no two reachable servers were writable at once.
 
     Then heal the network partition, and check that the old primary still acknowledges nothing.
@@ -113,7 +113,7 @@ def check_cut(cluster: Cluster, new_primary: str) -> None:
     assert cluster.commit(new_primary), "the new primary acknowledges nothing"
     cluster.unheard.clear()
     for _turn in range(3):
-        everybody_commits(cluster)
+        commit_on_all_writable(cluster)
     first = cluster.acknowledged_by.index(new_primary)
     assert "db1" not in cluster.acknowledged_by[first:], "the old primary acknowledged after the new one did"
     assert cluster.lost(new_primary) == []
@@ -122,9 +122,9 @@ def check_cut(cluster: Cluster, new_primary: str) -> None:
 
 
 SITUATIONS: dict[str, tuple[Callable[[], Cluster], Request, Adversary]] = {
-    "crash, n=2 k=1": (after_crash, Request(EMERGENCY), everybody_commits),
-    "crash, n=4 k=2": (lambda: after_crash(5, 2), Request(EMERGENCY), everybody_commits),
-    "switchover, n=2 k=1": (Cluster, Request(PLANNED, primary="db2"), everybody_commits),
-    "switchover, n=2 k=2": (lambda: Cluster(3, 2), Request(PLANNED, primary="db2"), everybody_commits),
-    "switchover, n=4 k=2": (lambda: Cluster(5, 2), Request(PLANNED, primary="db4"), everybody_commits),
+    "crash, n=2 k=1": (after_crash, Request(EMERGENCY), commit_on_all_writable),
+    "crash, n=4 k=2": (lambda: after_crash(5, 2), Request(EMERGENCY), commit_on_all_writable),
+    "switchover, n=2 k=1": (Cluster, Request(PLANNED, primary="db2"), commit_on_all_writable),
+    "switchover, n=2 k=2": (lambda: Cluster(3, 2), Request(PLANNED, primary="db2"), commit_on_all_writable),
+    "switchover, n=4 k=2": (lambda: Cluster(5, 2), Request(PLANNED, primary="db4"), commit_on_all_writable),
 }

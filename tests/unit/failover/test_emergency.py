@@ -14,7 +14,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.run imp
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.journal import Journal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import CONNECTING, ON
 
-from .runs import FILTER, RUNS, after_control_host_partition, after_crash, check, everybody_commits, run
+from .runs import FILTER, RUNS, after_control_host_partition, after_crash, check, commit_on_all_writable, run
 from .simulated import Cluster, LiveEffects, one
 
 
@@ -65,7 +65,7 @@ def test_replica_with_source_side_semi_sync_is_unblocked_and_promoted(tmp_path: 
     for name in ("db2", "db3"):
         cluster.servers[name].source_enabled = True
         cluster.servers[name].settings["@persisted.rpl_semi_sync_source_enabled"] = "ON"
-    everybody_commits(cluster)
+    commit_on_all_writable(cluster)
     assert not cluster.servers["db2"].relay <= cluster.servers["db2"].executed
     if mode == "emergency":
         cluster.kill("db1")
@@ -261,7 +261,7 @@ def test_primary_returning_at_any_moment_loses_nothing(tmp_path: Path) -> None:
         ) -> None:
             seen["boundaries"] += 1
             if seen["boundaries"] > place:
-                everybody_commits(cluster)
+                commit_on_all_writable(cluster)
 
         try:
             report = run(cluster, Request(EMERGENCY), tmp_path / str(place), adversary=wakes)

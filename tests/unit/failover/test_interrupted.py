@@ -15,7 +15,7 @@ from typing import Any
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover import interrupted
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.interrupted import QUIET, Interrupted
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.interrupted import QUIET, InterruptedRuns
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.journal import END, Journal
 
 LATER = 1e9
@@ -33,7 +33,7 @@ def killed_run(directory: Path, run_id: str = "run-1", *what: str) -> Journal:
 
 
 def find_interrupted(directory: Path, wall: float = LATER) -> Any:
-    return Interrupted(str(directory), wall=lambda: wall).of("ledger")
+    return InterruptedRuns(str(directory), wall=lambda: wall).of("ledger")
 
 
 # --- detection -------------------------------------------------------------------------------------------------------
@@ -90,7 +90,7 @@ def test_later_finished_run_does_not_hide_it_and_is_read_once(tmp_path: Path, mo
     read: list[str] = []
     real = interrupted.journal.read_run
     monkeypatch.setattr(interrupted.journal, "read_run", lambda place, name: (read.append(name), real(place, name))[1])
-    looker = Interrupted(str(tmp_path), wall=lambda: LATER)
+    looker = InterruptedRuns(str(tmp_path), wall=lambda: LATER)
     for _time in range(2):
         found = looker.of("ledger")
         assert found is not None and found.run_id == "run-1"

@@ -73,7 +73,7 @@ NO_ROWS = {"term": None, "heartbeats": ()}
 
 
 def check_start(mode: str, seen: Observation, **request: Any) -> Start | Refusal:
-    return plan.may_start(Request(mode, **request), seen, diagnose(seen))
+    return plan.check_preconditions(Request(mode, **request), seen, diagnose(seen))
 
 
 def begun(mode: str = EMERGENCY, row: TermRow = T, **changes: Any) -> Start:
@@ -311,7 +311,7 @@ def test_preconditions_pass(mode: str, seen: Observation, request_: dict[str, An
     start = check_start(mode, seen, **request_)
     assert isinstance(start, Start), start
     assert {name: getattr(start, name) for name in fields} == fields
-    assert plan.sentences(dataclasses.replace(start, target="db2"), seen)
+    assert plan.describe_plan(dataclasses.replace(start, target="db2"), seen)
 
 
 @pytest.mark.parametrize("row", [term(3, 0), dataclasses.replace(T, members=T.members[:1])])
@@ -329,7 +329,7 @@ def test_one_server_under_two_names_counts_once() -> None:
     assert isinstance(refusal, Refusal)
     assert refusal.codes == ("too_few_acknowledgers",)
     held = observe(frozen(T, 2), dataclasses.replace(frozen(T, 2), name="db22"), members=(member(2), member(22)))
-    assert plan.enough_held(begun(), held, Request(EMERGENCY)) is not None
+    assert plan.check_enough_stopped(begun(), held, Request(EMERGENCY)) is not None
 
 
 def test_every_refusal_code_is_tested() -> None:
@@ -387,7 +387,7 @@ HUNG = replaced(H, no_answer(1, TIMED_OUT))
 def test_second_poll_detects_a_live_primary(what: str, after: Observation, alive: bool) -> None:
     start = check_start(EMERGENCY, HUNG)
     assert isinstance(start, Start)
-    refusal = plan.silence(start, HUNG, after)
+    refusal = plan.check_primary_down(start, HUNG, after)
     assert (refusal is not None) is alive
     if refusal:
         assert refusal.codes == ("primary_alive_elsewhere",)
@@ -398,7 +398,7 @@ def test_quiet_window_exceeds_two_heartbeat_periods(periods: tuple[float, float]
     seen = observe(
         no_answer(1), *(replica(T, i, receiver=receiver(heartbeat_period=p)) for i, p in enumerate(periods, 2))
     )
-    assert plan.silence_window(begun(), seen) == pytest.approx(window)
+    assert plan.quiet_window(begun(), seen) == pytest.approx(window)
 
 
 # --- stopped receivers -----------------------------------------------------------------------------------------------
@@ -424,7 +424,7 @@ def test_quiet_window_exceeds_two_heartbeat_periods(periods: tuple[float, float]
 )
 def test_which_replicas_count_as_stopped(what: str, changes: dict[str, Any], held: bool) -> None:
     seen = replaced(DEAD, replica(T, 2, **changes))
-    assert [s.name for s in plan.held(begun(), seen)] == (["db2"] if held else [])
+    assert [s.name for s in plan.stopped_replicas(begun(), seen)] == (["db2"] if held else [])
 
 
 def test_planner_and_proof_count_the_same_stopped_replicas() -> None:
@@ -433,7 +433,7 @@ def test_planner_and_proof_count_the_same_stopped_replicas() -> None:
     for state in (ON, OFF, CONNECTING):
         for source in ("", uuid(1), uuid(3), uuid(9)):
             server = replica(T, 2, receiver=receiver(state=state, source_uuid=source))
-            held = bool(plan.held(start, replaced(DEAD, server)))
+            held = bool(plan.stopped_replicas(start, replaced(DEAD, server)))
             facts = proofs.collect_proof_facts(T, server, [server], evaluate_heartbeat(T, server, [server]), at=0.0)
             assert held == any(fact.claim == "frozen" for fact in facts), (state, source)
 
@@ -441,7 +441,7 @@ def test_planner_and_proof_count_the_same_stopped_replicas() -> None:
 def test_unregistered_servers_do_not_count_as_stopped() -> None:
     seen = replaced(DEAD, frozen(T, 2), frozen(T, 9))
     seen = dataclasses.replace(seen, members=(*seen.members, member(9)))
-    assert [s.name for s in plan.held(begun(), seen)] == ["db2"]
+    assert [s.name for s in plan.stopped_replicas(begun(), seen)] == ["db2"]
 
 
 @pytest.mark.parametrize(
@@ -451,7 +451,7 @@ def test_accepted_data_loss_needs_fewer_stopped_receivers_but_at_least_one(
     count: int, accepted: str, enough: bool
 ) -> None:
     servers = [frozen(T, number) for number in range(2, 2 + count)]
-    refusal = plan.enough_held(begun(), observe(*servers), Request(EMERGENCY, accept_data_loss=accepted))
+    refusal = plan.check_enough_stopped(begun(), observe(*servers), Request(EMERGENCY, accept_data_loss=accepted))
     assert (refusal is None) is enough
     if refusal:
         assert refusal.codes == ("too_few_frozen",)
@@ -459,7 +459,7 @@ def test_accepted_data_loss_needs_fewer_stopped_receivers_but_at_least_one(
 
 def test_replicas_that_were_not_stopped_are_listed_with_reasons() -> None:
     seen = observe(frozen(T, 2, channels=("", "audit")))
-    refusal = plan.enough_held(begun(), seen, Request(EMERGENCY))
+    refusal = plan.check_enough_stopped(begun(), seen, Request(EMERGENCY))
     assert refusal is not None
     assert refusal.reasons[0].evidence["not_held"] == {
         "db2": "it has additional replication channels: audit",
@@ -470,7 +470,7 @@ def test_replicas_that_were_not_stopped_are_listed_with_reasons() -> None:
 @pytest.mark.parametrize(("following", "k", "enough"), [((), 1, False), (("db3",), 1, True), (("db3",), 2, False)])
 def test_no_promotion_with_fewer_than_k_replicas(following: tuple[str, ...], k: int, enough: bool) -> None:
     elected = plan.Elected("db2", uuid(2), gtids("1:1"), ())
-    refusal = plan.enough_follow(elected, dataclasses.replace(T, k=k), following, {"db4": "access denied"})
+    refusal = plan.check_enough_replicas(elected, dataclasses.replace(T, k=k), following, {"db4": "access denied"})
     assert (refusal is None) is enough
     if refusal:
         assert refusal.codes == ("too_few_followers",)
@@ -677,7 +677,7 @@ def test_switchover_to_an_out_of_service_member_is_refused() -> None:
     out = tuple(dataclasses.replace(m, acknowledges=False, out="disk") if m.name == "db3" else m for m in row.members)
     row = dataclasses.replace(row, members=out)
     seen = observe(primary(row), replica(row, 2), replica(row, 3, semi_sync=SemiSync()))
-    decided = plan.may_start(Request(PLANNED, primary="db3"), seen, diagnose(seen))
+    decided = plan.check_preconditions(Request(PLANNED, primary="db3"), seen, diagnose(seen))
     assert isinstance(decided, Refusal)
     assert decided.codes == ("not_an_acknowledger",)
     assert "Bring it back into service" in decided.reasons[0].next_step
@@ -796,15 +796,15 @@ def proof(*, holds: bool) -> proofs.Proof:
 
 
 def test_proven_promotion_needs_no_operator_name() -> None:
-    assert plan.may_promote(proof(holds=True), Request(EMERGENCY)) is None
+    assert plan.check_proof(proof(holds=True), Request(EMERGENCY)) is None
 
 
 def test_unproven_promotion_needs_an_operator_name_and_lists_missing_claims() -> None:
-    refusal = plan.may_promote(proof(holds=False), Request(EMERGENCY))
+    refusal = plan.check_proof(proof(holds=False), Request(EMERGENCY))
     assert refusal is not None
     assert set(refusal.codes) == {"too_few_frozen", "unsafe_settings", "semi_sync_unobserved"}
     assert all(reason.evidence["claim"] and reason.next_step for reason in refusal.reasons)
-    assert plan.may_promote(proof(holds=False), Request(EMERGENCY, accept_data_loss="M. Mustermann")) is None
+    assert plan.check_proof(proof(holds=False), Request(EMERGENCY, accept_data_loss="M. Mustermann")) is None
 
 
 def test_a_refusal_names_all_its_reasons() -> None:
@@ -856,7 +856,7 @@ def test_k_semi_sync_replicas_stay_on_the_old_primary_until_writes_are_blocked(s
                 seen = replaced(healthy(row), *idle)
                 start = begun(PLANNED, row, acknowledgers=tuple(names))
                 for target in attached:
-                    ahead = plan.moved_ahead(start, seen, target)
+                    ahead = plan.replicas_to_repoint_early(start, seen, target)
                     assert target not in ahead
                     assert set(ahead) <= set(attached), "a replica that does not acknowledge is not moved early"
                     staying = len(attached) - len(ahead)
@@ -867,8 +867,8 @@ def test_k_semi_sync_replicas_stay_on_the_old_primary_until_writes_are_blocked(s
 
 def test_long_transactions_are_listed_before_any_change() -> None:
     start = begun(PLANNED)
-    assert plan.quick_enough(start, []) is None
-    refusal = plan.quick_enough(start, [{"thread": 7, "seconds": 90}])
+    assert plan.check_long_transactions(start, []) is None
+    refusal = plan.check_long_transactions(start, [{"thread": 7, "seconds": 90}])
     assert refusal is not None
     assert refusal.codes == ("long_transactions",)
     assert refusal.reasons[0].evidence["transactions"] == [{"thread": 7, "seconds": 90}]

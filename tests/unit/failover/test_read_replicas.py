@@ -13,7 +13,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.report 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import CONNECTING, OFF, ON, Observation
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.diagnose import diagnose
 
-from .runs import boundaries, check, everybody_commits, run
+from .runs import boundaries, check, commit_on_all_writable, run
 from .simulated import Cluster, Killed
 
 READ = {"acknowledges": False}
@@ -95,8 +95,8 @@ def test_run_killed_anywhere_has_the_same_result(
     for kill_at in range(boundaries(make, request_, tmp_path / "count")):
         cluster, journal = make(), tmp_path / str(kill_at)
         with pytest.raises(Killed):
-            run(cluster, request_, journal, kill_at=kill_at, adversary=everybody_commits)
-        ends(cluster, run(cluster, request_, journal, adversary=everybody_commits).new_primary)
+            run(cluster, request_, journal, kill_at=kill_at, adversary=commit_on_all_writable)
+        ends(cluster, run(cluster, request_, journal, adversary=commit_on_all_writable).new_primary)
 
 
 def test_read_replicas_with_errant_gtids_are_stopped_and_reported(tmp_path: Path) -> None:

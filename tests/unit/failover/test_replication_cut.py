@@ -17,10 +17,10 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
 from .runs import (
     CUT,
     after_full_disk,
-    after_replication_cut,
+    after_replica_partition,
     boundaries,
-    check_cut,
-    everybody_commits,
+    check_after_partition,
+    commit_on_all_writable,
     run,
 )
 from .simulated import Cluster, Killed, LiveEffects
@@ -47,10 +47,10 @@ class Releasing(LiveEffects):
 def test_mutants_unfenced_old_primary_or_released_commits_are_detected(
     tmp_path: Path, effects: type[LiveEffects]
 ) -> None:
-    cluster = after_replication_cut()
+    cluster = after_replica_partition()
     report = Procedure(effects(cluster), cluster.members, CUT, Journal(str(tmp_path), "ledger", "run")).run()
     with pytest.raises(AssertionError):
-        check_cut(cluster, report.new_primary)
+        check_after_partition(cluster, report.new_primary)
 
 
 @pytest.mark.parametrize(
@@ -70,7 +70,7 @@ def test_failed_fencing_is_reported_and_does_not_stop_the_failover(
                 raise left
             return left
 
-    cluster = after_replication_cut()
+    cluster = after_replica_partition()
     report = Procedure(FenceFails(cluster), cluster.members, CUT, Journal(str(tmp_path), "ledger", "run")).run()
     assert report.zero_loss == "proven"
     assert [note for note in report.notes if note.startswith(("db1 is", "cannot fence"))] == (
@@ -83,21 +83,21 @@ def test_failed_fencing_is_reported_and_does_not_stop_the_failover(
 def test_partitioned_primary_is_failed_over_without_releasing_commits(
     tmp_path: Path, size: int, k: int, receivers: str
 ) -> None:
-    cluster = after_replication_cut(size, k, receivers)
+    cluster = after_replica_partition(size, k, receivers)
     report = run(cluster, CUT, tmp_path)
     assert report.zero_loss == "proven"
-    check_cut(cluster, report.new_primary)
+    check_after_partition(cluster, report.new_primary)
 
 
 def test_partition_failover_must_be_requested(tmp_path: Path) -> None:
     with pytest.raises(Refused) as refused:
-        run(after_replication_cut(), Request(EMERGENCY), tmp_path)
+        run(after_replica_partition(), Request(EMERGENCY), tmp_path)
     assert refused.value.code == "primary_alive"
 
 
 @pytest.mark.parametrize(("hear", "code"), [(1, ""), (2, "replication_not_cut")])
 def test_primary_with_k_connected_replicas_is_not_demoted(tmp_path: Path, hear: int, code: str) -> None:
-    cluster = after_replication_cut(5, 2)
+    cluster = after_replica_partition(5, 2)
     names = ["db2", "db3"][:hear]
 
     def some_receive(cluster: Cluster) -> None:
@@ -115,34 +115,34 @@ def test_primary_with_k_connected_replicas_is_not_demoted(tmp_path: Path, hear: 
         assert all(cluster.servers[n].receiver != OFF for n in ("db2", "db3", "db4", "db5"))
     else:
         report = run(cluster, CUT, tmp_path, adversary=some_receive)
-        check_cut(cluster, report.new_primary)
+        check_after_partition(cluster, report.new_primary)
 
 
 @pytest.mark.parametrize(("size", "k"), [(3, 1), (5, 2)])
 def test_partition_healing_or_run_killed_at_any_moment_loses_nothing(tmp_path: Path, size: int, k: int) -> None:
     """The run is killed at each boundary, the partition heals there or stays, and the run is repeated."""
-    count = boundaries(lambda: after_replication_cut(size, k), CUT, tmp_path / "count")
+    count = boundaries(lambda: after_replica_partition(size, k), CUT, tmp_path / "count")
     assert count > 10
     for heals in (False, True):
         moved = 0
         for place in range(count):
-            cluster = after_replication_cut(size, k)
+            cluster = after_replica_partition(size, k)
             directory = tmp_path / f"{heals}-{place}"
             with pytest.raises(Killed):
-                run(cluster, CUT, directory, kill_at=place, adversary=everybody_commits)
+                run(cluster, CUT, directory, kill_at=place, adversary=commit_on_all_writable)
             if heals:
                 cluster.unheard.clear()
-                everybody_commits(cluster)
+                commit_on_all_writable(cluster)
             try:
-                report = run(cluster, CUT, directory, adversary=everybody_commits)
+                report = run(cluster, CUT, directory, adversary=commit_on_all_writable)
             except Refused as refused:
                 assert heals, refused
-                everybody_commits(cluster)
+                commit_on_all_writable(cluster)
                 assert cluster.commit("db1"), "the refusal left the old primary without semi-sync replicas"
                 continue
             moved += 1
             if not heals:
-                check_cut(cluster, report.new_primary)
+                check_after_partition(cluster, report.new_primary)
             assert cluster.lost(report.new_primary) == []
             first = cluster.acknowledged_by.index(report.new_primary)
             assert "db1" not in cluster.acknowledged_by[first:]
@@ -161,20 +161,20 @@ def test_primary_with_a_full_disk_is_replaced_whenever_space_is_freed(
         cluster = after_full_disk(size, k)
         directory = tmp_path / str(place)
         with pytest.raises(Killed):
-            run(cluster, CUT, directory, kill_at=place, adversary=everybody_commits)
+            run(cluster, CUT, directory, kill_at=place, adversary=commit_on_all_writable)
         cluster.servers["db1"].disk_full = not space_freed
-        everybody_commits(cluster)
+        commit_on_all_writable(cluster)
         try:
-            report = run(cluster, CUT, directory, adversary=everybody_commits)
+            report = run(cluster, CUT, directory, adversary=commit_on_all_writable)
         except Refused as refused:
             assert space_freed, refused
-            everybody_commits(cluster)
+            commit_on_all_writable(cluster)
             assert cluster.commit("db1"), "the refusal left the old primary without semi-sync replicas"
             continue
         moved += 1
         assert space_freed or report.zero_loss == "proven"
         cluster.servers["db1"].disk_full = False
-        everybody_commits(cluster)
+        commit_on_all_writable(cluster)
         assert cluster.beside == [] and cluster.lost(report.new_primary) == []
         assert "db1" not in cluster.acknowledged_by[cluster.acknowledged_by.index(report.new_primary) :]
     assert moved >= (5 if space_freed else count)
@@ -182,10 +182,10 @@ def test_primary_with_a_full_disk_is_replaced_whenever_space_is_freed(
 
 def test_mutant_partial_promotion_is_not_resumed_if_the_old_primary_has_k_replicas(tmp_path: Path) -> None:
     """The run is killed with the elected server writable, and its replicas are manually re-pointed back."""
-    count = boundaries(after_replication_cut, CUT, tmp_path / "count")
+    count = boundaries(after_replica_partition, CUT, tmp_path / "count")
     seen = 0
     for place in range(count):
-        cluster = after_replication_cut()
+        cluster = after_replica_partition()
         directory = tmp_path / str(place)
         with pytest.raises(Killed):
             run(cluster, CUT, directory, kill_at=place)
@@ -198,7 +198,7 @@ def test_mutant_partial_promotion_is_not_resumed_if_the_old_primary_has_k_replic
         cluster.unheard.clear()
         other = next(s for s in cluster.servers.values() if s.name not in ("db1", elected.name))
         other.source, other.receiver = "db1", CONNECTING
-        everybody_commits(cluster)
+        commit_on_all_writable(cluster)
         seen += 1
         with pytest.raises(Refused) as refused:
             run(cluster, CUT, directory)

@@ -16,7 +16,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.run imp
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.journal import Journal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import CONNECTING, OFF
 
-from .runs import SITUATIONS, after_crash, boundaries, check, everybody_commits, run
+from .runs import SITUATIONS, after_crash, boundaries, check, commit_on_all_writable, run
 from .simulated import Cluster, Killed, LiveEffects
 
 
@@ -70,9 +70,9 @@ def ended_by_another(directory: Path, place: int) -> Iterator[tuple[Cluster, Rep
     """Yield the cluster after a killed run and a promotion from another host; nothing if that one was refused."""
     cluster = after_crash()
     with pytest.raises(Killed):
-        run(cluster, Request(EMERGENCY), directory / "first", kill_at=place, adversary=everybody_commits)
+        run(cluster, Request(EMERGENCY), directory / "first", kill_at=place, adversary=commit_on_all_writable)
     with contextlib.suppress(Refused):
-        yield cluster, run(cluster, Request(EMERGENCY), directory / "other", adversary=everybody_commits)
+        yield cluster, run(cluster, Request(EMERGENCY), directory / "other", adversary=commit_on_all_writable)
 
 
 @pytest.mark.parametrize("woken", [False, True])
@@ -86,7 +86,7 @@ def test_failover_completed_by_another_host_leaves_nothing_to_do(tmp_path: Path,
                 cluster.servers["db1"].mysqld = "running"
             begun = Journal(str(directory / "first"), "ledger", "z").unfinished()
             try:
-                report = run(cluster, Request(EMERGENCY), directory / "first", adversary=everybody_commits)
+                report = run(cluster, Request(EMERGENCY), directory / "first", adversary=commit_on_all_writable)
             except Refused as refused:
                 assert begun is None, f"{place}: {refused}"
                 continue
@@ -109,7 +109,7 @@ def test_mutant_ignoring_the_term_refuses_a_failover_completed_elsewhere(
     for place in range(boundaries(after_crash, Request(EMERGENCY), tmp_path / "count")):
         for cluster, _other in ended_by_another(tmp_path / str(place), place):
             try:
-                run(cluster, Request(EMERGENCY), tmp_path / str(place) / "first", adversary=everybody_commits)
+                run(cluster, Request(EMERGENCY), tmp_path / str(place) / "first", adversary=commit_on_all_writable)
             except Refused as refused:
                 refusals.append(refused.code)
     assert "primary_alive" in refusals
@@ -144,10 +144,10 @@ def test_an_elected_server_that_dies_at_any_moment_is_replaced(tmp_path: Path) -
         cluster = make()
         directory = tmp_path / str(place)
         with pytest.raises(Killed):
-            run(cluster, request, directory, kill_at=place, adversary=everybody_commits)
+            run(cluster, request, directory, kill_at=place, adversary=commit_on_all_writable)
         cluster.revive_receivers()
         cluster.kill("db2")
-        report = run(cluster, request, directory, adversary=everybody_commits)
+        report = run(cluster, request, directory, adversary=commit_on_all_writable)
         assert report.new_primary != "db2" and report.zero_loss == "proven"
         check(cluster, report.new_primary)
         replaced += 1

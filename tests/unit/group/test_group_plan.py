@@ -9,7 +9,7 @@ import types
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import read, run, settings, status, steps
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.effects import Means
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.effects import ExecutionOptions
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.plan import decide
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.state import (
     Accounts,
@@ -20,7 +20,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.state impo
     Snapshot,
     Tables,
 )
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.wish import ABSENT, RECOVERED, Wish
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.wish import ABSENT, RECOVERED, DesiredState
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY, GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import groups
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.config import ClusterConfig
@@ -93,7 +93,7 @@ SPLIT = seen(*TWO, node(3, view={3: "ONLINE"}))
 
 
 def done(snapshot, *state, **desired):
-    found = decide(snapshot, Wish(*state, **desired), GROUP)
+    found = decide(snapshot, DesiredState(*state, **desired), GROUP)
     return set(found.codes) if isinstance(found, Refusal) else [f"{type(s).__name__} {s.on}" for s in found.steps]
 
 
@@ -106,7 +106,7 @@ def done(snapshot, *state, **desired):
 def test_no_option_bootstraps_a_group_that_lacks_transactions(held, silent, primary, expendable):
     nodes = {n: node(n, executed, received=upto(received)) for n, (executed, received) in enumerate(held, 1)}
     snapshot = seen(*(each for n, each in nodes.items() if n not in silent), silent=silent)
-    plan = decide(snapshot, Wish(RECOVERED, primary=primary, expendable=expendable), GROUP)
+    plan = decide(snapshot, DesiredState(RECOVERED, primary=primary, expendable=expendable), GROUP)
     if silent:
         assert plan.codes == ("members_unread",)
         return
@@ -173,7 +173,7 @@ def test_refusals(snapshot, desired, code):
 
 def test_unreachable_or_unjoinable_member_does_not_block_recovery():
     assert done(seen(*WHOLE)) == done(seen(*TWO, silent=[3])) == []
-    plan = decide(seen(*TWO, node(3, own=GtidSet.parse(f"{uuid(3)}:1"))), Wish(RECOVERED), GROUP)
+    plan = decide(seen(*TWO, node(3, own=GtidSet.parse(f"{uuid(3)}:1"))), DesiredState(RECOVERED), GROUP)
     assert not plan.steps and "it has errant transactions" in plan.warnings[0]
 
 
@@ -193,7 +193,7 @@ def test_member_without_synced_commits_is_reported_and_voids_the_proof():
     assert status.judge(running).reasons == [
         "db3: it has sync_binlog=0 (must be 1), binlog_ignore_db=cache (must be no filter)"
     ]
-    choice = decide(seen(node(1), node(2), node(3, carries=lax)), Wish(RECOVERED), GROUP).recovery
+    choice = decide(seen(node(1), node(2), node(3, carries=lax)), DesiredState(RECOVERED), GROUP).recovery
     assert not choice.proven and choice.as_result()["unsynced"] == {"db3": "sync_binlog=0"}
 
 
@@ -218,7 +218,7 @@ def test_the_recovery_password_is_tried_before_writes_stop():
     found = done(seen(fresh(1), fresh(2)))
     assert {"ProbeLogin db1", "ProbeLogin db2"} <= set(found[: found.index("Close db1")])
     with pytest.raises(HaError, match="longer than the 32 bytes"):
-        run.converge(run.Cluster("ledger", (), None), Wish(), Means("ä" * 17))
+        run.converge(run.Cluster("ledger", (), None), DesiredState(), ExecutionOptions("ä" * 17))
 
 
 def test_read_only_primary_is_not_waited_for_in_multi_primary_mode():
@@ -278,14 +278,14 @@ def test_unique_key_counts_unless_its_visible_columns_disqualify_it(sees_columns
 
 def test_settings_are_normalized():
     expected = {"Group-Replication-Start-On-Boot": False, "transaction_size_limit": "1g", "consistency": "after"}
-    assert settings.given(expected) == {
+    assert settings.normalize(expected) == {
         "start_on_boot": "OFF",
         "transaction_size_limit": str(1 << 30),
         "consistency": "AFTER",
     }
-    numbers = settings.given({"start_on_boot": 0, "autorejoin_tries": "01"})
+    numbers = settings.normalize({"start_on_boot": 0, "autorejoin_tries": "01"})
     assert numbers == {"start_on_boot": "OFF", "autorejoin_tries": "1"}
-    assert not list(settings.impossible({**settings.DEFAULTS, **settings.given(expected)}))
+    assert not list(settings.invalid_values({**settings.DEFAULTS, **settings.normalize(expected)}))
 
 
 @pytest.mark.parametrize(

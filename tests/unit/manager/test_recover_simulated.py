@@ -18,10 +18,10 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.history 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.recover import Cause, Recovery
 from ansible_collections.lossless.mysql_ha.tests.unit.failover.runs import (
     after_crash,
-    after_replication_cut,
+    after_replica_partition,
     check,
-    check_cut,
-    everybody_commits,
+    check_after_partition,
+    commit_on_all_writable,
 )
 from ansible_collections.lossless.mysql_ha.tests.unit.failover.simulated import Cluster, Killed, LiveEffects
 
@@ -52,7 +52,7 @@ def test_recovery_converges_after_manager_is_killed_at_any_step(
     tmp_path: Path, settings: ClusterConfig, what: str
 ) -> None:
     cut = what != "crash"
-    make = after_replication_cut if cut else after_crash
+    make = after_replica_partition if cut else after_crash
     cause = Cause("replication_cut" if cut else "dead", ("x",), "db1", "uuid", 1, silent=not cut, cut=cut)
     counting = on(make())
     history = History(str(tmp_path / "count"))
@@ -65,14 +65,14 @@ def test_recovery_converges_after_manager_is_killed_at_any_step(
         state, journal = str(tmp_path / f"s{place}"), str(tmp_path / f"j{place}")
         history = History(state)
         with pytest.raises(Killed):
-            do = on(cluster, kill_at=place, adversary=everybody_commits)
+            do = on(cluster, kill_at=place, adversary=commit_on_all_writable)
             Recovery(settings, history, journal, do=do).automatic(cause)
         assert history.entries()[0]["outcome"] == policy.RUNNING
         history.close()
         history = History(state)
         (interrupted,) = history.close_interrupted()
         assert interrupted["codes"] == ["interrupted"]
-        entry = Recovery(settings, history, journal, do=on(cluster, adversary=everybody_commits)).automatic(cause)
+        entry = Recovery(settings, history, journal, do=on(cluster, adversary=commit_on_all_writable)).automatic(cause)
         assert entry["outcome"] == "promoted" and entry["zero_loss"] == "proven", entry["refusal"]
-        (check_cut if cut else check)(cluster, entry["new_primary"])
+        (check_after_partition if cut else check)(cluster, entry["new_primary"])
         history.close()

@@ -12,7 +12,7 @@ import pytest
 sys.path.insert(0, str(Path(__file__).parent))
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import Means, StepExecutor
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import ExecutionOptions, StepExecutor
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.steps import GoOnline
 from world import desired_state, lossless, uuid
 
@@ -56,7 +56,7 @@ def lift(server: Server, number: int, **fields: Any) -> None:
     for name, value in fields.items():
         setattr(server, name, value)
     desired = desired_state((1, 2, 3))
-    procedure = StepExecutor(server, desired, Means())  # type: ignore[arg-type]
+    procedure = StepExecutor(server, desired, ExecutionOptions())  # type: ignore[arg-type]
     procedure.do(GoOnline(server.name, uuid(number), "s1"), world.observe(desired))
 
 

@@ -82,7 +82,7 @@ def test_membership_record_is_not_written_if_the_lock_was_lost_while_waiting(
     def lost() -> None:
         raise HaError("lock_lost", "gone")
 
-    executor: Any = effects.StepExecutor(None, None, effects.Means(), still_locked=lost)  # type: ignore[arg-type]
+    executor: Any = effects.StepExecutor(None, None, effects.ExecutionOptions(), still_locked=lost)  # type: ignore[arg-type]
     monkeypatch.setattr(executor, "_require_primary_unchanged", lambda *_given: None)
     monkeypatch.setattr(executor, "_no_tx", lambda session: 0)
     monkeypatch.setattr(executor, "_executed", lambda session: EMPTY)
@@ -103,7 +103,7 @@ def test_clone_stops_waiting_for_the_restart_if_the_lock_is_lost(monkeypatch: py
     executor: Any = effects.StepExecutor(
         pool,  # type: ignore[arg-type]
         None,  # type: ignore[arg-type]
-        effects.Means(),
+        effects.ExecutionOptions(),
         before_restart=locked.drop_for_restart,
         still_locked=locked.check,
     )

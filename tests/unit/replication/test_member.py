@@ -663,4 +663,4 @@ def test_another_server_under_the_name_is_not_out_of_service() -> None:
     situation = world.observe(desired_state(world.hosts))
     answers = dict(situation.observation.answers, s3=new)
     situation = dataclasses.replace(situation, observation=dataclasses.replace(situation.observation, answers=answers))
-    assert not [m for m in plan.respecting(desired_state(world.hosts), situation).members if m.out]
+    assert not [m for m in plan.apply_out_of_service(desired_state(world.hosts), situation).members if m.out]

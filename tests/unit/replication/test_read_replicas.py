@@ -18,7 +18,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.refusal import R
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication import member as operations
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication import predict, reopen, steps
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.plan import Settled, next_step
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import Wish
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import DesiredState
 from world import Host, World, account, lossless, member, uuid
 
 READ = {"acknowledges": False}
@@ -26,11 +26,11 @@ DELAYED = {"acknowledges": False, "replication_delay": 3600}
 NEVER = {"never_promote": True}
 
 
-def inventory(count: int, k: int = 1, **roles: dict[str, Any]) -> Wish:
-    return Wish(tuple(member(n, **roles.get(f"s{n}", {})) for n in range(1, count + 1)), k=k, ca="/ca.pem")
+def inventory(count: int, k: int = 1, **roles: dict[str, Any]) -> DesiredState:
+    return DesiredState(tuple(member(n, **roles.get(f"s{n}", {})) for n in range(1, count + 1)), k=k, ca="/ca.pem")
 
 
-def run(world: World, desired: Wish, decide: Any = next_step, kill_at: int = 0) -> tuple[Any, list[Any]]:
+def run(world: World, desired: DesiredState, decide: Any = next_step, kill_at: int = 0) -> tuple[Any, list[Any]]:
     """Converge with a commit between any two effects. ``kill_at``: the effect at which the step is abandoned."""
     done: list[Any] = []
     effects = 0
@@ -53,13 +53,13 @@ def operation(name: str, target: str) -> Any:
     return functools.partial(operations.next_step, operations.Request(name, target))
 
 
-def converged(count: int, k: int = 1, **roles: dict[str, Any]) -> tuple[World, Wish]:
+def converged(count: int, k: int = 1, **roles: dict[str, Any]) -> tuple[World, DesiredState]:
     world, desired = lossless(count, k), inventory(count, k, **roles)
     assert isinstance(run(world, desired)[0], Settled)
     return world, desired
 
 
-def assert_desired_state(world: World, desired: Wish) -> None:
+def assert_desired_state(world: World, desired: DesiredState) -> None:
     row = world.row_of(world.p)
     assert row is not None
     replicas = desired.members[1:]
@@ -168,7 +168,7 @@ def test_last_reachable_semi_sync_replica_keeps_its_role() -> None:
         (inventory(3, s2=NEVER, s3=READ), "nothing_promotable"),
     ],
 )
-def test_an_impossible_inventory_is_refused_before_anything_changes(desired: Wish, code: str) -> None:
+def test_an_impossible_inventory_is_refused_before_anything_changes(desired: DesiredState, code: str) -> None:
     end, done = run(lossless(3, desired.k), desired)
     assert (codes(end)[0], done) == (code, [])
 
@@ -219,7 +219,7 @@ def test_bringing_back_a_delayed_replica_does_not_wait_for_its_applier() -> None
 
 
 # --- automatic re-pointing by the manager ----------------------------------------------------------------------------
-def with_wrong_source(role: dict[str, Any], **host: Any) -> tuple[World, Wish]:
+def with_wrong_source(role: dict[str, Any], **host: Any) -> tuple[World, DesiredState]:
     world, desired = converged(4, s4=role)
     world.hosts[4] = dataclasses.replace(world.hosts[4], source=2, receiver="CONNECTING", **host)
     return world, desired

@@ -30,6 +30,6 @@ def test_safety_setting_drift_is_refused_with_a_next_step(setting: str, value: s
     state = situation.observation.states["s2"]
     state = dataclasses.replace(state, settings={**state.settings, setting: value})
     member = next(member for member in desired.members if member.name == "s2")
-    found = [r for r in refusals.of_server(situation, desired, member, state) if r.code == "settings_drift"]
+    found = [r for r in refusals.check_server(situation, desired, member, state) if r.code == "settings_drift"]
     assert bool(found) == bool(next_step)
     assert all(next_step in reason.next_step for reason in found)

@@ -16,8 +16,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import Ha
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY, GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.refusal import Reason, Refusal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication import seed
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import Means
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import Wish
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import ExecutionOptions
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import DesiredState
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import (
     Member,
@@ -109,8 +109,8 @@ class Stage:
             MEMBERS,
             Login("a"),
             seed.Request("db4", **request),
-            Wish(MEMBERS),
-            Means(),
+            DesiredState(MEMBERS),
+            ExecutionOptions(),
             cluster="c",
             check_only=check_only,
         )

@@ -85,7 +85,7 @@ def test_server_with_a_failed_clone_may_be_cloned_though_not_empty(monkeypatch: 
     cloned: list[str] = []
     monkeypatch.setattr(effects, "close_wreck", lambda *_given, **_options: cloned.append("closed"))
     monkeypatch.setattr(effects, "clone", lambda *_given, **_options: cloned.append("cloned"))
-    executor: Any = effects.StepExecutor(Pool(), DESIRED, effects.Means())  # type: ignore[arg-type]
+    executor: Any = effects.StepExecutor(Pool(), DESIRED, effects.ExecutionOptions())  # type: ignore[arg-type]
     monkeypatch.setattr(executor, "_require_same_server", lambda *_given: None)
     monkeypatch.setattr(executor, "_executed", lambda session: {"something"})
     monkeypatch.setattr(executor, "_guard", lambda holds, *_given, **_evidence: cloned.append("") if holds else 1 / 0)

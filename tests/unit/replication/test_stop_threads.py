@@ -15,14 +15,14 @@ sys.path.insert(0, str(Path(__file__).parent))
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication import repoint
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import Means, StepExecutor
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import ExecutionOptions, StepExecutor
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.steps import StopThreads, WaitReceived
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.deadline import Deadline
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.dialect import Dialect
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import StatementFailed
 from world import desired_state, lossless, uuid
 
-OPTIONS = Means(statement=1.0, connect=0.2, stall=0.2, receive_within=5.0)
+OPTIONS = ExecutionOptions(statement=1.0, connect=0.2, stall=0.2, receive_within=5.0)
 
 
 class Server:
@@ -149,7 +149,7 @@ def test_a_server_without_a_channel_has_nothing_to_stop() -> None:
 GTIDS = GtidSet.parse(f"{uuid(1)}:1-9")
 
 
-def wait(server: Server, applied: bool, options: Means = OPTIONS) -> None:
+def wait(server: Server, applied: bool, options: ExecutionOptions = OPTIONS) -> None:
     pool = FakePool()
     pool.servers["s3"] = server
     desired = desired_state((1, 2, 3, 4))
@@ -186,7 +186,7 @@ def test_receiving_a_large_transaction_is_not_a_stall() -> None:
 
 
 def test_total_timeout_is_an_error_despite_progress() -> None:
-    slow = Means(statement=1.0, stall=60.0, receive_within=0.2)
+    slow = ExecutionOptions(statement=1.0, stall=60.0, receive_within=0.2)
     with pytest.raises(HaError) as caught:
         wait(Server(3), False, slow)
     assert (caught.value.code, caught.value.next_step) == ("not_received", "Run again a little later.")

@@ -20,7 +20,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication impo
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import (
     ServerFacts,
     Situation,
-    Wish,
+    DesiredState,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.dialect import RETRY_FOREVER
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.settings import MAXIMUM_TIMEOUT_MS, SETTINGS
@@ -200,7 +200,7 @@ class World:
         )
 
     # --- executing ----------------------------------------------------------------------------------------------------
-    def effects(self, step: steps.Step, desired: Wish) -> Iterator[None]:
+    def effects(self, step: steps.Step, desired: DesiredState) -> Iterator[None]:
         """Execute a step, yielding between its effects."""
         (host,) = (h for h in self.hosts.values() if h.name == step.name)
         yield from getattr(self, f"_{type(step).__name__}")(step, host, desired)
@@ -213,22 +213,22 @@ class World:
         elif self.armed_at is None:
             self.armed_at = len(self.log)
 
-    def _OpenForAdministration(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
+    def _OpenForAdministration(self, step: Any, host: Host, desired: DesiredState) -> Iterator[None]:
         host.half_open = True
         yield
 
-    def _CreateSchema(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
+    def _CreateSchema(self, step: Any, host: Host, desired: DesiredState) -> Iterator[None]:
         for _statement in range(3):
             if not self.commit():
                 raise Blocked("creating the schema")
             yield
         self.own_schema = True
 
-    def _Disarm(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
+    def _Disarm(self, step: Any, host: Host, desired: DesiredState) -> Iterator[None]:
         host.source_enabled = False
         yield
 
-    def _StopAcknowledging(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
+    def _StopAcknowledging(self, step: Any, host: Host, desired: DesiredState) -> Iterator[None]:
         host.replica_enabled = False
         yield
         if host.receiver != "OFF":
@@ -237,7 +237,7 @@ class World:
             if step.restart:
                 yield from self._start(host)
 
-    def _LockOut(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
+    def _LockOut(self, step: Any, host: Host, desired: DesiredState) -> Iterator[None]:
         for _account in step.accounts:
             if not self.commit():
                 raise Blocked("locking an account")
@@ -249,7 +249,7 @@ class World:
                 other.receiver = "CONNECTING"
         yield
 
-    def _Readmit(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
+    def _Readmit(self, step: Any, host: Host, desired: DesiredState) -> Iterator[None]:
         if not self.commit():
             raise Blocked("unlocking an account")
         self.locked.discard(step.account)
@@ -258,7 +258,7 @@ class World:
                 other.receiver = "ON"
         yield
 
-    def _Clone(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
+    def _Clone(self, step: Any, host: Host, desired: DesiredState) -> Iterator[None]:
         row = self.row_of(self.p)
         if row and uuid(host.number) in {m.server_uuid for m in row.acknowledgers}:
             self.wiped_registered = True
@@ -274,7 +274,7 @@ class World:
             self.returns[uuid(host.number)] = VERIFIED
             yield
 
-    def _Repoint(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
+    def _Repoint(self, step: Any, host: Host, desired: DesiredState) -> Iterator[None]:
         host.receiver, host.replica_active = "OFF", False
         yield
         host.source, host.login, host.retry = self.primary, step.user, desired.connect_retry
@@ -285,7 +285,7 @@ class World:
         yield
         yield from self._start(host)
 
-    def _SetDelay(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
+    def _SetDelay(self, step: Any, host: Host, desired: DesiredState) -> Iterator[None]:
         row = self.row_of(self.p)
         assert row and (not step.seconds or uuid(host.number) not in {m.server_uuid for m in row.acknowledgers})
         host.applier = "OFF"
@@ -296,21 +296,21 @@ class World:
         host.applier = "ON"
         yield
 
-    def _SetAside(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
+    def _SetAside(self, step: Any, host: Host, desired: DesiredState) -> Iterator[None]:
         host.receiver, host.replica_active = "OFF", False
         yield
         if host.delay:
             host.applier = "OFF"
             yield
 
-    def _GoOnline(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
+    def _GoOnline(self, step: Any, host: Host, desired: DesiredState) -> Iterator[None]:
         follows = host in self.attached()
         if host.writable or host.half_open or not (follows or host.number == self.primary):
             self.unfenced_too_early = True
         host.offline = False
         yield
 
-    def _StartThreads(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
+    def _StartThreads(self, step: Any, host: Host, desired: DesiredState) -> Iterator[None]:
         yield from self._start(host)
 
     def _start(self, host: Host) -> Iterator[None]:
@@ -319,7 +319,7 @@ class World:
         host.replica_active = host.replica_enabled
         yield
 
-    def _StopThreads(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
+    def _StopThreads(self, step: Any, host: Host, desired: DesiredState) -> Iterator[None]:
         if step.clients and len(self.active()) < step.clients:
             raise Blocked("the step's precondition would fail")
         host.applier = "OFF"
@@ -327,23 +327,23 @@ class World:
         host.receiver, host.replica_active = "OFF", False
         yield
 
-    def _WaitConnected(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
+    def _WaitConnected(self, step: Any, host: Host, desired: DesiredState) -> Iterator[None]:
         assert host.login not in self.locked, "waits for a server that is locked out"
         assert not self.p.offline, "waits for a primary that is offline"
         host.receiver = "ON"
         yield
 
-    def _WaitVerified(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
+    def _WaitVerified(self, step: Any, host: Host, desired: DesiredState) -> Iterator[None]:
         assert host.number != self.primary
         assert host.source == self.primary, "a server that does not replicate is never verified"
         self.returns[uuid(host.number)] = VERIFIED
         yield
 
-    def _WaitReceived(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
+    def _WaitReceived(self, step: Any, host: Host, desired: DesiredState) -> Iterator[None]:
         host.got = len(self.log)
         yield
 
-    def _Acknowledge(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
+    def _Acknowledge(self, step: Any, host: Host, desired: DesiredState) -> Iterator[None]:
         self.counted_unverified |= self.returns.get(uuid(host.number)) in (PENDING, DIFFERENT, TO_BE_CLONED)
         host.replica_enabled = True
         yield
@@ -351,14 +351,14 @@ class World:
         yield
         yield from self._start(host)
 
-    def _Arm(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
+    def _Arm(self, step: Any, host: Host, desired: DesiredState) -> Iterator[None]:
         host.wait_count = step.k
         yield
         host.timeout = MAXIMUM_TIMEOUT_MS
         host.source_enabled = True
         yield
 
-    def _WriteTerm(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
+    def _WriteTerm(self, step: Any, host: Host, desired: DesiredState) -> Iterator[None]:
         row = self.row_of(self.p)
         assert step.row.revision == (row.revision if row else 0) + 1
         everything = len(self.log)
@@ -372,7 +372,7 @@ class World:
         host.restarted = False
         yield
 
-    def _AllowWrites(self, step: Any, host: Host, desired: Wish) -> Iterator[None]:
+    def _AllowWrites(self, step: Any, host: Host, desired: DesiredState) -> Iterator[None]:
         row = self.row_of(host)
         if not host.source_enabled or not row or row.primary_uuid != uuid(host.number) or host.wait_count < row.k:
             self.writable_without_semi_sync = True
@@ -382,7 +382,7 @@ class World:
         yield
 
     # --- polling ------------------------------------------------------------------------------------------------------
-    def observe(self, desired: Wish) -> Situation:
+    def observe(self, desired: DesiredState) -> Situation:
         members = list(desired.members)
         row = self.row_of(self.p)
         if row:
@@ -477,8 +477,8 @@ def member(number: int, **more: Any) -> Member:
     return Member(f"s{number}", f"h{number}", zone=f"z{number}", city="c", **more)
 
 
-def desired_state(numbers: Any, **more: Any) -> Wish:
-    return Wish(tuple(member(n) for n in numbers), ca="/ca.pem", **more)
+def desired_state(numbers: Any, **more: Any) -> DesiredState:
+    return DesiredState(tuple(member(n) for n in numbers), ca="/ca.pem", **more)
 
 
 def lossless(count: int, k: int = 1, *, members: Any = None, choose: Callable[[int], int] = lambda n: 0) -> World:

@@ -22,8 +22,8 @@ from . import record
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.copy import CloneLogin  # isort: skip
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError  # isort: skip
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.run import converge  # isort: skip
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import Means  # isort: skip
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import Wish  # isort: skip
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import ExecutionOptions  # isort: skip
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import DesiredState  # isort: skip
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import accounts, read  # isort: skip
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login, Session  # isort: skip
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member, ServerState  # isort: skip
@@ -160,8 +160,8 @@ def cluster(mysql: Path, plugins: dict[str, str]) -> Iterator[tuple[Server, Sess
         converge(
             members,
             Login("lossless_admin", PASSWORD, ca=ca),
-            Wish(members, ca=ca, survive=()),
-            Means(PASSWORD, CloneLogin("", "", ca)),
+            DesiredState(members, ca=ca, survive=()),
+            ExecutionOptions(PASSWORD, CloneLogin("", "", ca)),
             cluster="recorded",
         )
         until(sessions[1], quiet)
