@@ -18,8 +18,8 @@ import time
 from typing import Any
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full import run
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.plan import Wanted
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.own_server import RESTART, OwnServer
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.plan import BackupOptions
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.own_server import RESTART, ScratchMysqld
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.programs import find, option_file
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login
@@ -30,13 +30,13 @@ THREADS = 2
 
 
 def ours(method: str, member: Member, login: Login, place: str) -> None:
-    request = run.Request(place, "ledger", Wanted(method, member.name), checksums=False, threads=THREADS)
+    request = run.Request(place, "ledger", BackupOptions(method, member.name), checksums=False, threads=THREADS)
     run.back_up([member], login, request, lambda _line: None)
 
 
 def clone(member: Member, login: Login, place: str) -> None:
     """What a person types: an empty server, the statement, its end."""
-    with OwnServer(find("mysqld"), os.path.join(place, "data"), {}) as server:
+    with ScratchMysqld(find("mysqld"), os.path.join(place, "data"), {}) as server:
         server.initialise()
         server.start("--plugin-load-add=mysql_clone.so", "--super-read-only=OFF")
         session = server.session(start_within=WITHIN)

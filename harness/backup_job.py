@@ -14,7 +14,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full import run as full
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.plan import Wanted as Method
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.plan import BackupOptions as Method
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import run as restoring
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import search, target

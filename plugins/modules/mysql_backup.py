@@ -227,8 +227,8 @@ next_step:
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import ansible as glue
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import stored
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full import run
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.copied import Patience
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.plan import Wanted
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.copied import Timeouts
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.plan import BackupOptions
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.copy import Throttle
 
 SPEC = dict(
@@ -266,13 +266,13 @@ def work(params, check_mode, warn):
         run.Request(
             params["directory"],
             params["cluster"],
-            Wanted(params["method"], params["source"] or "", params["compress"]),
+            BackupOptions(params["method"], params["source"] or "", params["compress"]),
             key=stored.read_key(params["key_file"]) if params["key_file"] else None,
             checksums=params["checksums"],
             threads=params["threads"],
             program=params["program"] or "",
             throttle=Throttle(params["data_bandwidth"], params["network_bandwidth"], params["threads"]),
-            timeouts=Patience(params["statement_timeout"], params["start_timeout"], params["copy_timeout"]),
+            timeouts=Timeouts(params["statement_timeout"], params["start_timeout"], params["copy_timeout"]),
             catch_up_timeout=params["catch_up_timeout"],
         ),
         check_only=check_mode,

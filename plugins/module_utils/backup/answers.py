@@ -27,7 +27,7 @@ CACHE_S = 5.0
 PATH = "/catalogue"
 
 
-class Answers:
+class CatalogueHandler:
     """Request handler for the catalogue. ``days`` is the PITR window."""
 
     def __init__(self, repository: Repository, token: str, days: float, clock: Callable[[], float] = time.time) -> None:
@@ -75,7 +75,7 @@ def serve(repository: Repository, *, address: str, port: int, token: str, days: 
 
     :raises HaError: ``listen_failed``, ``token_unset``.
     """
-    site = Site(Answers(repository, token, days).answer, say, "the catalogue", THREADS, HEADERS)
+    site = Site(CatalogueHandler(repository, token, days).answer, say, "the catalogue", THREADS, HEADERS)
     listeners = Listeners()
     port = listeners.listen(address, port, site)
     say(6, f"serving the catalogue of {repository.cluster} on {address}, port {port}")

@@ -18,7 +18,7 @@ from typing import Any, Callable, Mapping, Optional
 
 from ..errors import HaError
 
-AT_WORK = "at_work.json"
+STATUS_FILE = "at_work.json"
 _LOG = "at_work.log"
 _WRITE_INTERVAL = 0.2
 _POLL_INTERVAL = 0.1
@@ -28,7 +28,7 @@ Work = Callable[[Callable[[str], None]], Mapping[str, Any]]
 
 
 @dataclasses.dataclass(frozen=True)
-class Seen:
+class BackgroundState:
     """State of a background backup.
 
     ``run``: its ID; ``line``: its progress; ``result``: None until it has finished; ``joined``: another caller started
@@ -41,14 +41,14 @@ class Seen:
     joined: bool = False
 
 
-def part(full: str, work: Work, *, run: str, seconds: float) -> Seen:
+def follow_in_background(full: str, work: Work, *, run: str, seconds: float) -> BackgroundState:
     """Follow a background backup for up to ``seconds``.
 
     :param full: the directory of the full backups.
     :param run: the ID of the backup to follow; empty to start one, unless one is running.
     :raises HaError: the backup's own error; ``backup_interrupted`` if it was killed.
     """
-    path = os.path.join(full, AT_WORK)
+    path = os.path.join(full, STATUS_FILE)
     joined = False
     if not run:
         status = _read(path)
@@ -63,7 +63,7 @@ def part(full: str, work: Work, *, run: str, seconds: float) -> Seen:
             error = status["error"]
             raise HaError(error["code"], error["msg"], evidence=error["evidence"], next_step=error["next_step"])
         if status.get("run") == run and status.get("result") is not None:
-            return Seen(run, str(status["line"]), status["result"], joined)
+            return BackgroundState(run, str(status["line"]), status["result"], joined)
         if status.get("run") != run or not running:
             raise HaError(
                 "backup_interrupted",
@@ -72,25 +72,25 @@ def part(full: str, work: Work, *, run: str, seconds: float) -> Seen:
                 next_step="Run the backup again; it removes the remains of this one.",
             )
         if time.monotonic() >= deadline:
-            return Seen(run, str(status["line"]), None, joined)
+            return BackgroundState(run, str(status["line"]), None, joined)
         time.sleep(_POLL_INTERVAL)
 
 
-def forget(full: str) -> None:
+def clear_status(full: str) -> None:
     """Delete the status file and log of the last backup, unless it is still running."""
-    if _is_running(_read(os.path.join(full, AT_WORK))):
+    if _is_running(_read(os.path.join(full, STATUS_FILE))):
         return
-    for name in (AT_WORK, _LOG):
+    for name in (STATUS_FILE, _LOG):
         with contextlib.suppress(FileNotFoundError):
             os.unlink(os.path.join(full, name))
 
 
-def end(full: str, *, within: float) -> None:
+def kill_running(full: str, *, within: float) -> None:
     """Kill the running backup, if any. Callers that follow it get ``backup_interrupted``.
 
     :raises HaError: ``backup_interrupted`` if the process does not exit.
     """
-    path = os.path.join(full, AT_WORK)
+    path = os.path.join(full, STATUS_FILE)
     status, deadline = _read(path), time.monotonic() + within
     while _is_running(status):
         if time.monotonic() > deadline:
@@ -156,7 +156,7 @@ def _work(full: str, run: str, work: Work) -> None:
 
 def _write(full: str, status: Mapping[str, Any]) -> None:
     """Replace the status file atomically. It is not synced: it is not needed after a power loss."""
-    path = os.path.join(full, AT_WORK)
+    path = os.path.join(full, STATUS_FILE)
     temporary = f"{path}.{os.getpid()}"
     handle = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_NOFOLLOW, 0o600)
     with open(handle, "w", encoding="utf-8") as file:

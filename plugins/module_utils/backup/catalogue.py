@@ -12,8 +12,8 @@ import dataclasses
 from typing import Any, Optional, Sequence
 
 from ..plain_words import utc
-from .contents import Contents, Damage, Full, Offsite
-from .coverage import Reach, Span, Stream, between, reaches, union, within
+from .contents import Contents, Damage, FullBackup, Offsite
+from .coverage import RestorableRange, TimeRange, ArchivedBinlog, uncovered_ranges, restorable_ranges, union, clip
 from .schedule import Failed
 
 FORMAT = 1
@@ -21,9 +21,9 @@ DAY = 86400.0
 KEPT, YOUNG, BROKEN = "kept", "young", "broken"
 STATES = (KEPT, YOUNG, BROKEN)
 
-ALLOWED_S = 60.0
+MAX_LAG_S = 60.0
 """Tolerated lag of the binlog archiver in seconds: the newest transactions are in transit, not missing."""
-SILENT_S = 15.0
+STATUS_TIMEOUT_S = 15.0
 """The archiver writes its status about once a second. After this many seconds without one, it counts as down."""
 SILENT = "silent"
 
@@ -39,7 +39,7 @@ class Gap:
 
 
 @dataclasses.dataclass(frozen=True)
-class Promise:
+class PitrWindow:
     """The PITR window: any second of the last ``days`` can be restored. ``mend``: how to fix it.
 
     :param since: when it entered this state.
@@ -55,7 +55,7 @@ class Promise:
 
 
 @dataclasses.dataclass(frozen=True)
-class Entry:
+class BackupEntry:
     """A full backup. ``start`` to ``end``: the range that can be restored from it; None if it has a problem.
 
     ``proven_at``: when it last passed restore verification; ``verdict``: the result of the last attempt.
@@ -75,7 +75,7 @@ class Entry:
 
 
 @dataclasses.dataclass(frozen=True)
-class Streaming:
+class ArchiverState:
     """State of the binlog archiver.
 
     ``said_at``: time of its last status; ``through``: the time up to which the archived binlog is complete;
@@ -99,11 +99,11 @@ class Catalogue:
 
     cluster: str
     at: float
-    promise: Promise
-    covered: tuple[Span, ...]
+    promise: PitrWindow
+    covered: tuple[TimeRange, ...]
     gaps: tuple[Gap, ...]
-    fulls: tuple[Entry, ...]
-    stream: Optional[Streaming]
+    fulls: tuple[BackupEntry, ...]
+    stream: Optional[ArchiverState]
     damages: tuple[Damage, ...]
     failed: tuple[Failed, ...] = ()
     offsite: Optional[Offsite] = None
@@ -114,7 +114,7 @@ class Catalogue:
 
 def catalogue(contents: Contents, days: float, now: float) -> Catalogue:
     """Build the catalogue of a repository at time ``now``. ``days`` is the PITR window."""
-    found = reaches(contents, Stream(contents))
+    found = restorable_ranges(contents, ArchivedBinlog(contents))
     covered = union(reach.span for reach in found.values())
     streaming = _streaming(contents, now)
     gaps = _gaps(contents, covered, tuple(found.values()), streaming, now - days * DAY, now)
@@ -133,14 +133,14 @@ def catalogue(contents: Contents, days: float, now: float) -> Catalogue:
     )
 
 
-def _in_order(fulls: Sequence[Full]) -> list[Full]:
+def _in_order(fulls: Sequence[FullBackup]) -> list[FullBackup]:
     return sorted(fulls, key=lambda full: (full.manifest.finished_at, full.name))
 
 
-def _entry(full: Full, reach: Optional[Reach]) -> Entry:
+def _entry(full: FullBackup, reach: Optional[RestorableRange]) -> BackupEntry:
     manifest = full.manifest
     last = max(full.proofs, key=lambda proof: proof.at, default=None)
-    return Entry(
+    return BackupEntry(
         name=manifest.name,
         method=manifest.method,
         source=manifest.source,
@@ -155,12 +155,12 @@ def _entry(full: Full, reach: Optional[Reach]) -> Entry:
     )
 
 
-def _streaming(contents: Contents, now: float) -> Optional[Streaming]:
+def _streaming(contents: Contents, now: float) -> Optional[ArchiverState]:
     status = contents.status
     if status is None:
         return None
-    silent = now - status.at > SILENT_S
-    return Streaming(
+    silent = now - status.at > STATUS_TIMEOUT_S
+    return ArchiverState(
         state=SILENT if silent else status.state,
         source=status.source,
         said_at=status.at,
@@ -170,18 +170,18 @@ def _streaming(contents: Contents, now: float) -> Optional[Streaming]:
     )
 
 
-def _expired_ranges(contents: Contents, until: float) -> tuple[Span, ...]:
+def _expired_ranges(contents: Contents, until: float) -> tuple[TimeRange, ...]:
     """Return the ranges that expired backups covered, up to ``until``. After that only existing backups count."""
-    found = (within(Span(gone.start, gone.end), gone.start, until) for gone in contents.gone)
+    found = (clip(TimeRange(gone.start, gone.end), gone.start, until) for gone in contents.gone)
     return tuple(span for span in found if span is not None)
 
 
 # --- gaps ------------------------------------------------------------------------------------------------------------
 def _gaps(
     contents: Contents,
-    covered: Sequence[Span],
-    found: Sequence[Reach],
-    streaming: Optional[Streaming],
+    covered: Sequence[TimeRange],
+    found: Sequence[RestorableRange],
+    streaming: Optional[ArchiverState],
     window: float,
     now: float,
 ) -> tuple[Gap, ...]:
@@ -189,9 +189,9 @@ def _gaps(
     if not known:
         return ()
     gaps = []
-    for uncovered in between(known, known[0].start, now):
+    for uncovered in uncovered_ranges(known, known[0].start, now):
         still_open = uncovered.end >= now
-        if still_open and uncovered.end - uncovered.start <= ALLOWED_S:
+        if still_open and uncovered.end - uncovered.start <= MAX_LAG_S:
             continue
         limiting = next((reach for reach in found if reach.span.end == uncovered.start and reach.why), None)
         default_reason = (
@@ -204,43 +204,43 @@ def _gaps(
     return tuple(gaps)
 
 
-def _is_stalled(streaming: Optional[Streaming]) -> bool:
-    return streaming is None or streaming.behind_s > ALLOWED_S
+def _is_stalled(streaming: Optional[ArchiverState]) -> bool:
+    return streaming is None or streaming.behind_s > MAX_LAG_S
 
 
 # --- the PITR window -------------------------------------------------------------------------------------------------
 def _pitr_window(
-    days: float, first: Optional[float], gaps: Sequence[Gap], streaming: Optional[Streaming], now: float
-) -> Promise:
+    days: float, first: Optional[float], gaps: Sequence[Gap], streaming: Optional[ArchiverState], now: float
+) -> PitrWindow:
     """Evaluate the PITR window.
 
     A gap breaks it from the gap's start until its end is ``days`` old. The time before ``first`` is not covered either,
     but the only remedy for that is to wait.
     """
     if first is None:
-        return Promise(days, BROKEN, why="there is no restorable full backup", mend="Take a full backup now.")
+        return PitrWindow(days, BROKEN, why="there is no restorable full backup", mend="Take a full backup now.")
     length = days * DAY
     ends = [(now if gap.end is None else gap.end) + length for gap in gaps]
     full_window_at = first + length
     in_window = [gap for gap, end in zip(gaps, ends) if end > now]
     if not in_window:
         if full_window_at > now:
-            return Promise(days, YOUNG, first, full_window_at, f"the backups begin at {utc(first)}")
-        return Promise(days, KEPT, max((full_window_at, *ends)))
+            return PitrWindow(days, YOUNG, first, full_window_at, f"the backups begin at {utc(first)}")
+        return PitrWindow(days, KEPT, max((full_window_at, *ends)))
     since = in_window[0].start
     for gap, end in reversed(list(zip(gaps, ends))):
         if gap.start < since <= end:
             since = gap.start
     last = in_window[-1]
     if last.mend:
-        return Promise(days, BROKEN, since, None, last.why, last.mend)
+        return PitrWindow(days, BROKEN, since, None, last.why, last.mend)
     if last.end is not None:
         until = max(full_window_at, *ends)
         mend = f"This gap cannot be closed. Without another gap, the PITR window is met again from {utc(until)}."
-        return Promise(days, BROKEN, since, until, last.why, mend)
+        return PitrWindow(days, BROKEN, since, until, last.why, mend)
     if _is_stalled(streaming):
         mend = "Get the binlog archiver running again: journalctl -u lossless-mysql-ha-stream shows why it stopped."
-        return Promise(
+        return PitrWindow(
             days, BROKEN, since, None, last.why, f"{mend} If transactions are missing by then, take a full backup now."
         )
-    return Promise(days, BROKEN, since, None, last.why, "Take a full backup now: PITR is possible again from it.")
+    return PitrWindow(days, BROKEN, since, None, last.why, "Take a full backup now: PITR is possible again from it.")

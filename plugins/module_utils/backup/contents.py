@@ -26,7 +26,7 @@ class Damage:
 
 
 @dataclasses.dataclass(frozen=True)
-class Full:
+class FullBackup:
     """A completed full backup. ``problem``: why it cannot be restored nevertheless, or empty."""
 
     manifest: Manifest
@@ -45,7 +45,7 @@ class Full:
 
 
 @dataclasses.dataclass(frozen=True)
-class Gone:
+class RemovedBackup:
     """A full backup that retention removed, and the time range that could be restored from it until then."""
 
     name: str
@@ -111,8 +111,8 @@ class Contents:
 
     cluster: str
     entries: tuple[Entry, ...] = ()
-    fulls: tuple[Full, ...] = ()
-    gone: tuple[Gone, ...] = ()
+    fulls: tuple[FullBackup, ...] = ()
+    gone: tuple[RemovedBackup, ...] = ()
     status: Optional[Status] = None
     absent: frozenset[tuple[str, str]] = frozenset()
     damages: tuple[Damage, ...] = ()
@@ -129,7 +129,7 @@ class Contents:
         return frozenset((entry.epoch, entry.file) for entry in self.entries if isinstance(entry, Removed))
 
 
-def live(entries: Iterable[Entry]) -> tuple[Entry, ...]:
+def without_removed(entries: Iterable[Entry]) -> tuple[Entry, ...]:
     """Drop removed files from an index, except the last one with transactions, where the retained binlog starts.
 
     This keeps the memory for an index of many years proportional to the files that exist.

@@ -13,7 +13,7 @@ from typing import Iterable, Iterator, Mapping, Optional, Sequence
 
 from ..gtid import EMPTY, GtidSet
 from ..gtid import union as union_of
-from .contents import Contents, Full, Status
+from .contents import Contents, FullBackup, Status
 from .index import RESET, Closed, Epoch
 
 _RESET = "the source's binlog was reset: since then the same GTIDs identify other transactions"
@@ -22,7 +22,7 @@ _RESTORE_FILE_HINT = "Restore that file from the off-site copy to close the gap.
 
 
 @dataclasses.dataclass(frozen=True, order=True)
-class Span:
+class TimeRange:
     """A time range in Unix time, both ends included."""
 
     start: float
@@ -30,19 +30,19 @@ class Span:
 
 
 @dataclasses.dataclass(frozen=True)
-class Reach:
+class RestorableRange:
     """The range that can be restored from a backup.
 
     ``why``: why it ends (empty if the archived binlog ends there); ``mend``: how to extend it, if that is possible.
     """
 
-    span: Span
+    span: TimeRange
     why: str = ""
     mend: str = ""
 
 
 @dataclasses.dataclass(frozen=True)
-class Passage:
+class RollForwardFile:
     """A binlog file to roll forward through. ``entry``: None for the file that is being received.
 
     :param without: unacknowledged transactions of an old primary. They are the file's last ones and must be skipped.
@@ -177,13 +177,13 @@ class _History:
         return next((file.commit for file in reversed(self.files) if file.commit), 0.0)
 
 
-class Stream:
+class ArchivedBinlog:
     """The archived binlog of a repository, and how far it can roll a backup forward."""
 
     def __init__(self, contents: Contents) -> None:
         self._histories = _histories(contents)
 
-    def _history_of(self, full: Full) -> tuple[int, bool]:
+    def _history_of(self, full: FullBackup) -> tuple[int, bool]:
         """Return the history in which a backup was taken, and whether that is certain.
 
         Around a reset, the backup's GTIDs do not show which side it is on.
@@ -196,7 +196,7 @@ class Stream:
             return number - 1, False
         return number, number + 1 == len(self._histories) or manifest.finished_at <= self._histories[number].commit
 
-    def unneeded(self, fulls: Sequence[Full]) -> tuple[Closed, ...]:
+    def unneeded(self, fulls: Sequence[FullBackup]) -> tuple[Closed, ...]:
         """Return the oldest existing files, up to the first one that any of these backups needs.
 
         The newest file is always kept: the archiver resumes from it.
@@ -215,12 +215,12 @@ class Stream:
             found += [file.entry] if file.entry else []
         return tuple(found)
 
-    def reach(self, full: Full) -> Reach:
+    def reach(self, full: FullBackup) -> RestorableRange:
         """Return how far this backup can be rolled forward."""
         held, taken = full.manifest.gtids, full.manifest.finished_at
         number, certain = self._history_of(full)
         if not self._histories or not certain:
-            return Reach(Span(taken, taken), _RESET if self._histories else "")
+            return RestorableRange(TimeRange(taken, taken), _RESET if self._histories else "")
         history = self._histories[number]
         files = history.files
         # The first file with a transaction that the backup lacks: its snapshot is in that file or just before it.
@@ -241,27 +241,27 @@ class Stream:
                 taken = min(taken, files[first].last)
         # Up to this time, nothing was committed that the backup lacks.
         same = next((file for file in reversed(files[:first]) if file.before <= held <= file.after), None)
-        span = Span(taken, max(taken, same.last if same is not None else 0.0))
+        span = TimeRange(taken, max(taken, same.last if same is not None else 0.0))
         if any(first >= n and at > full.manifest.finished_at and alone & held for n, at, alone in history.errant):
-            return Reach(span, _ERRANT)
+            return RestorableRange(span, _ERRANT)
         if first == len(files):
             gap = next((file.gap for file in files if file.gap and not file.before <= held), "")
-            return Reach(span, gap or (_RESET if history is not self._histories[-1] else ""))
+            return RestorableRange(span, gap or (_RESET if history is not self._histories[-1] else ""))
         # Every backup that started after the archiver contains all transactions from before the archiver started.
         too_old = files[first].previous_unknown and full.manifest.started_at < history.began
         last, until = (-1, 0.0) if too_old else history.forward(held, first)
         if last < 0:
             why = files[first].lost or files[first].gap or "the binlog that follows the full backup is not archived"
-            return Reach(span, why, _RESTORE_FILE_HINT if files[first].lost else "")
-        span = Span(taken, max(span.end, until))
+            return RestorableRange(span, why, _RESTORE_FILE_HINT if files[first].lost else "")
+        span = TimeRange(taken, max(span.end, until))
         if last + 1 == len(files):
-            return Reach(span, _RESET if history is not self._histories[-1] else "")
+            return RestorableRange(span, _RESET if history is not self._histories[-1] else "")
         # The next file may only reveal a gap that an earlier file caused.
         unusable = (file for file in (files[last + 1], *files[first : last + 1]) if file.gap or file.lost)
         blamed = next(unusable, files[last + 1])
-        return Reach(span, blamed.gap or blamed.lost, _RESTORE_FILE_HINT if blamed.lost and not blamed.gap else "")
+        return RestorableRange(span, blamed.gap or blamed.lost, _RESTORE_FILE_HINT if blamed.lost and not blamed.gap else "")
 
-    def path(self, full: Full) -> tuple[Passage, ...]:
+    def path(self, full: FullBackup) -> tuple[RollForwardFile, ...]:
         """Return the files that roll this backup forward, in order."""
         number, certain = self._history_of(full)
         if not self._histories or not certain:
@@ -269,7 +269,7 @@ class Stream:
         history, held = self._histories[number], full.manifest.gtids
         first = next((n for n, file in enumerate(history.files) if not file.gtids <= held), len(history.files))
         return tuple(
-            Passage(history.files[n].entry, union_of(alone for before, _at, alone in history.errant if before > n))
+            RollForwardFile(history.files[n].entry, union_of(alone for before, _at, alone in history.errant if before > n))
             for n in history.path(held, first)
         )
 
@@ -309,23 +309,23 @@ def _discard_unacknowledged(files: list[_BinlogFile], alone: GtidSet) -> None:
         files[number] = dataclasses.replace(file, before=before, after=after, gtids=gtids)
 
 
-def reaches(contents: Contents, stream: Stream) -> Mapping[str, Reach]:
+def restorable_ranges(contents: Contents, stream: ArchivedBinlog) -> Mapping[str, RestorableRange]:
     """Return the restorable range of each restorable full backup, by name."""
     return {full.name: stream.reach(full) for full in contents.fulls if not full.problem}
 
 
-def union(found: Iterable[Span]) -> tuple[Span, ...]:
+def union(found: Iterable[TimeRange]) -> tuple[TimeRange, ...]:
     """Merge time ranges into sorted, non-overlapping ones."""
-    merged: list[Span] = []
+    merged: list[TimeRange] = []
     for span in sorted(found):
         if merged and span.start <= merged[-1].end:
-            merged[-1] = Span(merged[-1].start, max(merged[-1].end, span.end))
+            merged[-1] = TimeRange(merged[-1].start, max(merged[-1].end, span.end))
         else:
             merged.append(span)
     return tuple(merged)
 
 
-def between(covered: Sequence[Span], start: float, end: float) -> tuple[Span, ...]:
+def uncovered_ranges(covered: Sequence[TimeRange], start: float, end: float) -> tuple[TimeRange, ...]:
     """Return the parts of ``start`` to ``end`` that are not covered. ``covered`` is a result of ``union``."""
     found, at = [], start
     for span in covered:
@@ -334,14 +334,14 @@ def between(covered: Sequence[Span], start: float, end: float) -> tuple[Span, ..
         if span.start >= end:
             break
         if span.start > at:
-            found.append(Span(at, span.start))
+            found.append(TimeRange(at, span.start))
         at = max(at, span.end)
     if at < end:
-        found.append(Span(at, end))
+        found.append(TimeRange(at, end))
     return tuple(found)
 
 
-def within(span: Span, start: float, end: float) -> Optional[Span]:
+def clip(span: TimeRange, start: float, end: float) -> Optional[TimeRange]:
     """Return the part of ``span`` between ``start`` and ``end``, or None."""
     low, high = max(span.start, start), min(span.end, end)
-    return Span(low, high) if low <= high else None
+    return TimeRange(low, high) if low <= high else None

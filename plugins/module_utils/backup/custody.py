@@ -32,7 +32,7 @@ from typing import Callable, Iterator, Optional, Sequence
 from ..errors import HaError
 from . import settings
 from .manifest import MANIFEST, PROOFS
-from .reading import GONE, INDEX, LEAVING
+from .reading import REMOVED_LOG, INDEX, REMOVED_SUFFIX
 from .repository import FULL, IDENTITY, STREAM, Repository
 
 POLL_INTERVAL = 1.0
@@ -48,7 +48,7 @@ class _StillOpen(Exception):
     """The file is still open for writing."""
 
 
-class Custody:
+class OwnershipTransfer:
     """Ownership transfer for one repository. Not thread-safe."""
 
     def __init__(self, directory: str, cluster: str, writer: int, writers: int, readers: int, log: Say) -> None:
@@ -78,7 +78,7 @@ class Custody:
             self._set_owner_of_path(os.path.join(top, area), self._writers, 0o1775)
         for path in (os.path.join(STREAM, "lock"), os.path.join(FULL, "lock"), os.path.join(STREAM, INDEX)):
             self._set_owner_of_path(_ensure_file(os.path.join(top, path)), self._writers, 0o664)
-        self._set_owner_of_path(_ensure_file(os.path.join(top, FULL, GONE)), self._readers, 0o640)
+        self._set_owner_of_path(_ensure_file(os.path.join(top, FULL, REMOVED_LOG)), self._readers, 0o640)
 
     def poll(self) -> None:
         """Take ownership of everything that was finished since the last call.
@@ -96,7 +96,7 @@ class Custody:
                 with self._logging_errors(path):
                     self._set_owner_of_path(path, self._writers, 0o664)
                 continue
-            marker = path if name.endswith(LEAVING) else os.path.join(path, MANIFEST)
+            marker = path if name.endswith(REMOVED_SUFFIX) else os.path.join(path, MANIFEST)
             try:
                 if os.lstat(marker).st_uid == self._writer and time.monotonic() >= self._retry_at.get(path, 0.0):
                     self._transfer(FULL, name)
@@ -274,7 +274,7 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
         config = settings.load(options.config)
         writer, groups = pwd.getpwnam(options.writer).pw_uid, (options.writer, options.readers)
         writers, readers = (grp.getgrnam(group).gr_gid for group in groups)
-        custody = Custody(config.directory, config.cluster, writer, writers, readers, _log)
+        custody = OwnershipTransfer(config.directory, config.cluster, writer, writers, readers, _log)
         while not stop.is_set():
             custody.poll()
             stop.wait(POLL_INTERVAL)

@@ -6,6 +6,6 @@ from __future__ import annotations
 import re
 
 
-def natural(name: str) -> tuple[object, ...]:
+def binlog_sort_key(name: str) -> tuple[object, ...]:
     """Return a sort key for binlog file names: binlog.1000000 comes after binlog.999999."""
     return tuple(int(part) if part.isdigit() else part for part in re.split(r"(\d+)", name))

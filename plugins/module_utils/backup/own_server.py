@@ -17,7 +17,7 @@ from typing import Mapping, Optional, Sequence
 
 from ..errors import HaError
 from ..server.session import ConnectFailed, Login, Session
-from .programs import dies_with_us
+from .programs import die_with_parent
 
 RESTART = 16
 """The exit status with which mysqld asks its parent to restart it, as at the end of a clone."""
@@ -29,7 +29,7 @@ _NO_DURABILITY = (
 )
 """Durability is not needed here: the backup counts only after finalizing has synced all files."""
 _POLL_INTERVAL = 0.1
-APART = (
+ISOLATION_OPTIONS = (
     "--skip-networking",
     "--loose-mysqlx=OFF",
     "--server-id=1",
@@ -44,7 +44,7 @@ APART = (
 """Options that isolate the server: no inbound or outbound connections, and nothing in the data starts by itself."""
 
 
-class OwnServer:
+class ScratchMysqld:
     """Call ``initialise``, ``start``, ``session`` and ``stop``. Leaving the context kills the server."""
 
     def __init__(self, program: str, datadir: str, options: Mapping[str, str]) -> None:
@@ -63,7 +63,7 @@ class OwnServer:
         self._process: Optional[subprocess.Popen[bytes]] = None
         self.starts = 0
 
-    def __enter__(self) -> OwnServer:
+    def __enter__(self) -> ScratchMysqld:
         return self
 
     def __exit__(self, *_error: object) -> None:
@@ -88,7 +88,7 @@ class OwnServer:
             [
                 f"--socket={self.socket}",
                 f"--pid-file={self._temp_dir}/pid",
-                *APART,
+                *ISOLATION_OPTIONS,
                 *more,
             ]
         )
@@ -112,7 +112,7 @@ class OwnServer:
                     stderr=early,
                     cwd=self._temp_dir,
                     env={"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "MYSQLD_PARENT_PID": str(os.getpid())},
-                    preexec_fn=dies_with_us,  # noqa: PLW1509 - one call, of a library that is loaded
+                    preexec_fn=die_with_parent,  # noqa: PLW1509 - one call, of a library that is loaded
                 )
         except OSError as error:
             raise self._failed(f"cannot be started: {error.strerror}") from error

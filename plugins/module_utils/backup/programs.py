@@ -72,7 +72,7 @@ def environment() -> dict[str, str]:
     return {**ours, "MYSQL_TEST_LOGIN_FILE": os.devnull}
 
 
-def dies_with_us() -> None:
+def die_with_parent() -> None:
     """Have the kernel kill this child when its parent dies. Call it before exec."""
     ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)
 

@@ -15,14 +15,14 @@ from ..errors import HaError
 from ..gtid import GtidSet
 from ..plain_words import real
 from . import index, manifest, schedule
-from .contents import Contents, Damage, Full, Gone, Offsite, Status, live
+from .contents import Contents, Damage, FullBackup, RemovedBackup, Offsite, Status, without_removed
 from .repository import FULL, OFFSITE, STREAM, Repository, shared
 
 INDEX = "index.jsonl"
 STATUS = "status.json"
-GONE = "removed.jsonl"
+REMOVED_LOG = "removed.jsonl"
 """In ``full/``: one line per full backup that retention removed."""
-LEAVING = ".removed"
+REMOVED_SUFFIX = ".removed"
 """Suffix of the directory of a removed backup whose files have yet to be deleted."""
 
 _TRANSFER_TIMEOUT = 300.0
@@ -49,7 +49,7 @@ class Reader:
             cluster=self._repository.cluster,
             entries=kept,
             fulls=tuple(self._fulls()),
-            gone=self._try(os.path.join(FULL, GONE), self._gone) or (),
+            gone=self._try(os.path.join(FULL, REMOVED_LOG), self._gone) or (),
             status=self._try(os.path.join(STREAM, STATUS), self._status),
             absent=frozenset(self._absent(kept)),
             failed=tuple(self._failed()),
@@ -105,7 +105,7 @@ class Reader:
         if seen == self._seen:
             return
         self._broken = None
-        self._entries = live(self._trusted_entries(path))
+        self._entries = without_removed(self._trusted_entries(path))
         self._seen = seen
 
     def _trusted_entries(self, path: str) -> Iterator[index.Entry]:
@@ -153,10 +153,10 @@ class Reader:
         )
 
     # --- full backups ------------------------------------------------------------------------------------------------
-    def _fulls(self) -> Iterator[Full]:
+    def _fulls(self) -> Iterator[FullBackup]:
         for name in sorted(self._try(FULL, os.listdir) or ()):
             directory = os.path.join(FULL, name)
-            if name.endswith(LEAVING) or not os.path.isdir(self._path(directory)) or self._awaits_transfer(directory):
+            if name.endswith(REMOVED_SUFFIX) or not os.path.isdir(self._path(directory)) or self._awaits_transfer(directory):
                 continue
             found = self._try(os.path.join(directory, manifest.MANIFEST), _manifest)
             if found is None:
@@ -166,7 +166,7 @@ class Reader:
                 self._damages.append(Damage(directory, "repository_damaged", message, _RESTORE_HINT))
                 continue
             proofs = self._try(os.path.join(FULL, manifest.proofs_of(name)), _proofs)
-            yield Full(found, proofs or (), self._missing(found))
+            yield FullBackup(found, proofs or (), self._missing(found))
 
     def _awaits_transfer(self, directory: str) -> bool:
         """Return whether a backup still belongs to its writer, who could change it; see ``custody``."""
@@ -200,8 +200,8 @@ class Reader:
         return f"{len(missing)} of its files are missing, for example {missing[0]}" if missing else ""
 
     @staticmethod
-    def _gone(path: str) -> tuple[Gone, ...]:
-        found = tuple(Gone(**json.loads(line)) for line in _lines(path))
+    def _gone(path: str) -> tuple[RemovedBackup, ...]:
+        found = tuple(RemovedBackup(**json.loads(line)) for line in _lines(path))
         for gone in found:
             _numbers(gone.at, gone.start, gone.end)
         return found
@@ -242,7 +242,7 @@ def _schedule(path: str) -> Optional[schedule.Failed]:
     except BlockingIOError:
         at_work = True
     lines = durable_file.read_complete_lines(handle)
-    found = schedule.look(schedule.schedule_of(os.path.basename(path)), lines, at_work=at_work)
+    found = schedule.current_failure(schedule.schedule_of(os.path.basename(path)), lines, at_work=at_work)
     if found is not None:
         _numbers(found.since, found.at)
     return found

@@ -30,9 +30,9 @@ from ..refusal import Refusal
 from . import index_file, manifest, settings
 from .contents import Contents
 from .index import Closed, Removed
-from .reading import GONE, INDEX, LEAVING, Reader, entries
+from .reading import REMOVED_LOG, INDEX, REMOVED_SUFFIX, Reader, entries
 from .repository import FULL, Repository, shared
-from .retention import Leaving, Plan, Policy, plan
+from .retention import ExpiredBackup, Plan, Policy, plan
 
 Append = Callable[[Repository, Iterable[Removed]], None]
 _LOCK_TIMEOUT = 12 * 3600.0
@@ -102,7 +102,7 @@ def _is_older(repository: Repository, file: Closed, before: float) -> bool:
 def _complete_interrupted(repository: Repository, before: float) -> None:
     """Complete interrupted removals: delete renamed backups, and the files that the index lists as removed."""
     for name in os.listdir(repository.full):
-        if name.endswith(LEAVING):
+        if name.endswith(REMOVED_SUFFIX):
             _delete_renamed(repository, name)
     existing: dict[tuple[str, str], Closed] = {}
     index = os.path.join(repository.stream, INDEX)
@@ -115,27 +115,27 @@ def _complete_interrupted(repository: Repository, before: float) -> None:
                 _unlink(repository, file)
 
 
-def _remove_full(repository: Repository, expired: Leaving, now: float) -> None:
+def _remove_full(repository: Repository, expired: ExpiredBackup, now: float) -> None:
     """Remove a full backup. The rename is the commit point: after it, the directory is no longer a backup."""
     line = json.dumps({"name": expired.name, "at": now, "start": expired.span.start, "end": expired.span.end})
-    file = durable_file.DurableFile.open(os.path.join(repository.full, GONE), mode=0o640)
+    file = durable_file.DurableFile.open(os.path.join(repository.full, REMOVED_LOG), mode=0o640)
     try:
         file.append(f"{line}\n")
     finally:
         file.close()
     fault_points.reach("removal:full_said")
     existing = os.path.join(repository.full, expired.name)
-    os.rename(existing, existing + LEAVING)
+    os.rename(existing, existing + REMOVED_SUFFIX)
     durable_file.sync_directory(repository.full)
     fault_points.reach("removal:full_renamed")
-    _delete_renamed(repository, expired.name + LEAVING)
+    _delete_renamed(repository, expired.name + REMOVED_SUFFIX)
 
 
 def _delete_renamed(repository: Repository, name: str) -> None:
     """Delete a renamed backup and its verification log. ``name`` includes the suffix."""
     shutil.rmtree(os.path.join(repository.full, name))
     with contextlib.suppress(FileNotFoundError):
-        os.unlink(os.path.join(repository.full, manifest.proofs_of(name[: -len(LEAVING)])))
+        os.unlink(os.path.join(repository.full, manifest.proofs_of(name[: -len(REMOVED_SUFFIX)])))
 
 
 def _remove_files(repository: Repository, files: Sequence[Closed], now: float, append: Append) -> None:

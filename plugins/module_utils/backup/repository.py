@@ -93,7 +93,7 @@ class Repository:
         path = os.path.join(self.directory, area, "lock")
         deadline = time.monotonic() + timeout
         try:
-            handle = _turn(path, deadline)
+            handle = _acquire_lock(path, deadline)
         except BlockingIOError as error:
             raise HaError(
                 "repository_busy",
@@ -109,7 +109,7 @@ class Repository:
             os.close(handle)
 
 
-def _turn(path: str, deadline: float) -> int:
+def _acquire_lock(path: str, deadline: float) -> int:
     """:raises OSError: ``BlockingIOError`` if it is still locked at the deadline."""
     while True:
         try:
@@ -136,7 +136,7 @@ def make_directory(path: str) -> None:
     durable_file.make_directory(path, mode=0o755 if shared(os.path.dirname(path)) else 0o750)
 
 
-def strangers(directory: str) -> list[str]:
+def unrelated_entries(directory: str) -> list[str]:
     """Return the entries of a directory, except lost+found and dot files such as .ansible."""
     return sorted(name for name in os.listdir(directory) if name != "lost+found" and not name.startswith("."))
 
@@ -156,7 +156,7 @@ def _identity(path: str) -> Optional[dict[str, Any]]:
 def _create(directory: str, cluster: str) -> None:
     """:raises ValueError: the directory contains other files."""
     durable_file.make_directory(directory, mode=0o750)
-    others = set(strangers(directory)) - {STREAM, FULL, f"{IDENTITY}.new"}
+    others = set(unrelated_entries(directory)) - {STREAM, FULL, f"{IDENTITY}.new"}
     if others:
         raise ValueError(f"it contains other files: {', '.join(sorted(others)[:3])}")
     for area in (STREAM, FULL):

@@ -16,7 +16,7 @@ from typing import Mapping, Sequence, Union
 
 from ..refusal import Reason, Refusal
 from .contents import PASS, Contents
-from .coverage import Span, Stream, between, reaches, union
+from .coverage import TimeRange, ArchivedBinlog, uncovered_ranges, restorable_ranges, union
 from .index import Closed
 
 DAY = 86400.0
@@ -35,23 +35,23 @@ class Policy:
 
 
 @dataclasses.dataclass(frozen=True)
-class Leaving:
+class ExpiredBackup:
     """An expired full backup, with the time range that it covered."""
 
     name: str
-    span: Span
+    span: TimeRange
 
 
 @dataclasses.dataclass(frozen=True)
 class Plan:
     """What to remove, oldest first. ``kept``: the reason for each retained full backup."""
 
-    fulls: tuple[Leaving, ...]
+    fulls: tuple[ExpiredBackup, ...]
     files: tuple[Closed, ...]
     kept: Mapping[str, str]
 
 
-def contradictions(policy: Policy) -> tuple[Reason, ...]:
+def policy_errors(policy: Policy) -> tuple[Reason, ...]:
     """Return the reasons why a policy is invalid; empty if it is valid."""
     found = []
     if policy.fulls < 0 or policy.days < 0 or policy.promise < 0:
@@ -81,7 +81,7 @@ def _invalid_policy(why: str, next_step: str) -> Reason:
 
 def plan(contents: Contents, policy: Policy, now: float) -> Union[Plan, Refusal]:
     """Plan what to remove now. Refuse if any part is unreadable: the rest may depend on it."""
-    reasons = list(contradictions(policy))
+    reasons = list(policy_errors(policy))
     reasons += [
         Reason(
             "retention_blind",
@@ -93,8 +93,8 @@ def plan(contents: Contents, policy: Policy, now: float) -> Union[Plan, Refusal]
     ]
     if reasons:
         return Refusal.of(reasons)
-    stream = Stream(contents)
-    found = {name: reach.span for name, reach in reaches(contents, stream).items()}
+    stream = ArchivedBinlog(contents)
+    found = {name: reach.span for name, reach in restorable_ranges(contents, stream).items()}
     if not found:
         return Plan((), (), {})
     kept = _retained(contents, found, policy, now)
@@ -103,7 +103,7 @@ def plan(contents: Contents, policy: Policy, now: float) -> Union[Plan, Refusal]
         if full.problem and full.manifest.finished_at >= oldest:
             kept[full.name] = f"needs attention: {full.problem}"
     expired = [
-        Leaving(full.name, found.get(full.name, Span(full.manifest.finished_at, full.manifest.finished_at)))
+        ExpiredBackup(full.name, found.get(full.name, TimeRange(full.manifest.finished_at, full.manifest.finished_at)))
         for full in contents.fulls
         if full.name not in kept
     ]
@@ -111,7 +111,7 @@ def plan(contents: Contents, policy: Policy, now: float) -> Union[Plan, Refusal]
     return Plan(tuple(sorted(expired, key=lambda each: (each.span, each.name))), stream.unneeded(retained), kept)
 
 
-def _retained(contents: Contents, found: Mapping[str, Span], policy: Policy, now: float) -> dict[str, str]:
+def _retained(contents: Contents, found: Mapping[str, TimeRange], policy: Policy, now: float) -> dict[str, str]:
     """Return the restorable full backups to retain, each with the reason. At least one is always retained."""
     usable = [full for full in contents.fulls if full.name in found]
     usable.sort(key=lambda full: (found[full.name].start, full.name), reverse=True)
@@ -137,7 +137,7 @@ def _retained(contents: Contents, found: Mapping[str, Span], policy: Policy, now
     return kept
 
 
-def _newest(contents: Contents, found: Mapping[str, Span]) -> float:
+def _newest(contents: Contents, found: Mapping[str, TimeRange]) -> float:
     """Return the commit time of the newest archived transaction, by the source's clock; 0 if there is none."""
     commits = [entry.last / 1e6 for entry in contents.entries if isinstance(entry, Closed) and entry.last][-1:]
     if contents.status is not None and contents.status.durable_at:
@@ -148,11 +148,11 @@ def _newest(contents: Contents, found: Mapping[str, Span]) -> float:
     return sorted(span.start for span in found.values())[-2:][0]
 
 
-def _adds_coverage(span: Span, others: Sequence[Span], start: float) -> bool:
+def _adds_coverage(span: TimeRange, others: Sequence[TimeRange], start: float) -> bool:
     """Return whether ``span`` covers any time from ``start`` on that none of the others covers."""
     low = max(span.start, start)
     if low > span.end:
         return False
     if low == span.end:
         return not any(other.start <= low <= other.end for other in others)
-    return bool(between(others, low, span.end))
+    return bool(uncovered_ranges(others, low, span.end))

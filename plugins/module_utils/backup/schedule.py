@@ -55,7 +55,7 @@ def failed(at: float, code: str, why: str, next_step: str) -> str:
     return json.dumps({"ended": round(at, 3), "code": code, "why": why, "next_step": next_step}) + "\n"
 
 
-def look(schedule: str, lines: Iterable[str], *, at_work: bool) -> Optional[Failed]:
+def current_failure(schedule: str, lines: Iterable[str], *, at_work: bool) -> Optional[Failed]:
     """Return the schedule's current failure; None if its last backup succeeded or there was none.
 
     :param at_work: a backup is running now.

@@ -11,7 +11,7 @@ from typing import Any, Mapping
 
 from ..config_file import NUMBER, Document, Kind, read_private
 from ..errors import HaError
-from .retention import Policy, contradictions
+from .retention import Policy, policy_errors
 
 PATH = "/etc/lossless-mysql-ha/backup-catalogue.json"
 PORT = 8307
@@ -57,7 +57,7 @@ def load(path: str) -> Settings:
     token = read_private(found["token_file"], _MISSING_HINT).rstrip("\n") if found["token_file"] else found["token"]
     days = found["promise_days"] if found["keep_days"] is None else found["keep_days"]
     policy = Policy(found["keep_fulls"], float(days), float(found["promise_days"]))
-    reasons = contradictions(policy)
+    reasons = policy_errors(policy)
     if reasons:
         raise HaError(reasons[0].code, f"{path}: {reasons[0].message}", next_step=reasons[0].next_step)
     return Settings(

@@ -56,17 +56,17 @@ _HAS_CHECKSUM = 4
 
 
 @dataclasses.dataclass(frozen=True)
-class Sealing:
+class FileCodec:
     """The compression and encryption of a file. ``key``: see ``read_key``; None for no encryption."""
 
     key: Optional[bytes] = dataclasses.field(default=None, repr=False)
     compress: bool = False
 
 
-AS_IT_IS = Sealing()
+PLAIN = FileCodec()
 
 
-def endings(codec: Sealing) -> str:
+def name_suffixes(codec: FileCodec) -> str:
     """Return the file name suffixes for this compression and encryption."""
     return (ZST if codec.compress else "") + (ENC if codec.key is not None else "")
 
@@ -104,7 +104,7 @@ class Writer:
     last ``flush`` or ``close``.
     """
 
-    def __init__(self, handle: int, codec: Sealing = Sealing()) -> None:
+    def __init__(self, handle: int, codec: FileCodec = FileCodec()) -> None:
         """Start a file.
 
         :param handle: an open, empty file. The caller syncs and closes it.
@@ -197,7 +197,7 @@ class Writer:
         self._unwritten = b""
 
 
-def pieces(path: str, key: Optional[bytes] = None, *, unfinished: bool = False) -> Iterator[bytes]:
+def read_chunks(path: str, key: Optional[bytes] = None, *, unfinished: bool = False) -> Iterator[bytes]:
     """Yield a file's original content in chunks of up to 1 MiB. The suffixes of its name determine the format.
 
     :param key: the key for encrypted files.

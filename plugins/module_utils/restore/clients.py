@@ -9,7 +9,7 @@ import subprocess
 import tempfile
 from typing import IO, Iterable, Iterator, Sequence, Union
 
-from ..backup.programs import dies_with_us, environment, find
+from ..backup.programs import die_with_parent, environment, find
 from ..errors import HaError
 
 _MAX_ERROR_LINES = 5
@@ -75,7 +75,7 @@ def running(command: Sequence[str], stdin: End = subprocess.DEVNULL, out: End = 
             stdout=out,
             stderr=stderr,
             env=environment(),
-            preexec_fn=dies_with_us,  # noqa: PLW1509 - one call, of a library that is loaded
+            preexec_fn=die_with_parent,  # noqa: PLW1509 - one call, of a library that is loaded
         )
         try:
             yield Client(command[0], process, stderr)

@@ -10,7 +10,7 @@ import struct
 import zlib
 from typing import Callable
 
-from ..backup.stream.contents import CRC32, ENDS_WELL, gtid_event
+from ..backup.stream.contents import CRC32, CRC32_RESIDUE, gtid_event
 from ..binlog.events import CHECKSUM_LENGTH, GTID_KINDS, HEADER_LENGTH, MAGIC, GtidEvent, Kind
 
 _KIND_AND_LENGTH = struct.Struct("<4xB4xI6x")
@@ -90,7 +90,7 @@ class Cut:
             if kind == Kind.FORMAT_DESCRIPTION:
                 self._trailer = CHECKSUM_LENGTH if buffer[at + length - CHECKSUM_LENGTH - 1] == CRC32 else 0
             elif needs_decoding:
-                if self._trailer and zlib.crc32(buffer[at : at + length]) != ENDS_WELL:
+                if self._trailer and zlib.crc32(buffer[at : at + length]) != CRC32_RESIDUE:
                     # Checksum mismatch: neither the event's timestamp nor its length can be trusted.
                     self._ended = True
                     return False

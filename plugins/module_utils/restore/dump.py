@@ -13,7 +13,7 @@ from ..backup.full import content
 from ..backup.full.beside import ACCOUNTS, PROGRAMS, TABLESPACES
 from ..backup.full.logical import DUMP
 from ..backup.manifest import MYSQLDUMP, File, Manifest, Table
-from ..backup.own_server import OwnServer
+from ..backup.own_server import ScratchMysqld
 from ..backup.programs import find
 from ..errors import HaError
 from ..server.executed import executed
@@ -41,7 +41,7 @@ class Loaded(NamedTuple):
 
 
 def load(
-    full: Manifest, backup: Backup, only: Sequence[File], server: OwnServer, work_dir: str, *, within: float
+    full: Manifest, backup: Backup, only: Sequence[File], server: ScratchMysqld, work_dir: str, *, within: float
 ) -> Loaded:
     """Load a dump with its stored programs, accounts and GTID set.
 
@@ -81,7 +81,7 @@ def load(
             checksums=any(table.checksum for table in full.tables),
             within=within,
             table_within=_TABLE_SCAN_TIMEOUT,
-            said=lambda done, total: backup.on_progress(f"verifying the loaded dump: {done} of {total} tables"),
+            on_progress=lambda done, total: backup.on_progress(f"verifying the loaded dump: {done} of {total} tables"),
         )
     expected = [each for each in full.tables if not only or f"{DUMP}/{each.schema}.{each.table}-schema.sql" in named]
     different = inexact(expected, found)
@@ -101,7 +101,7 @@ def _time_zones(mysql: Sequence[str]) -> None:
             clients.feed([*mysql, "--database=mysql"], reader.process.stdout or (), may_fail=True)
 
 
-def _myloader(backup: Backup, files: Sequence[File], server: OwnServer, work_dir: str) -> None:
+def _myloader(backup: Backup, files: Sequence[File], server: ScratchMysqld, work_dir: str) -> None:
     backup.unpack(files, work_dir)
     backup.on_progress("loading the dump")
     options = os.path.join(work_dir, "myloader.cnf")

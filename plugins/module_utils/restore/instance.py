@@ -18,7 +18,7 @@ import time
 from typing import Any, Mapping, Optional, Sequence
 
 from .. import durable_file
-from ..backup.own_server import APART
+from ..backup.own_server import ISOLATION_OPTIONS
 from ..errors import HaError
 from ..server.accounts import random_password
 from ..server.session import ConnectFailed, Login, Session
@@ -28,7 +28,7 @@ RESTORED, LOGIN, DATA = "restored.json", "login.cnf", "data"
 MARK = ".lossless-restored-copy"
 _LONGEST_SOCKET = 100
 _POLL_INTERVAL = 0.1
-_OPTIONS = (*APART, "--report-host=restored-copy", "--max-allowed-packet=1G")
+_OPTIONS = (*ISOLATION_OPTIONS, "--report-host=restored-copy", "--max-allowed-packet=1G")
 
 
 class Instance:

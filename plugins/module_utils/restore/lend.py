@@ -18,7 +18,7 @@ from typing import Any, Mapping, Optional, Sequence
 
 from .. import durable_file
 from ..backup import programs, reading
-from ..backup.own_server import OwnServer
+from ..backup.own_server import ScratchMysqld
 from ..backup.repository import Repository
 from ..errors import HaError
 from . import run
@@ -138,7 +138,7 @@ def _precheck(request: Request, copy: Instance) -> None:
         ) from error
     try:
         # The only way to learn whether AppArmor or SELinux allows this directory is to try it.
-        with OwnServer(programs.program_of("mysqld", request.program).path, os.path.join(place, "data"), {}) as server:
+        with ScratchMysqld(programs.program_of("mysqld", request.program).path, os.path.join(place, "data"), {}) as server:
             server.initialise()
     finally:
         shutil.rmtree(place, ignore_errors=True)

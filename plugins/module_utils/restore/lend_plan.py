@@ -5,14 +5,14 @@ from __future__ import annotations
 
 from typing import Sequence
 
-from ..backup.contents import Contents, Full
-from ..backup.coverage import Stream
+from ..backup.contents import Contents, FullBackup
+from ..backup.coverage import ArchivedBinlog
 from ..backup.manifest import PHYSICAL
 from ..clone.foretold import Foretold
 from ..gtid import EMPTY, union
 
 
-def newest(fulls: Sequence[Full], name: str = "") -> str:
+def newest(fulls: Sequence[FullBackup], name: str = "") -> str:
     """Return the name of the newest usable physical backup; empty if there is none.
 
     A dump does not qualify: of the ``mysql`` schema it holds only accounts and stored programs.
@@ -33,7 +33,7 @@ def foretold(contents: Contents, name: str, version: str) -> Foretold:
     full = next(full for full in contents.fulls if full.name == name)
     received = contents.status.durable if contents.status else EMPTY
     after = union(
-        (received if each.entry is None else each.entry.gtids) - each.without for each in Stream(contents).path(full)
+        (received if each.entry is None else each.entry.gtids) - each.without for each in ArchivedBinlog(contents).path(full)
     )
     about = full.manifest
     return Foretold(version, about.gtids | after, about.data_size, about.settings)

@@ -22,7 +22,7 @@ def plain_name(path: str) -> str:
 class Backup:
     """The full backup in one directory.
 
-    :raises HaError: from every method: ``stored_damaged`` and the other errors of ``stored.pieces``.
+    :raises HaError: from every method: ``stored_damaged`` and the other errors of ``stored.read_chunks``.
     """
 
     def __init__(self, directory: str, key: Optional[bytes], threads: int, on_progress: Callable[[str], None]) -> None:
@@ -50,7 +50,7 @@ class Backup:
             )
 
     def pieces(self, file: File) -> Iterator[bytes]:
-        return stored.pieces(os.path.join(self._directory, file.path), self._key)
+        return stored.read_chunks(os.path.join(self._directory, file.path), self._key)
 
     def unpack(self, files: Sequence[File], target: str) -> None:
         """Decrypt and decompress the files into ``target``.

@@ -14,7 +14,7 @@ import time
 from typing import Any, Callable, Sequence
 
 from ..backup import manifest, programs
-from ..backup.own_server import OwnServer
+from ..backup.own_server import ScratchMysqld
 from ..backup.repository import FULL, Repository
 from ..binlog.files import membership
 from ..errors import HaError
@@ -137,7 +137,7 @@ class Making:
         self._phases.end("stream")
         reach("restore:read")
         self._backup.check(only or full.files)
-        with OwnServer(self._mysqld.path, self._copy.data, full.settings) as server:
+        with ScratchMysqld(self._mysqld.path, self._copy.data, full.settings) as server:
             loaded = self._load(server, only, relay)
             self._phases.end("full_backup")
             reach("restore:loaded")
@@ -201,7 +201,7 @@ class Making:
             )
         return relay
 
-    def _load(self, server: OwnServer, only: Sequence[manifest.File], relay: RelayLogs) -> dump.Loaded:
+    def _load(self, server: ScratchMysqld, only: Sequence[manifest.File], relay: RelayLogs) -> dump.Loaded:
         """Load the full backup and leave the server running."""
         full, start = self.plan.full, self._request.timeouts.start
         physical = full.method in manifest.PHYSICAL
@@ -215,7 +215,7 @@ class Making:
             return dump.Loaded()
         return dump.load(full, self._backup, only, server, os.path.join(self._copy.directory, "rows"), within=start)
 
-    def _replay(self, server: OwnServer, relay: RelayLogs, *, partial: bool) -> None:
+    def _replay(self, server: ScratchMysqld, relay: RelayLogs, *, partial: bool) -> None:
         request, full, within = self._request, self.plan.full, self._request.timeouts.statement
         session = server.session(start_within=request.timeouts.start)
         _enable_accounts(

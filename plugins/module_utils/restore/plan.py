@@ -7,8 +7,8 @@ import dataclasses
 import math
 from typing import Collection, Iterator, Mapping, Optional, Sequence, Union
 
-from ..backup.contents import Contents, Full
-from ..backup.coverage import Passage, Reach, Stream
+from ..backup.contents import Contents, FullBackup
+from ..backup.coverage import RollForwardFile, RestorableRange, ArchivedBinlog
 from ..backup.manifest import CLONE, MYDUMPER, MYSQLDUMP, PHYSICAL, XTRABACKUP, Manifest
 from ..clone.progress import size
 from ..gtid import EMPTY, GtidSet
@@ -71,7 +71,7 @@ class Restore:
     """
 
     full: Manifest
-    files: tuple[Passage, ...]
+    files: tuple[RollForwardFile, ...]
     ends_early: str = ""
 
     @property
@@ -84,7 +84,7 @@ def decide(contents: Contents, spec: Wanted, host: Here, without: GtidSet = EMPT
 
     :param without: transactions to skip, which requires a backup older than they are.
     """
-    stream = Stream(contents)
+    stream = ArchivedBinlog(contents)
     usable = [full for full in contents.fulls if not full.problem]
     named = [full for full in usable if spec.backup in ("", full.name)]
     reaches = {full.name: stream.reach(full) for full in named}
@@ -101,7 +101,7 @@ def decide(contents: Contents, spec: Wanted, host: Here, without: GtidSet = EMPT
     return Refusal(reasons) if reasons else found
 
 
-def _rank(full: Full, host: Here) -> tuple[bool, float, int]:
+def _rank(full: FullBackup, host: Here) -> tuple[bool, float, int]:
     """Rank a backup: loadable on this host first, then the newest, then the fastest method."""
     return (
         not lacking(full.manifest.method, host.loaders) and _can_upgrade(host.mysqld, full.manifest),
@@ -118,7 +118,7 @@ def _can_upgrade(mysqld: str, full: Manifest) -> bool:
     return ours[0] <= theirs[0] + (theirs[:2] in _LAST_SERIES)
 
 
-def _files_up_to(files: Sequence[Passage], target: Target) -> Iterator[Passage]:
+def _files_up_to(files: Sequence[RollForwardFile], target: Target) -> Iterator[RollForwardFile]:
     """Yield the binlog files that will be read, according to the binlog index."""
     for passage in files:
         yield passage
@@ -129,7 +129,7 @@ def _files_up_to(files: Sequence[Passage], target: Target) -> Iterator[Passage]:
             return
 
 
-def _reaches(full: Full, reach: Reach, path: Sequence[Passage], received: GtidSet, target: Target) -> bool:
+def _reaches(full: FullBackup, reach: RestorableRange, path: Sequence[RollForwardFile], received: GtidSet, target: Target) -> bool:
     """Return whether the target can be reached from this backup.
 
     :param received: a GTID set that includes the binlog still being received.
@@ -146,7 +146,7 @@ def _reaches(full: Full, reach: Reach, path: Sequence[Passage], received: GtidSe
 
 
 # --- reasons to refuse -----------------------------------------------------------------------------------------------
-def _unreachable_reason(contents: Contents, spec: Wanted, reaches: Mapping[str, Reach]) -> Reason:
+def _unreachable_reason(contents: Contents, spec: Wanted, reaches: Mapping[str, RestorableRange]) -> Reason:
     target = spec.target
     if spec.backup and not reaches:
         known = [full.name for full in contents.fulls]
@@ -239,7 +239,7 @@ def _refusal_reasons(found: Restore, contents: Contents, spec: Wanted, host: Her
         )
 
 
-def _versions(contents: Contents, files: Sequence[Passage]) -> Iterator[str]:
+def _versions(contents: Contents, files: Sequence[RollForwardFile]) -> Iterator[str]:
     used = {passage.entry.epoch for passage in files if passage.entry is not None}
     current_epoch: Optional[str] = contents.status.epoch if contents.status else None
     for epoch in contents.epochs:

@@ -12,9 +12,9 @@ from typing import Callable, Iterator, NamedTuple, Optional, Sequence
 
 from ..backup import stored
 from ..backup.contents import Status
-from ..backup.coverage import Passage
+from ..backup.coverage import RollForwardFile
 from ..backup.repository import Repository
-from ..backup.stream.contents import Gathered
+from ..backup.stream.contents import GtidCollector
 from ..backup.stream.part import received
 from ..binlog.cascades import folded
 from ..binlog.events import GtidEvent
@@ -58,9 +58,9 @@ class RelayLogs:
         self.directory = directory
         self._in_backup = membership(held)
         self._tracker = Course(target, self._in_backup)
-        self._gathered = Gathered()
+        self._gathered = GtidCollector()
         self._is_skipped = membership(without)
-        self._after_skipped: Optional[Gathered] = None
+        self._after_skipped: Optional[GtidCollector] = None
         self._files: list[str] = []
         self._pending: Optional[GtidEvent] = None
         self.gtids = EMPTY
@@ -78,13 +78,13 @@ class RelayLogs:
         return self._tracker.reached
 
     def write(
-        self, paths: Iterator[str], files: Sequence[Passage], key: Optional[bytes], on_progress: Callable[[str], None]
+        self, paths: Iterator[str], files: Sequence[RollForwardFile], key: Optional[bytes], on_progress: Callable[[str], None]
     ) -> None:
         """Write the relay logs and their index file.
 
         :param paths: the path of each of ``files``, requested only when that file is about to be read.
         :param files: the archived binlogs, in order.
-        :raises HaError: ``stored_damaged``; see also ``stored.pieces``.
+        :raises HaError: ``stored_damaged``; see also ``stored.read_chunks``.
         :raises OSError: a file cannot be read or written.
         """
         os.mkdir(self.directory, 0o700)
@@ -98,7 +98,7 @@ class RelayLogs:
         with open(os.path.join(self.directory, INDEX), "w", encoding="utf-8") as index:
             index.writelines(f"{file}\n" for file in self._files)
 
-    def _copy_file(self, path: str, passage: Passage, key: Optional[bytes]) -> None:
+    def _copy_file(self, path: str, passage: RollForwardFile, key: Optional[bytes]) -> None:
         is_excluded = membership(passage.without)
 
         def includes(event: GtidEvent) -> bool:
@@ -116,7 +116,7 @@ class RelayLogs:
         target = os.path.join(self.directory, f"{NAME}.{len(self._files) + 1:06}")
         needs_more = True
         with open(target, "wb") as file:
-            for piece in stored.pieces(path, key, unfinished=passage.entry is None):
+            for piece in stored.read_chunks(path, key, unfinished=passage.entry is None):
                 if passage.entry is not None:
                     digest.update(piece)
                 if needs_more:
@@ -149,7 +149,7 @@ class RelayLogs:
             if self._after_skipped is not None:
                 self._after_skipped.add(event.gtid)
             elif self._is_skipped(event.gtid):
-                self._after_skipped = Gathered()
+                self._after_skipped = GtidCollector()
 
     def tables_affected_by(self, without: GtidSet) -> tuple[Resting, ...]:
         """Return the tables of skipped transactions that later transactions also change. Their data may be
@@ -181,7 +181,7 @@ class RelayLogs:
         return committed_at(self.last) if self.last else 0
 
 
-def places(repository: Repository, files: Sequence[Passage], status: Optional[Status]) -> Iterator[str]:
+def places(repository: Repository, files: Sequence[RollForwardFile], status: Optional[Status]) -> Iterator[str]:
     """Yield the path of each binlog, resolved only when it is requested because the archiver may rename the file.
 
     :param status: the binlog archiver's status, which names the file being received.

@@ -131,7 +131,7 @@ def report(
         return Report(True, {"restored": restore(request, lambda _line: None), **_finished("")})
     with _translate_os_errors(request):
         os.makedirs(_progress_dir(request.into), mode=0o750, exist_ok=True)
-    progress = background.part(
+    progress = background.follow_in_background(
         _progress_dir(request.into),
         lambda on_progress: restore(request, on_progress),
         run=str((under_way or {}).get("run", "")),
@@ -160,9 +160,9 @@ def removed(into: str, *, check_only: bool, within: float) -> bool:
     copy = Instance(into)
     if check_only:
         return copy.exists()
-    background.end(_progress_dir(into), within=within)
+    background.kill_running(_progress_dir(into), within=within)
     gone = copy.remove(within=within)
-    background.forget(_progress_dir(into))
+    background.clear_status(_progress_dir(into))
     with contextlib.suppress(FileNotFoundError):
         os.rmdir(_progress_dir(into))
     return gone

@@ -145,7 +145,7 @@ class File(NamedTuple):
     repeated: GtidSet = EMPTY
 
     def pieces(self, key: Optional[bytes]) -> Iterator[bytes]:
-        return stored.pieces(self.path, key, unfinished=not self.closed)
+        return stored.read_chunks(self.path, key, unfinished=not self.closed)
 
 
 class _LargeChange(NamedTuple):
@@ -162,7 +162,7 @@ class _LargeChange(NamedTuple):
 def search(files: Iterable[File], criteria: Sought, key: Optional[bytes]) -> list[Found]:
     """Return the matching transactions, oldest first.
 
-    :raises HaError: ``binlog_event_malformed``; see also ``stored.pieces``.
+    :raises HaError: ``binlog_event_malformed``; see also ``stored.read_chunks``.
     """
     # Keep a list for each kind, so that no number of other statements can hide a DROP.
     found: dict[tuple[str, bool], deque[tuple[int, Found]]] = {}

@@ -15,7 +15,7 @@ import time
 from ..backup import reading
 from ..backup.contents import Contents
 from ..backup.index import Closed
-from ..backup.names import natural
+from ..backup.names import binlog_sort_key
 from ..backup.repository import Repository
 
 _FILE = re.compile(r".+\.\d{6,}")
@@ -41,5 +41,5 @@ def _closing(repository: Repository, contents: Contents) -> bool:
     with contextlib.suppress(OSError):
         names = os.listdir(os.path.join(repository.stream, status.epoch))
         on_disk = {found[0] for found in map(_FILE.match, names) if found}
-        return any(natural(file) < natural(status.file) for file in on_disk - closed)
+        return any(binlog_sort_key(file) < binlog_sort_key(status.file) for file in on_disk - closed)
     return False

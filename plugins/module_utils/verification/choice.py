@@ -5,10 +5,10 @@ from __future__ import annotations
 
 from typing import Optional, Sequence
 
-from ..backup.contents import Full
+from ..backup.contents import FullBackup
 
 
-def next_backup(fulls: Sequence[Full], able: frozenset[str], name: str = "") -> Optional[Full]:
+def next_backup(fulls: Sequence[FullBackup], able: frozenset[str], name: str = "") -> Optional[FullBackup]:
     """Return the newest backup of the method that was least recently verified; None if there is no usable backup.
 
     :param able: the methods that this host can load. If it can load none, the restore reports what is missing.

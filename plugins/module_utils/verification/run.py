@@ -15,7 +15,7 @@ from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
 from .. import durable_file
 from ..backup import manifest, programs, reading
-from ..backup.contents import PASS, Full
+from ..backup.contents import PASS, FullBackup
 from ..backup.repository import Repository
 from ..consistency import findings
 from ..consistency import run as comparison
@@ -107,7 +107,7 @@ def verify(request: Request, on_progress: Logger) -> Outcome:
     return outcome
 
 
-def _choose_backup(repository: Repository, request: Request) -> Full:
+def _choose_backup(repository: Repository, request: Request) -> FullBackup:
     installed = frozenset(filter(programs.find, PROGRAMS))
     able = frozenset(method for method in LOADERS if not lacking(method, installed))
     found = next_backup(reading.read(repository).fulls, able, request.backup)
@@ -163,7 +163,7 @@ def _record_result(repository: Repository, name: str, report: Mapping[str, Any])
 class _Run:
     """One verification attempt. ``tried``: the result is conclusive about the backup."""
 
-    def __init__(self, request: Request, full: Full, on_progress: Logger) -> None:
+    def __init__(self, request: Request, full: FullBackup, on_progress: Logger) -> None:
         self._request = request
         self._full = full
         self._on_progress = on_progress

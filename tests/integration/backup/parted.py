@@ -15,9 +15,9 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full impo
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.reading import read
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository import Repository, make_directory
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.retention import Policy
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stored import Sealing
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stored import FileCodec
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.archive import Archive
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.plan import Begin
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.plan import NewEpoch
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY
 
 TOP = "/srv/backup"
@@ -28,15 +28,15 @@ def write(compress: str) -> list[str]:
     """Write an epoch with a closed and an open file, a full backup, and the remains of an interrupted one."""
     repository = Repository.open(TOP, "ledger", create=True)
     with repository.writing("stream"):
-        archive = Archive(repository, Sealing(compress=bool(compress)))
-        archive.prepare(Begin("failover" if archive.epoch else "start", "binlog.000001"), UUID, "8.4.2")
+        archive = Archive(repository, FileCodec(compress=bool(compress)))
+        archive.prepare(NewEpoch("failover" if archive.epoch else "start", "binlog.000001"), UUID, "8.4.2")
         archive.begin("binlog.000001")
         archive.previous(EMPTY)
         archive.begin("binlog.000002")
         archive.previous(EMPTY)
         archive.close()
     with repository.writing("full"):
-        keep.clear(repository.full)
+        keep.remove_interrupted(repository.full)
         # Backups started in the same second would get the same name.
         while f"{time.strftime('%Y%m%dT%H%M%SZ')}-clone" in os.listdir(repository.full):
             time.sleep(0.1)
@@ -75,7 +75,7 @@ def remove() -> dict[str, Any]:
 
 def may_write() -> str:
     """Return the user that should write backups, or "" if it is this one."""
-    return look.here(TOP, "clone", "", ()).owner
+    return look.read_backup_host(TOP, "clone", "", ()).owner
 
 
 def tries() -> dict[str, list[str]]:

@@ -14,8 +14,8 @@ from typing import Any
 import pymysql
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import manifest, stored
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full import content, logical, run
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.plan import Wanted
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.own_server import OwnServer
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.plan import BackupOptions
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.own_server import ScratchMysqld
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.programs import find
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.copy import Throttle
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
@@ -37,7 +37,7 @@ def defined(address: str, ca: str) -> str:
 
 def take(request_json: dict[str, Any]) -> dict[str, Any]:
     if request_json.get("mutant") == "definitions may change":
-        logical.definitions_kept = lambda session, within: contextlib.nullcontext(logical.Definitions(session, within))
+        logical.backup_lock = lambda session, within: contextlib.nullcontext(logical.BackupLock(session, within))
     lines: list[str] = []
     if request_json.get("define_on"):
         logical.reach = lambda _snapshot: lines.append(defined(request_json["define_on"], request_json["ca"]))
@@ -45,7 +45,7 @@ def take(request_json: dict[str, Any]) -> dict[str, Any]:
     request = run.Request(
         request_json["directory"],
         "scratch",
-        Wanted(request_json["method"], request_json.get("source", ""), request_json.get("compress", False)),
+        BackupOptions(request_json["method"], request_json.get("source", ""), request_json.get("compress", False)),
         key=base64.b64decode(request_json["key"]) if request_json.get("key") else None,
         throttle=Throttle(request_json.get("data_bandwidth", 0), 0, 2),
     )
@@ -64,8 +64,8 @@ def restored(request_json: dict[str, Any]) -> dict[str, Any]:
             target = os.path.join(place, each.path.removesuffix(stored.ENC).removesuffix(stored.ZST))
             os.makedirs(os.path.dirname(target), exist_ok=True)
             with open(target, "wb") as file:
-                file.writelines(stored.pieces(os.path.join(backup, each.path), key))
-        with OwnServer(find("mysqld"), os.path.join(place, "data"), known.settings) as server:
+                file.writelines(stored.read_chunks(os.path.join(backup, each.path), key))
+        with ScratchMysqld(find("mysqld"), os.path.join(place, "data"), known.settings) as server:
             server.start("--skip-grant-tables")
             session = server.session(start_within=60)
             gtids = session.one("SELECT @@GLOBAL.gtid_executed AS gtids", within=10)["gtids"]

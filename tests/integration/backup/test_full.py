@@ -296,7 +296,7 @@ def test_mydumper_backup_restores_routines_triggers_and_events(cluster: Cluster,
     subprocess.run(load, capture_output=True, check=True)
     into = ["docker", "exec", "-i", cluster.s3.container, "mysql", "-uroot", "-S/tmp/mysqld.sock"]
     for name in ("programs.sql", "accounts.sql"):
-        text = b"".join(stored.pieces(str(backup / name)))
+        text = b"".join(stored.read_chunks(str(backup / name)))
         subprocess.run(into, input=text, capture_output=True, check=True)
     assert cluster.held_by_s3() == _held(made["tables"])
     assert cluster.s3.sql("CALL app.nothing()") == [{";;": ";;"}]

@@ -56,7 +56,7 @@ class Scenario:
 
     def streamed(self, current=""):
         connect = functools.partial(native.Native, self.login("stream"), 99)
-        return source.find(self.semi_sync.members(), connect, current).name
+        return source.find_primary(self.semi_sync.members(), connect, current).name
 
     def converge(self, *state, servers=None, name="scratch", check=False, **desired):
         # On a busy machine a member may pause for 5 s.

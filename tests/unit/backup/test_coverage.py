@@ -12,9 +12,9 @@ from typing import Any
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import index
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.contents import Damage, live
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.coverage import Span, Stream, reaches, union
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.retention import DAY, Leaving, Plan, Policy, plan
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.contents import Damage, without_removed
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.coverage import TimeRange, ArchivedBinlog, restorable_ranges, union
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.retention import DAY, ExpiredBackup, Plan, Policy, plan
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.refusal import Refusal
 from hypothesis import given, settings
 from hypothesis import strategies as st
@@ -24,12 +24,12 @@ from .world import SERVERS, START, World
 HOUR = 3600.0
 
 
-def covered(world: World) -> tuple[Span, ...]:
+def covered(world: World) -> tuple[TimeRange, ...]:
     contents = world.contents
-    return union(reach.span for reach in reaches(contents, Stream(contents)).values())
+    return union(reach.span for reach in restorable_ranges(contents, ArchivedBinlog(contents)).values())
 
 
-def holds(found: tuple[Span, ...], second: float) -> bool:
+def holds(found: tuple[TimeRange, ...], second: float) -> bool:
     return any(span.start <= second <= span.end for span in found)
 
 
@@ -70,8 +70,8 @@ def do(world: World, step: tuple[Any, ...]) -> None:
 def agree(world: World) -> None:
     """Check that covered seconds are restorable, and that seconds restorable from a finished backup are covered."""
     whole = covered(world)
-    short = dataclasses.replace(world.contents, entries=live(world.entries))
-    read = union(reach.span for reach in reaches(short, Stream(short)).values())
+    short = dataclasses.replace(world.contents, entries=without_removed(world.entries))
+    read = union(reach.span for reach in restorable_ranges(short, ArchivedBinlog(short)).values())
     for second, found in itertools.product(world.moments(), (whole, read)):
         if holds(found, second):
             assert world.restorable(second), "reported as covered, but not restorable"
@@ -188,7 +188,7 @@ def test_check_detects_removal_of_one_file_or_backup_too_many() -> None:
     assert lost(unproven, policy, worse)
     unproven = fortnight()
     span = next(span for span in covered(unproven))
-    assert lost(unproven, policy, dataclasses.replace(found, fulls=(*found.fulls, Leaving(base.name, span))))
+    assert lost(unproven, policy, dataclasses.replace(found, fulls=(*found.fulls, ExpiredBackup(base.name, span))))
 
 
 def test_keep_fulls_retains_backups_with_their_binlog() -> None:
@@ -249,7 +249,7 @@ def test_partially_resent_file_does_not_close_gap() -> None:
     world.commit(3, HOUR)
     lost = world.files[1].entry
     contents = dataclasses.replace(world.contents, absent=frozenset({(lost.epoch, lost.stored)}))
-    (reach,) = reaches(contents, Stream(contents)).values()
+    (reach,) = restorable_ranges(contents, ArchivedBinlog(contents)).values()
     assert reach.span.end == second.at < third.at and lost.file in reach.why and reach.mend
 
 

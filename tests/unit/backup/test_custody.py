@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import index, index_file, removal
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.custody import Custody
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.custody import OwnershipTransfer
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.reading import read
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository import Repository, make_directory
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.retention import Policy
@@ -30,9 +30,9 @@ class Place:
         make_directory(str(self.epoch))
         index_file.append(self.repository, [index.Epoch(EPOCH, "a", "8.4.2", index.START, 1.0)])
 
-    def opened(self) -> Custody:
+    def opened(self) -> OwnershipTransfer:
         me, group = os.geteuid(), os.getegid()
-        return Custody(self.repository.directory, "ledger", me, group, group, self.logged.append)
+        return OwnershipTransfer(self.repository.directory, "ledger", me, group, group, self.logged.append)
 
     def closed(self, name: str, epoch: str = EPOCH) -> None:
         line = index.Closed(epoch, name, name, 1, "", "", EMPTY, EMPTY, 0, 0, 0)

@@ -16,8 +16,8 @@ from unittest import mock
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import background, manifest, stored
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full import exact_tables, keep, logical, physical
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.dump_rows import OfMydumper, OfMysqldump
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.physical import position
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.dump_rows import MydumperRowCounter, MysqldumpRowCounter
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.physical import parse_binlog_info
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.snapshot import open_together
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.programs import (
     environment,
@@ -59,7 +59,7 @@ def test_mysqldump_rows_are_counted_in_chunks_of_any_size(tables: Any, columns: 
         if values:
             lines.append(head + ",".join(f"(1,'{escaped(value)}',0x28)" for value in values) + ";")
     text = "\n".join([*lines, "-- Dump completed on 2026-12-23", ""]).encode()
-    counter = OfMysqldump()
+    counter = MysqldumpRowCounter()
     for at in range(0, len(text), size):
         counter.feed(text[at : at + size])
     assert dict(counter.rows) == {name: len(values) for name, values in tables.items() if values}
@@ -67,7 +67,7 @@ def test_mysqldump_rows_are_counted_in_chunks_of_any_size(tables: Any, columns: 
 
 
 def test_truncated_dump_is_incomplete() -> None:
-    counter = OfMysqldump()
+    counter = MysqldumpRowCounter()
     counter.feed(b"USE `a`;\nINSERT INTO `t` VALUES (1,'x'),(2,'")
     assert not counter.complete and counter.rows["a", "t"] == 2
     counter.feed(b"-- Dump completed on 2026-12-23');\n")
@@ -78,14 +78,14 @@ def test_truncated_dump_is_incomplete() -> None:
 def test_mydumper_rows_are_counted(size: int) -> None:
     text = b'/*!40101 SET NAMES binary*/;\nINSERT INTO `big` (`b`,`c`) VALUES\n("\\n(",1),\n("(",2);\nINSERT'
     text += b' INTO `big` (`b`,`c`) VALUES\n("",3);\n'
-    counter = OfMydumper()
+    counter = MydumperRowCounter()
     for at in range(0, len(text), size):
         counter.feed("a.big.sql", text[at : at + size])
     assert counter.rows == {("a", "big"): 3}
 
 
 def test_mydumper_files_are_mapped_to_tables() -> None:
-    counter = OfMydumper()
+    counter = MydumperRowCounter()
     for name in ("a.t.sql", "a.u.00000.sql", "a.u.00001.sql", "a.t-schema.sql", "a-schema-create.sql", "metadata"):
         counter.feed(name, b"INSERT INTO `x` VALUES\n(1);\n")
     assert counter.rows == {("a", "t"): 1, ("a", "u"): 2}
@@ -127,7 +127,7 @@ def dumped(
         directory=str(program.parent),
         throttle=Throttle(data, threads=2),
         readers=1,
-        codec=stored.Sealing(),
+        codec=stored.FileCodec(),
         timeouts=SimpleNamespace(statement=1.0, copy=1.0),
         report_progress=lambda _line: None,
     )
@@ -147,7 +147,7 @@ def test_key_that_overflows_mydumper_uses_fallback_dump(largest: Any, ours: bool
     session = mock.Mock()
     session.query.return_value = [{"schema": "app", "table": "t", "name": "id"}]
     session.one.return_value = {"largest": largest}
-    assert exact_tables.endless(session, within=1, table_within=1) == ({("app", "t")} if ours else set())
+    assert exact_tables.tables_with_overflowing_keys(session, within=1, table_within=1) == ({("app", "t")} if ours else set())
 
 
 @pytest.mark.parametrize(("errno", "code"), [(1525, "tablespace_outside"), (3862, "clone_failed")])
@@ -163,13 +163,13 @@ def test_external_tablespace_is_reported(monkeypatch: pytest.MonkeyPatch, errno:
 
 def test_clone_starts_with_all_threads(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     own, prepare = mock.MagicMock(), mock.Mock(side_effect=HaError("clone_failed", ""))
-    monkeypatch.setattr(physical, "OwnServer", own)
+    monkeypatch.setattr(physical, "ScratchMysqld", own)
     monkeypatch.setattr(physical, "prepare", prepare)
     monkeypatch.setattr(physical, "read_clone_facts", mock.MagicMock())
     own.return_value.__exit__.return_value = None
-    job = mock.Mock(directory=str(tmp_path), codec=stored.Sealing(), throttle=Throttle(data=50, threads=3))
+    job = mock.Mock(directory=str(tmp_path), codec=stored.FileCodec(), throttle=Throttle(data=50, threads=3))
     with pytest.raises(HaError):
-        physical.take(job)
+        physical.clone_backup(job)
     options = own.return_value.__enter__.return_value.start.call_args.args
     assert {"--clone-max-concurrency=3", "--clone-autotune-concurrency=OFF"} <= set(options)
     assert prepare.call_args.kwargs["throttle"] == Throttle(data=50)
@@ -196,9 +196,9 @@ def test_mydumper_respects_bandwidth_limit(
 
 
 # --- finalizing ------------------------------------------------------------------------------------------------------
-@pytest.mark.parametrize("codec", [stored.Sealing(), stored.Sealing(bytes(32), compress=True)])
+@pytest.mark.parametrize("codec", [stored.FileCodec(), stored.FileCodec(bytes(32), compress=True)])
 def test_every_file_is_finalized_with_checksum(
-    tmp_path: Path, codec: stored.Sealing, monkeypatch: pytest.MonkeyPatch
+    tmp_path: Path, codec: stored.FileCodec, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(keep, "_PUNCH_HOLE_EVERY", stored.FRAME)
     (tmp_path / "data" / "app").mkdir(parents=True)
@@ -207,7 +207,7 @@ def test_every_file_is_finalized_with_checksum(
         (tmp_path / name).write_bytes(data)
     ready = manifest.File("dump.sql", 3, "aa")
     (tmp_path / "dump.sql").write_bytes(b"zzz")
-    files, total = keep.put_away(str(tmp_path), codec, (ready,), threads=2)
+    files, total = keep.finalize_files(str(tmp_path), codec, (ready,), threads=2)
     assert total == sum(map(len, wanted.values())) and ready in files and len(files) == 4
     assert {str(each.relative_to(tmp_path)) for each in tmp_path.rglob("*") if each.is_file()} == {
         f.path for f in files
@@ -215,8 +215,8 @@ def test_every_file_is_finalized_with_checksum(
     for file in files:
         lies = tmp_path / file.path
         if file != ready:
-            plain = file.path.removesuffix(stored.endings(codec))
-            assert b"".join(stored.pieces(str(lies), bytes(32))) == wanted[plain]
+            plain = file.path.removesuffix(stored.name_suffixes(codec))
+            assert b"".join(stored.read_chunks(str(lies), bytes(32))) == wanted[plain]
             assert lies.stat().st_size == file.size
 
 
@@ -225,7 +225,7 @@ def test_only_interrupted_backups_are_removed(tmp_path: Path) -> None:
         (tmp_path / name / "data").mkdir(parents=True)
     (tmp_path / NAME / manifest.MANIFEST).write_text("")
     (tmp_path / "lock").write_text("")
-    assert keep.clear(str(tmp_path)) == ["20261223T021500Z-mydumper"]
+    assert keep.remove_interrupted(str(tmp_path)) == ["20261223T021500Z-mydumper"]
     assert sorted(os.listdir(tmp_path)) == sorted([NAME, "somebody's", "20261223T031500Z-clone.old", "lock"])
 
 
@@ -267,7 +267,7 @@ def test_operator_client_settings_are_not_inherited(monkeypatch: pytest.MonkeyPa
 
 def test_xtrabackup_gtid_set_may_span_lines() -> None:
     one, other = "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5", "4e11fa47-71ca-11e1-9e33-c80aa9429562:1-9"
-    assert str(position(f"binlog.000002\t157\t{one},\n{other}\n")) == f"{one},{other}"
+    assert str(parse_binlog_info(f"binlog.000002\t157\t{one},\n{other}\n")) == f"{one},{other}"
 
 
 # --- the snapshot ----------------------------------------------------------------------------------------------------
@@ -336,9 +336,9 @@ def test_tool_that_exited_under_read_lock_is_consistent() -> None:
 
 # --- in the background -----------------------------------------------------------------------------------------------
 def followed(full: Path, work: Any) -> Any:
-    seen = background.part(str(full), work, run="", seconds=0.0)
+    seen = background.follow_in_background(str(full), work, run="", seconds=0.0)
     while seen.result is None:
-        seen = background.part(str(full), work, run=seen.run, seconds=0.1)
+        seen = background.follow_in_background(str(full), work, run=seen.run, seconds=0.1)
     return seen
 
 
@@ -349,10 +349,10 @@ def test_background_backup_reports_progress(tmp_path: Path) -> None:
         time.sleep(0.6)
         return {"by": os.getpid()}
 
-    first = background.part(str(tmp_path), work, run="", seconds=0.5)
+    first = background.follow_in_background(str(tmp_path), work, run="", seconds=0.5)
     assert (first.line, first.result, first.joined) == ("half", None, False)
     # A second caller attaches to the running backup.
-    second = background.part(str(tmp_path), work, run="", seconds=5)
+    second = background.follow_in_background(str(tmp_path), work, run="", seconds=5)
     assert second.joined and second.run == first.run and second.result and second.result["by"] != os.getpid()
     assert followed(tmp_path, lambda _say: {"by": 0}).result == {"by": 0}
 

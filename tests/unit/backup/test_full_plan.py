@@ -9,11 +9,11 @@ from typing import Any
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.plan import (
     BUSY,
-    Here,
+    BackupHost,
     Program,
-    Source,
-    Take,
-    Wanted,
+    SourceFacts,
+    BackupPlan,
+    BackupOptions,
     decide,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.plan import CloneFacts
@@ -51,7 +51,7 @@ class World:
     """db1 is the primary, db2 a semi-sync replica, db3 an asynchronous replica."""
 
     def __init__(self, method: str = "clone") -> None:
-        self.options = Wanted(method)
+        self.options = BackupOptions(method)
         self.states = {"db1": ServerState("db1", uuid(1), 1, "8.4.6", gtids(100))}
         for number, acknowledges in ((2, True), (3, False)):
             self.states[f"db{number}"] = ServerState(
@@ -66,9 +66,9 @@ class World:
                 applier=Applier("ON"),
                 semi_sync=SemiSync(replica_active=acknowledges),
             )
-        self.sources = {name: Source(FACTS) for name in self.states}
+        self.sources = {name: SourceFacts(FACTS) for name in self.states}
         self.silent: dict[str, NoAnswer] = {}
-        self.here = Here(PROGRAMS[method], free=1 << 40, source=uuid(3))
+        self.here = BackupHost(PROGRAMS[method], free=1 << 40, source=uuid(3))
 
     def state(self, name: str, **changes: Any) -> World:
         self.states[name] = dataclasses.replace(self.states[name], **changes)
@@ -95,13 +95,13 @@ class World:
         self.here = dataclasses.replace(self.here, **changes)
         return self
 
-    def decide(self) -> Take | Refusal:
+    def decide(self) -> BackupPlan | Refusal:
         members = tuple(Member(f"db{n}", f"10.0.0.{n}") for n in (1, 2, 3))
         return decide(self.options, Observation(members, {**self.states, **self.silent}), self.sources, self.here)
 
-    def taken(self) -> Take:
+    def taken(self) -> BackupPlan:
         found = self.decide()
-        assert isinstance(found, Take), found
+        assert isinstance(found, BackupPlan), found
         return found
 
     def refused(self) -> tuple[str, ...]:

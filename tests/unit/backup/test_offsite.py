@@ -12,8 +12,8 @@ import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import manifest, removal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.catalogue import catalogue
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.offsite import copy, fetching, names, plan
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.offsite.bring import Bringing
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.offsite.copy import Copying
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.offsite.bring import RepositoryDownload
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.offsite.copy import OffsiteCopy
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.reading import read
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository import Repository
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.retention import Policy
@@ -39,7 +39,7 @@ def remote_dir(tmp_path: Path) -> Shelf:
 
 
 def bring(remote_dir: Shelf, place: Path, **how: Any) -> dict[str, Any]:
-    return Bringing(str(place), "ledger", remote_dir).run(**how)
+    return RepositoryDownload(str(place), "ledger", remote_dir).run(**how)
 
 
 def assert_consistent(remote_dir: Shelf, local_repo: Path) -> None:
@@ -65,7 +65,7 @@ def assert_consistent(remote_dir: Shelf, local_repo: Path) -> None:
 
 
 def test_download_matches_upload_byte_for_byte(local_repo: Repository, remote_dir: Shelf, tmp_path: Path) -> None:
-    found = Copying(local_repo, remote_dir).run()
+    found = OffsiteCopy(local_repo, remote_dir).run()
     assert (
         found["behind"] == 0
         and not found["troubles"]
@@ -82,7 +82,7 @@ def test_remote_is_consistent_after_interruption_at_any_point(local_repo: Reposi
         while True:
             remote_dir.room = 4
             try:
-                Copying(local_repo, remote_dir).run()
+                OffsiteCopy(local_repo, remote_dir).run()
                 break
             except HaError as error:
                 assert error.code == "offsite_failed"
@@ -95,10 +95,10 @@ def test_remote_is_consistent_after_interruption_at_any_point(local_repo: Reposi
 
 
 def test_each_file_is_uploaded_and_read_back_once(local_repo: Repository, remote_dir: Shelf) -> None:
-    Copying(local_repo, remote_dir).run()
+    OffsiteCopy(local_repo, remote_dir).run()
     copied, read_back = list(remote_dir.order), list(remote_dir.read_back)
     assert len(set(copied)) == len(copied) and sorted(copied) == sorted(read_back)
-    assert Copying(local_repo, remote_dir).run()["copied"] == 0
+    assert OffsiteCopy(local_repo, remote_dir).run()["copied"] == 0
     assert (remote_dir.order, remote_dir.read_back) == (copied, read_back)
 
 
@@ -106,7 +106,7 @@ def test_new_binlog_file_does_not_wait_for_full_backup(
     world: World, local_repo: Repository, remote_dir: Shelf, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(plan, "STEP_ITEMS", 1)
-    Copying(local_repo, remote_dir).run()
+    OffsiteCopy(local_repo, remote_dir).run()
     newest = max(backup.full.name for backup in world.backups)
     order = [name for name in remote_dir.order if name.startswith(("full/2", "stream/"))]
     assert order[: len(world.files)] == [f"stream/{f.entry.epoch}/{f.entry.stored}" for f in world.files]
@@ -116,13 +116,13 @@ def test_new_binlog_file_does_not_wait_for_full_backup(
 def test_corrupted_remote_file_is_detected_and_uploaded_again(
     local_repo: Repository, remote_dir: Shelf, world: World, tmp_path: Path
 ) -> None:
-    Copying(local_repo, remote_dir).run()
+    OffsiteCopy(local_repo, remote_dir).run()
     name = f"stream/{world.files[2].entry.epoch}/{world.files[2].entry.stored}"
     damaged = bytearray((remote_dir.place / name).read_bytes())
     damaged[0] ^= 1
     (remote_dir.place / name).write_bytes(damaged)
-    assert Copying(local_repo, remote_dir, again=1e9).run()["troubles"] == []
-    found = Copying(local_repo, remote_dir, again=1e-9, clock=_Clock()).run()
+    assert OffsiteCopy(local_repo, remote_dir, again=1e9).run()["troubles"] == []
+    found = OffsiteCopy(local_repo, remote_dir, again=1e-9, clock=_Clock()).run()
     assert [name in trouble for trouble in found["troubles"]] == [True]
     assert (remote_dir.place / name).read_bytes() == damaged and (remote_dir.place / f"{name}~2").exists()
     assert bring(remote_dir, tmp_path / "new")["missing"] == {}
@@ -147,11 +147,11 @@ def test_locally_damaged_file_is_reported_and_blocks_nothing(
     for path in (stream, f"full/{backup}/data/m.ibd"):
         data = (tmp_path / "here" / path).read_bytes()
         (tmp_path / "here" / path).write_bytes(bytes([data[0] ^ 1]) + data[1:])
-    found = Copying(local_repo, remote_dir).run()
+    found = OffsiteCopy(local_repo, remote_dir).run()
     assert len(found["troubles"]) == 2 and all("is damaged locally" in trouble for trouble in found["troubles"])
     assert backup not in found["fulls"] and len(found["fulls"]) == len(world.backups) - 1
     before = remote_dir.listing()
-    assert len(Copying(local_repo, remote_dir).run()["troubles"]) == 2 and remote_dir.listing() == before
+    assert len(OffsiteCopy(local_repo, remote_dir).run()["troubles"]) == 2 and remote_dir.listing() == before
     came = bring(remote_dir, tmp_path / "new")
     assert list(came["missing"]) == [stream] and backup not in came["fulls"]
 
@@ -159,21 +159,21 @@ def test_locally_damaged_file_is_reported_and_blocks_nothing(
 def test_expired_files_stay_on_remote_and_are_not_downloaded(
     local_repo: Repository, remote_dir: Shelf, world: World, tmp_path: Path
 ) -> None:
-    Copying(local_repo, remote_dir).run()
+    OffsiteCopy(local_repo, remote_dir).run()
     before = remote_dir.listing()
     went = removal.remove(local_repo, Policy(fulls=1, days=0.5), world.now)
     assert went.fulls and went.files
-    assert Copying(local_repo, remote_dir).run()["copied"] == 2
+    assert OffsiteCopy(local_repo, remote_dir).run()["copied"] == 2
     assert before.items() <= remote_dir.listing().items()
     assert bring(remote_dir, tmp_path / "new")["missing"] == {}
     assert lies_in(tmp_path / "new") == lies_in(tmp_path / "here")
-    assert Copying(Repository.open(str(tmp_path / "new")), remote_dir).run()["copied"] == 0
+    assert OffsiteCopy(Repository.open(str(tmp_path / "new")), remote_dir).run()["copied"] == 0
 
 
 def test_newest_downloads_one_backup_and_later_binlog(
     local_repo: Repository, remote_dir: Shelf, world: World, tmp_path: Path
 ) -> None:
-    Copying(local_repo, remote_dir).run()
+    OffsiteCopy(local_repo, remote_dir).run()
     came = bring(remote_dir, tmp_path / "new", newest=True)
     newest = max(backup.full.name for backup in world.backups)
     assert came["fulls"] == [newest] and 0 < came["files"] < len(world.files) and not came["missing"]
@@ -185,14 +185,14 @@ def test_newest_downloads_one_backup_and_later_binlog(
     closed = max(file.entry.last for file in world.files) / 1e6
     assert new.fulls[0].end == pytest.approx(closed)
     # The new host continues the off-site copy.
-    again = Copying(Repository.open(str(tmp_path / "new")), remote_dir).run()
+    again = OffsiteCopy(Repository.open(str(tmp_path / "new")), remote_dir).run()
     assert again["behind"] == 0 and again["copied"] == 1 and not again["troubles"]
 
 
 def test_interrupted_download_resumes(
     local_repo: Repository, remote_dir: Shelf, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    Copying(local_repo, remote_dir).run()
+    OffsiteCopy(local_repo, remote_dir).run()
     for large in (1 << 30, 0):
         monkeypatch.setattr(fetching, "LARGE", large)
         new, cuts, remote_dir.room = tmp_path / f"new-{large}", 0, 12
@@ -220,25 +220,25 @@ def _refused(act: Any) -> str:
 
 
 def test_remote_of_another_cluster_is_refused(local_repo: Repository, remote_dir: Shelf, tmp_path: Path) -> None:
-    Copying(local_repo, remote_dir).run()
+    OffsiteCopy(local_repo, remote_dir).run()
     before = remote_dir.listing()
     other = Repository.open(str(tmp_path / "orders"), "orders", create=True)
-    assert _refused(Copying(other, remote_dir).run) == "offsite_foreign"
-    assert _refused(Bringing(str(tmp_path / "new"), "orders", remote_dir).run) == "offsite_foreign"
-    assert _refused(Bringing(str(tmp_path / "orders"), "ledger", remote_dir).run) == "repository_foreign"
-    assert _refused(Bringing(str(tmp_path / "here"), "ledger", remote_dir).run) == "offsite_target_used"
+    assert _refused(OffsiteCopy(other, remote_dir).run) == "offsite_foreign"
+    assert _refused(RepositoryDownload(str(tmp_path / "new"), "orders", remote_dir).run) == "offsite_foreign"
+    assert _refused(RepositoryDownload(str(tmp_path / "orders"), "ledger", remote_dir).run) == "repository_foreign"
+    assert _refused(RepositoryDownload(str(tmp_path / "here"), "ledger", remote_dir).run) == "offsite_target_used"
     assert remote_dir.listing() == before
 
 
 def test_remote_with_other_files_is_refused(local_repo: Repository, remote_dir: Shelf, tmp_path: Path) -> None:
     remote_dir.place.mkdir()
     (remote_dir.place / "letters.txt").write_text("")
-    assert _refused(Copying(local_repo, remote_dir).run) == "offsite_foreign"
-    assert _refused(Bringing(str(tmp_path / "new"), "ledger", Shelf(tmp_path / "none")).run) == "offsite_empty"
+    assert _refused(OffsiteCopy(local_repo, remote_dir).run) == "offsite_foreign"
+    assert _refused(RepositoryDownload(str(tmp_path / "new"), "ledger", Shelf(tmp_path / "none")).run) == "offsite_empty"
     Repository.open(str(tmp_path / "new"), "ledger", create=True)
     (tmp_path / "used").mkdir()
     (tmp_path / "used" / "letters.txt").write_text("")
-    assert _refused(Bringing(str(tmp_path / "used"), "ledger", remote_dir).run) == "offsite_target_used"
+    assert _refused(RepositoryDownload(str(tmp_path / "used"), "ledger", remote_dir).run) == "offsite_target_used"
     assert os.listdir(tmp_path / "used") == ["letters.txt"]
 
 
@@ -255,22 +255,22 @@ def _new_repository(tmp_path: Path, commits: int) -> Repository:
 def test_two_repositories_of_one_cluster_are_never_mixed(
     local_repo: Repository, remote_dir: Shelf, tmp_path: Path, commits: int, code: str
 ) -> None:
-    Copying(local_repo, remote_dir).run()
+    OffsiteCopy(local_repo, remote_dir).run()
     before = remote_dir.listing()
-    assert _refused(Copying(_new_repository(tmp_path, commits), remote_dir).run) == code
+    assert _refused(OffsiteCopy(_new_repository(tmp_path, commits), remote_dir).run) == code
     assert remote_dir.listing() == before
 
 
 def test_concurrent_copy_is_refused(local_repo: Repository, remote_dir: Shelf, tmp_path: Path) -> None:
     (tmp_path / "here" / "offsite").mkdir()
     with local_repo.writing("offsite"):
-        assert _refused(Copying(local_repo, remote_dir).run) == "repository_busy"
+        assert _refused(OffsiteCopy(local_repo, remote_dir).run) == "repository_busy"
 
 
 def test_unreachable_remote_keeps_last_known_status(
     local_repo: Repository, remote_dir: Shelf, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    Copying(local_repo, remote_dir).run()
+    OffsiteCopy(local_repo, remote_dir).run()
     known = read(local_repo).offsite
     assert known is not None and known.through > 0 and not known.trouble
 
@@ -278,7 +278,7 @@ def test_unreachable_remote_keeps_last_known_status(
         raise HaError("offsite_failed", "no route")
 
     monkeypatch.setattr(remote_dir, "listing", down)
-    assert _refused_without_step(Copying(local_repo, remote_dir).run) == "offsite_failed"
+    assert _refused_without_step(OffsiteCopy(local_repo, remote_dir).run) == "offsite_failed"
     now = read(local_repo).offsite
     assert now is not None and (now.through, now.behind, now.trouble) == (known.through, 0, "no route")
 

@@ -14,12 +14,12 @@ from typing import Any
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import fault_points
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import index, index_file, removal
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.contents import Contents, live
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.contents import Contents, without_removed
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.reading import Reader, read
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository import Repository
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.retention import Policy
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.archive import Archive
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.plan import Begin
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.plan import NewEpoch
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 
 from .test_coverage import fortnight
@@ -57,7 +57,7 @@ def test_removals_are_recorded_and_the_rest_is_untouched(tmp_path: Path) -> None
     assert files(repository) == before
     assert removal.remove(repository, POLICY, world.now) == said
     world.apply(said)
-    assert read(repository) == dataclasses.replace(world.contents, entries=live(world.entries))
+    assert read(repository) == dataclasses.replace(world.contents, entries=without_removed(world.entries))
     assert said.fulls and said.files
     gone = before - files(repository)
     assert {path.split("/")[1] for path in gone if path.startswith("full/")} == {each.name for each in said.fulls}
@@ -111,7 +111,7 @@ def test_archiver_continues_during_removal(tmp_path: Path) -> None:
     with repository.writing("stream"):
         archive = Archive(repository)
         removed_now = removal.remove(repository, POLICY, world.now).files
-        archive.prepare(Begin("failover", "binlog.000001"), "uuid-of-another", "8.4.2")
+        archive.prepare(NewEpoch("failover", "binlog.000001"), "uuid-of-another", "8.4.2")
         archive.close()
     assert removed(repository) == {file.file for file in removed_now}
     assert read(repository).epochs[-1].server_uuid == "uuid-of-another" and not read(repository).damages

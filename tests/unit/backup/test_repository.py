@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import index, manifest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.names import natural
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.names import binlog_sort_key
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository import Repository
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
@@ -114,4 +114,4 @@ def test_write_lock_is_exclusive(tmp_path: Path) -> None:
 
 
 def test_binlog_names_sort_numerically() -> None:
-    assert sorted(["binlog.1000000", "binlog.999999", "binlog.000002"], key=natural)[-1] == "binlog.1000000"
+    assert sorted(["binlog.1000000", "binlog.999999", "binlog.000002"], key=binlog_sort_key)[-1] == "binlog.1000000"

@@ -13,7 +13,7 @@ import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import schedule
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.catalogue import catalogue
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full import config, run, service
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.plan import Program, Take
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.plan import Program, BackupPlan
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.reading import read
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository import Repository
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.schedule import Failed
@@ -42,7 +42,7 @@ FULL_DISK = schedule.failed(250, "disk_space_short", "no room", "Make some.")
 def test_failure_reports_start_time_and_reason(
     lines: list[str], at_work: bool, found: Optional[tuple[float, float, int, str]]
 ) -> None:
-    said = schedule.look("nightly", lines, at_work=at_work)
+    said = schedule.current_failure("nightly", lines, at_work=at_work)
     assert (said and (said.since, said.at, said.times, said.code)) == found
     assert said is None or said.next_step
 
@@ -116,7 +116,7 @@ def test_killed_backup_is_distinguished_from_running_one(tmp_path: Path) -> None
 def test_dry_run_prints_plan(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setattr(run, "plan", lambda *_given: Take("clone", "db2", 5_000_000, Program(), ("it is late",)))
+    monkeypatch.setattr(run, "plan", lambda *_given: BackupPlan("clone", "db2", 5_000_000, Program(), ("it is late",)))
     assert service.main(["--dry-run", "--config", settings(tmp_path)]) == 0
     assert capsys.readouterr().out == "back up db2 by clone, 4.8 MiB\nit is late\n"
     assert not (tmp_path / "r").exists()

@@ -13,15 +13,15 @@ from typing import Any
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import stored
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stored import Sealing, Writer, endings, pieces
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stored import FileCodec, Writer, name_suffixes, read_chunks
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
 KEY = bytes(range(32))
-SEALINGS = (Sealing(), Sealing(compress=True), Sealing(key=KEY), Sealing(key=KEY, compress=True))
-every = pytest.mark.parametrize("codec", SEALINGS, ids=[endings(each) or "plain" for each in SEALINGS])
-encrypted = pytest.mark.parametrize("codec", SEALINGS[2:], ids=[endings(each) for each in SEALINGS[2:]])
+SEALINGS = (FileCodec(), FileCodec(compress=True), FileCodec(key=KEY), FileCodec(key=KEY, compress=True))
+every = pytest.mark.parametrize("codec", SEALINGS, ids=[name_suffixes(each) or "plain" for each in SEALINGS])
+encrypted = pytest.mark.parametrize("codec", SEALINGS[2:], ids=[name_suffixes(each) for each in SEALINGS[2:]])
 
 
 def some(size: int, seed: int = 0) -> bytes:
@@ -29,9 +29,9 @@ def some(size: int, seed: int = 0) -> bytes:
     return random.Random(seed).randbytes(size // 2) + (b"ab" * size)[: size - size // 2]
 
 
-def write(place: Path, codec: Sealing, *parts: bytes | None) -> tuple[str, Writer]:
+def write(place: Path, codec: FileCodec, *parts: bytes | None) -> tuple[str, Writer]:
     """Write the parts to a file; None flushes."""
-    path = str(place / f"file{endings(codec)}")
+    path = str(place / f"file{name_suffixes(codec)}")
     handle = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
     writer = Writer(handle, codec)
     for part in parts:
@@ -45,15 +45,15 @@ def write(place: Path, codec: Sealing, *parts: bytes | None) -> tuple[str, Write
 
 
 def read(path: str, key: bytes | None = KEY, **how: Any) -> bytes:
-    return b"".join(pieces(path, key, **how))
+    return b"".join(read_chunks(path, key, **how))
 
 
 @every
 @pytest.mark.parametrize("size", [0, 1, stored.FRAME - 1, stored.FRAME, stored.FRAME + 1, 3 * stored.FRAME + 7])
-def test_round_trip(tmp_path: Path, codec: Sealing, size: int) -> None:
+def test_round_trip(tmp_path: Path, codec: FileCodec, size: int) -> None:
     data = some(size)
     path, writer = write(tmp_path, codec, data)
-    found = list(pieces(path, KEY))
+    found = list(read_chunks(path, KEY))
     assert b"".join(found) == data and all(0 < len(piece) <= stored.FRAME for piece in found)
     assert (writer.size, writer.sha256) == (size, hashlib.sha256(data).hexdigest())
     stored_bytes = Path(path).read_bytes()
@@ -63,7 +63,7 @@ def test_round_trip(tmp_path: Path, codec: Sealing, size: int) -> None:
 @every
 @settings(max_examples=30, deadline=None)
 @given(parts=st.lists(st.one_of(st.none(), st.binary(max_size=3000))))
-def test_round_trip_in_parts_of_any_size(tmp_path_factory: Any, codec: Sealing, parts: list[bytes | None]) -> None:
+def test_round_trip_in_parts_of_any_size(tmp_path_factory: Any, codec: FileCodec, parts: list[bytes | None]) -> None:
     path, _writer = write(tmp_path_factory.mktemp("parts"), codec, *parts)
     assert read(path) == b"".join(part for part in parts if part)
 
@@ -79,14 +79,14 @@ def test_large_frame_from_zstd_program_is_read_in_chunks(tmp_path: Path) -> None
     data = some(5_000_000)
     (tmp_path / "plain").write_bytes(data)
     subprocess.run(["zstd", "-q", tmp_path / "plain"], check=True)
-    found = list(pieces(str(tmp_path / "plain.zst")))
+    found = list(read_chunks(str(tmp_path / "plain.zst")))
     assert b"".join(found) == data and max(map(len, found)) <= stored.FRAME
 
 
 @every
-def test_flushed_data_survives_crash(tmp_path: Path, codec: Sealing) -> None:
+def test_flushed_data_survives_crash(tmp_path: Path, codec: FileCodec) -> None:
     """The writer was never closed, and its last frame is torn."""
-    path = str(tmp_path / f"file{endings(codec)}")
+    path = str(tmp_path / f"file{name_suffixes(codec)}")
     handle = os.open(path, os.O_WRONLY | os.O_CREAT, 0o600)
     writer = Writer(handle, codec)
     writer.write(some(1_500_000))
@@ -96,7 +96,7 @@ def test_flushed_data_survives_crash(tmp_path: Path, codec: Sealing) -> None:
     writer.flush()
     os.close(handle)
     assert read(path, unfinished=True) == some(1_500_000) + b"later"
-    if codec != Sealing():
+    if codec != FileCodec():
         os.truncate(path, writer.stored_size - 2)
         assert read(path, unfinished=True) == some(1_500_000)
         with pytest.raises(HaError) as caught:
@@ -109,10 +109,10 @@ def test_flushed_data_survives_crash(tmp_path: Path, codec: Sealing) -> None:
         assert read(path, unfinished=True) == some(1_500_000)
 
 
-@pytest.mark.parametrize("codec", SEALINGS[1:], ids=[endings(each) for each in SEALINGS[1:]])
+@pytest.mark.parametrize("codec", SEALINGS[1:], ids=[name_suffixes(each) for each in SEALINGS[1:]])
 @settings(max_examples=150, deadline=None)
 @given(data=st.data())
-def test_any_flipped_bit_is_reported_with_offset(tmp_path_factory: Any, codec: Sealing, data: Any) -> None:
+def test_any_flipped_bit_is_reported_with_offset(tmp_path_factory: Any, codec: FileCodec, data: Any) -> None:
     path, _writer = write(tmp_path_factory.mktemp("flip"), codec, some(300), None, some(200, 1), None, some(50, 2))
     stored_bytes = bytearray(Path(path).read_bytes())
     place, bit = data.draw(st.integers(0, len(stored_bytes) - 1)), data.draw(st.integers(0, 7))
@@ -139,7 +139,7 @@ def frames(stored_bytes: bytes) -> list[bytes]:
 
 
 @encrypted
-def test_missing_moved_or_foreign_frame_is_detected(tmp_path: Path, codec: Sealing) -> None:
+def test_missing_moved_or_foreign_frame_is_detected(tmp_path: Path, codec: FileCodec) -> None:
     parts = (b"one", None, b"two", None, b"three", None, b"four")
     path, _writer = write(tmp_path, codec, *parts)
     header, one, two, three, four = frames(Path(path).read_bytes())
@@ -167,7 +167,7 @@ def test_missing_moved_or_foreign_frame_is_detected(tmp_path: Path, codec: Seali
 
 
 @encrypted
-def test_missing_or_wrong_key_is_reported(tmp_path: Path, codec: Sealing) -> None:
+def test_missing_or_wrong_key_is_reported(tmp_path: Path, codec: FileCodec) -> None:
     path, _writer = write(tmp_path, codec, b"x")
     for key, code in ((None, "stored_key_missing"), (bytes(32), "stored_key_wrong")):
         with pytest.raises(HaError) as caught:
@@ -177,9 +177,9 @@ def test_missing_or_wrong_key_is_reported(tmp_path: Path, codec: Sealing) -> Non
 
 
 @every
-def test_full_disk_loses_no_data(tmp_path: Path, codec: Sealing, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_full_disk_loses_no_data(tmp_path: Path, codec: FileCodec, monkeypatch: pytest.MonkeyPatch) -> None:
     """Part of a frame is written before the disk is full. Later there is space again."""
-    path = str(tmp_path / f"file{endings(codec)}")
+    path = str(tmp_path / f"file{name_suffixes(codec)}")
     handle = os.open(path, os.O_WRONLY | os.O_CREAT, 0o600)
     writer, real, room = Writer(handle, codec), os.write, [1_200_000]
 
@@ -227,7 +227,7 @@ def test_key_is_read_from_private_file(tmp_path: Path) -> None:
             assert caught.value.code == code and text not in str(caught.value)
         else:
             assert stored.read_key(str(file)) == KEY
-    assert "\\x" not in repr(Sealing(key=KEY))
+    assert "\\x" not in repr(FileCodec(key=KEY))
 
 
 def test_missing_library_is_reported(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -15,7 +15,7 @@ from typing import Any
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import index
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository import Repository
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stored import AS_IT_IS, Sealing, pieces
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stored import PLAIN, FileCodec, read_chunks
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream import copier as copier_module
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream import plan
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.archive import Archive
@@ -63,7 +63,7 @@ KEY = bytes(range(32))
 def stored(repository: Repository, key: bytes | None = None) -> dict[str, bytes]:
     """Return the files in the epoch directories, by their names on the source."""
     found = sorted(Path(repository.stream).glob("0*/*"))
-    return {".".join(path.name.split(".")[:2]): b"".join(pieces(str(path), key, unfinished=True)) for path in found}
+    return {".".join(path.name.split(".")[:2]): b"".join(read_chunks(str(path), key, unfinished=True)) for path in found}
 
 
 def entries(repository: Repository) -> list[index.Entry]:
@@ -75,7 +75,7 @@ def receive(
     sizes: random.Random,
     cut: int | None,
     files: list[tuple[str, bytes]],
-    codec: Sealing = AS_IT_IS,
+    codec: FileCodec = PLAIN,
     kept: Archive | None = None,
 ) -> bool:
     """Simulate one connection that delivers a limited number of bytes, and return whether everything arrived.
@@ -83,12 +83,12 @@ def receive(
     ``kept``: an archive that stays open.
     """
     archive = kept or Archive(repository, codec)
-    first = plan.Known(UUID, "binlog.000000", had=EMPTY, closed=True)
+    first = plan.ArchivePosition(UUID, "binlog.000000", had=EMPTY, closed=True)
     known = archive.known if archive.epoch else first
     decision = plan.decide(known, source(files=files), previous)
     if not archive.epoch:
-        decision = plan.Begin(index.START, files[0][0])
-    assert isinstance(decision, (plan.GoOn, plan.Begin)), decision
+        decision = plan.NewEpoch(index.START, files[0][0])
+    assert isinstance(decision, (plan.Resume, plan.NewEpoch)), decision
     position = archive.prepare(decision, UUID, "9.7.4")
     data = served.sent(files, decision.file, position)
     copier, buffer = Copier(archive), bytearray()
@@ -129,8 +129,8 @@ def test_archive_matches_source_after_any_interruption(tmp_path_factory: Any, se
     archive.close()
 
 
-@pytest.mark.parametrize("codec", [Sealing(KEY), Sealing(None, compress=True), Sealing(KEY, compress=True)])
-def test_compressed_and_encrypted_archive_has_same_content(tmp_path: Path, codec: Sealing) -> None:
+@pytest.mark.parametrize("codec", [FileCodec(KEY), FileCodec(None, compress=True), FileCodec(KEY, compress=True)])
+def test_compressed_and_encrypted_archive_has_same_content(tmp_path: Path, codec: FileCodec) -> None:
     repository = Repository.open(str(tmp_path / "r"), "ledger", create=True)
     for cut in (3000, 9000, 9500, None):
         receive(repository, random.Random(7), cut, FILES, codec)
@@ -145,10 +145,10 @@ def test_compressed_and_encrypted_archive_has_same_content(tmp_path: Path, codec
         assert hashlib.sha256(found).hexdigest() == entry.stored_sha256
 
 
-@pytest.mark.parametrize("codec", [AS_IT_IS, Sealing(KEY, compress=True)])
+@pytest.mark.parametrize("codec", [PLAIN, FileCodec(KEY, compress=True)])
 @pytest.mark.parametrize("large", [50, 1 << 20])
 def test_open_archive_resumes_after_each_interruption(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, codec: Sealing, large: int
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, codec: FileCodec, large: int
 ) -> None:
     """Includes interruptions inside large events that are already partly written."""
     monkeypatch.setattr(copier_module, "_LARGE", large)
@@ -187,14 +187,14 @@ def test_partial_transaction_lost_by_source_is_discarded(tmp_path: Path) -> None
     (name, data), (following, _data) = FILES[:2]
     repository = Repository.open(str(tmp_path / "r"), "ledger", create=True)
     archive = Archive(repository)
-    archive.prepare(plan.Begin(index.START, name), UUID, "9.7.4")
+    archive.prepare(plan.NewEpoch(index.START, name), UUID, "9.7.4")
     copier, sent = Copier(archive), bytearray(served.sent(FILES[:1], name, 4))
     ends = [each.end for each in samples.whole(data)]
     copier.feed(sent, len(sent) - 200)
     copier.flush()
     archive.pause(whole=copier.between_events)
     assert archive.known.size not in ends, "the partial transaction is discarded"
-    archive.prepare(plan.GoOn(following, 4), UUID, "9.7.4")
+    archive.prepare(plan.Resume(following, 4), UUID, "9.7.4")
     archive.begin(following)
     archive.close()
     (closed_file,) = (entry for entry in entries(repository) if isinstance(entry, index.Closed))
@@ -206,7 +206,7 @@ def test_large_event_is_not_trusted_before_its_checksum(tmp_path: Path, monkeypa
     monkeypatch.setattr(copier_module, "_LARGE", 50)
     repository = Repository.open(str(tmp_path / "r"), "ledger", create=True)
     archive = Archive(repository)
-    archive.prepare(plan.Begin(index.START, FILES[0][0]), UUID, "9.7.4")
+    archive.prepare(plan.NewEpoch(index.START, FILES[0][0]), UUID, "9.7.4")
     data = bytearray(served.sent(FILES[:1], FILES[0][0], 4))
     copier, fed = Copier(archive), 0
     for end in range(3000, len(data)):
@@ -237,7 +237,7 @@ def test_multi_packet_event_is_archived_unchanged(tmp_path: Path, monkeypatch: p
 def test_bit_flipped_in_transit_is_not_archived(tmp_path: Path, offset: int) -> None:
     repository = Repository.open(str(tmp_path / "r"), "ledger", create=True)
     archive = Archive(repository)
-    archive.prepare(plan.Begin(index.START, FILES[0][0]), UUID, "9.7.4")
+    archive.prepare(plan.NewEpoch(index.START, FILES[0][0]), UUID, "9.7.4")
     data = bytearray(served.sent(FILES[:1], FILES[0][0], 4))
     data[offset] ^= 4
     copier = Copier(archive)
@@ -262,7 +262,7 @@ def test_different_binlog_with_same_file_names_is_detected(tmp_path: Path) -> No
     before.close()
     other[begins + 30] ^= 1
     archive = Archive(repository)
-    position = archive.prepare(plan.GoOn(FILES[0][0], begins), UUID, "9.7.4")
+    position = archive.prepare(plan.Resume(FILES[0][0], begins), UUID, "9.7.4")
     with pytest.raises(HaError) as caught:
         archive.begin(FILES[0][0])
         archive.write(other[position:])
@@ -286,9 +286,9 @@ def test_reused_gtids_do_not_count_as_archived(tmp_path: Path) -> None:
     archive = Archive(repository)
     had = archive.durable
     alone = GtidSet.parse(f"{UUID}:12")
-    archive.prepare(plan.Begin(index.FAILOVER, "binlog.000001", alone=alone), OTHER, "9.7.4")
+    archive.prepare(plan.NewEpoch(index.FAILOVER, "binlog.000001", alone=alone), OTHER, "9.7.4")
     assert archive.durable == had - alone
-    archive.prepare(plan.Begin(index.RESET, "binlog.000001"), OTHER, "9.7.4")
+    archive.prepare(plan.NewEpoch(index.RESET, "binlog.000001"), OTHER, "9.7.4")
     assert not archive.durable
     archive.close()
 
@@ -316,50 +316,50 @@ OTHER = "aaaaaaaa-0000-0000-0000-000000000001"
 @pytest.mark.parametrize(
     ("known", "found", "expected"),
     [
-        (plan.Known(), of(), plan.Begin(index.START, "binlog.000008")),
+        (plan.ArchivePosition(), of(), plan.NewEpoch(index.START, "binlog.000008")),
         # Interrupted before anything arrived of the first file, or of the first one after a gap.
-        (plan.Known(UUID), of(), plan.GoOn("binlog.000008", 4)),
-        (plan.Known(UUID), of(OTHER), plan.Begin(index.START, "binlog.000008")),
-        (plan.Known(UUID, had=had(20)), of(), plan.GoOn("binlog.000003", 4)),
-        (plan.Known(UUID, "binlog.000005", 700, 400, had=had(45)), of(), plan.GoOn("binlog.000005", 400)),
-        (plan.Known(UUID, "binlog.000005", 700, 1 << 33, had=had(45)), of(), plan.GoOn("binlog.000005", 4)),
-        (plan.Known(UUID, "binlog.000005", 1000, 0, True, had(50)), of(), plan.GoOn("binlog.000006", 4)),
-        (plan.Known(UUID, "binlog.000008", 1000, 0, True, had(80)), of(), plan.Wait()),
+        (plan.ArchivePosition(UUID), of(), plan.Resume("binlog.000008", 4)),
+        (plan.ArchivePosition(UUID), of(OTHER), plan.NewEpoch(index.START, "binlog.000008")),
+        (plan.ArchivePosition(UUID, had=had(20)), of(), plan.Resume("binlog.000003", 4)),
+        (plan.ArchivePosition(UUID, "binlog.000005", 700, 400, had=had(45)), of(), plan.Resume("binlog.000005", 400)),
+        (plan.ArchivePosition(UUID, "binlog.000005", 700, 1 << 33, had=had(45)), of(), plan.Resume("binlog.000005", 4)),
+        (plan.ArchivePosition(UUID, "binlog.000005", 1000, 0, True, had(50)), of(), plan.Resume("binlog.000006", 4)),
+        (plan.ArchivePosition(UUID, "binlog.000008", 1000, 0, True, had(80)), of(), plan.Wait()),
         # Elected by its group with a backlog: what it has yet to apply is not unacknowledged.
-        (plan.Known(UUID, had=had(90)), dataclasses.replace(of(OTHER), received=had(90)), plan.Wait()),
+        (plan.ArchivePosition(UUID, had=had(90)), dataclasses.replace(of(OTHER), received=had(90)), plan.Wait()),
         # Purged after it was archived; and purged before.
-        (plan.Known(UUID, "binlog.000002", 1000, 0, True, had(20)), of(), plan.GoOn("binlog.000003", 4)),
+        (plan.ArchivePosition(UUID, "binlog.000002", 1000, 0, True, had(20)), of(), plan.Resume("binlog.000003", 4)),
         (
-            plan.Known(UUID, "binlog.000001", 700, 400, had=had(5)),
+            plan.ArchivePosition(UUID, "binlog.000001", 700, 400, had=had(5)),
             of(),
-            plan.Begin(index.GAP, "binlog.000003", had(20) - had(5)),
+            plan.NewEpoch(index.GAP, "binlog.000003", had(20) - had(5)),
         ),
         # Another primary: it has everything, it lacks something, it has purged too much.
         (
-            plan.Known(UUID, "binlog.000050", 700, 400, had=had(45)),
+            plan.ArchivePosition(UUID, "binlog.000050", 700, 400, had=had(45)),
             of(OTHER),
-            plan.Begin(index.FAILOVER, "binlog.000005"),
+            plan.NewEpoch(index.FAILOVER, "binlog.000005"),
         ),
         (
-            plan.Known(UUID, "binlog.000050", 700, 400, had=had(82)),
+            plan.ArchivePosition(UUID, "binlog.000050", 700, 400, had=had(82)),
             of(OTHER),
-            plan.Begin(index.FAILOVER, "binlog.000008", alone=had(82) - had(80)),
+            plan.NewEpoch(index.FAILOVER, "binlog.000008", alone=had(82) - had(80)),
         ),
         (
-            plan.Known(UUID, "binlog.000050", 700, 400, had=had(15)),
+            plan.ArchivePosition(UUID, "binlog.000050", 700, 400, had=had(15)),
             of(OTHER),
-            plan.Begin(index.GAP, "binlog.000003", had(20) - had(15)),
+            plan.NewEpoch(index.GAP, "binlog.000003", had(20) - had(15)),
         ),
         # The same server with a binlog that was reset or truncated.
         (
-            plan.Known(UUID, "binlog.000005", 2000, 400, had=had(90)),
+            plan.ArchivePosition(UUID, "binlog.000005", 2000, 400, had=had(90)),
             of(),
-            plan.Begin(index.RESET, "binlog.000003", alone=had(90) - had(80)),
+            plan.NewEpoch(index.RESET, "binlog.000003", alone=had(90) - had(80)),
         ),
     ],
 )
 def test_decision_for_archive_position_and_source(
-    known: plan.Known, found: plan.Source, expected: plan.Decision
+    known: plan.ArchivePosition, found: plan.Source, expected: plan.Decision
 ) -> None:
     assert plan.decide(known, found, before) == expected
 
@@ -367,12 +367,12 @@ def test_decision_for_archive_position_and_source(
 @pytest.mark.parametrize(("received", "reason"), [(50, index.FAILOVER), (45, index.GAP)])
 def test_cloned_transactions_are_in_no_binlog_file(received: int, reason: str) -> None:
     cloned = plan.Source("db2", OTHER, "8.4.2", "ON", had(80), (plan.LogFile("binlog.000001", 900),), had(50))
-    found = plan.decide(plan.Known(UUID, "binlog.000050", 700, 400, had=had(received)), cloned, lambda _file: EMPTY)
-    assert found == plan.Begin(reason, "binlog.000001", had(50) - had(received), unlogged=had(50))
+    found = plan.decide(plan.ArchivePosition(UUID, "binlog.000050", 700, 400, had=had(received)), cloned, lambda _file: EMPTY)
+    assert found == plan.NewEpoch(reason, "binlog.000001", had(50) - had(received), unlogged=had(50))
 
 
 def test_source_without_gtids_is_refused() -> None:
-    refused = plan.decide(plan.Known(), plan.Source("db1", UUID, "8.4.2", "OFF", EMPTY, ()), before)
+    refused = plan.decide(plan.ArchivePosition(), plan.Source("db1", UUID, "8.4.2", "OFF", EMPTY, ()), before)
     assert isinstance(refused, plan.Refusal) and refused.codes == ("gtid_mode_off", "binlog_off")
 
 

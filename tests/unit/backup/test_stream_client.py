@@ -17,7 +17,7 @@ from typing import Any
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import index
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository import Repository
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stored import AS_IT_IS, Sealing
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stored import PLAIN, FileCodec
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream import (
     client,
     config,
@@ -102,11 +102,11 @@ def server(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Server:
 class Running:
     """The archiver, running in a thread."""
 
-    def __init__(self, place: Path, program: str, login: Login = LOGIN, codec: Sealing = AS_IT_IS) -> None:
+    def __init__(self, place: Path, program: str, login: Login = LOGIN, codec: FileCodec = PLAIN) -> None:
         self.repository = Repository.open(str(place / "r"), "ledger", create=True)
         self.logged: list[str] = []
         self.clients = client.Clients(login, 4242, program)
-        self._stream = run.Stream(self.repository, [MEMBER], client.NAME, self.clients, self.logged.append, codec)
+        self._stream = run.BinlogArchiver(self.repository, [MEMBER], client.NAME, self.clients, self.logged.append, codec)
         self._thread = threading.Thread(target=self._stream.run)
 
     def __enter__(self) -> Running:
@@ -171,7 +171,7 @@ def test_client_output_converts_to_source_packets(seed: int, largest: int) -> No
             left = left[size:]
         assert packets.whole
         # The source announces the file first.
-        assert came == served.sent([(name, data)], name, start, heartbeat=False)[len(raw.turn(name, start)) :]
+        assert came == served.sent([(name, data)], name, start, heartbeat=False)[len(raw.rotate_event(name, start)) :]
 
 
 def test_output_that_is_not_a_binlog_is_refused() -> None:
@@ -182,9 +182,9 @@ def test_output_that_is_not_a_binlog_is_refused() -> None:
 
 def test_idle_source_is_reported_as_idle(tmp_path: Path) -> None:
     archive = Archive(Repository.open(str(tmp_path / "r"), "ledger", create=True))
-    archive.prepare(plan.Begin(index.START, "binlog.000001"), UUID, "8.4.2")
+    archive.prepare(plan.NewEpoch(index.START, "binlog.000001"), UUID, "8.4.2")
     copier = Copier(archive)
-    came = bytearray(raw.turn("binlog.000001", 4) + raw.nothing_new("binlog.000001"))
+    came = bytearray(raw.rotate_event("binlog.000001", 4) + raw.heartbeat_event("binlog.000001"))
     assert copier.feed(came, len(came)) == len(came)
     assert copier.idle
     archive.close()
@@ -289,10 +289,10 @@ def test_repeated_rotate_for_closed_file_changes_nothing(tmp_path: Path) -> None
     """A client that has not opened the next file yet causes this."""
     repository = Repository.open(str(tmp_path / "r"), "ledger", create=True)
     archive = Archive(repository)
-    archive.prepare(plan.Begin(index.START, FILES[0][0]), UUID, "9.7.4")
+    archive.prepare(plan.NewEpoch(index.START, FILES[0][0]), UUID, "9.7.4")
     copier = Copier(archive)
     for name, data in FILES:
-        for logged in (served.sent([(name, data)], name, 4, heartbeat=False), raw.turn(name, len(data))):
+        for logged in (served.sent([(name, data)], name, 4, heartbeat=False), raw.rotate_event(name, len(data))):
             assert copier.feed(bytearray(logged), len(logged)) == len(logged)
     copier.flush()
     archive.end()
@@ -364,7 +364,7 @@ def test_encrypted_binlog_is_not_stored_in_clear_text(tmp_path: Path, server: Se
         stream.until(lambda: stream.logged)
     assert "[stream_key_missing]" in stream.logged[0] and "backup_key_file" in stream.logged[0]
     assert not stored(stream.repository)
-    with Running(tmp_path, program, codec=Sealing(key)) as stream:
+    with Running(tmp_path, program, codec=FileCodec(key)) as stream:
         stream.until_has(server.executed)
     assert stored(stream.repository, key) == dict(FILES[:1])
 
@@ -384,9 +384,9 @@ def test_unwritable_status_does_not_stop_archiver(tmp_path: Path, server: Server
 
 
 @contextmanager
-def asked(server: Server, place: Path) -> Iterator[official.Statements]:
+def asked(server: Server, place: Path) -> Iterator[official.MysqlCliSession]:
     _binlog, mysql = official.programs(standin.install(place / "bin", server.place))
-    statements = official.Statements(mysql, LOGIN, MEMBER, within=10)
+    statements = official.MysqlCliSession(mysql, LOGIN, MEMBER, within=10)
     try:
         yield statements
     finally:

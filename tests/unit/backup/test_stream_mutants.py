@@ -22,7 +22,7 @@ NOT_RAISED = {"expected_exception": pytest.fail.Exception, "match": "DID NOT RAI
 
 
 def test_without_checksums_flipped_bit_is_archived(tmp_path, monkeypatch):
-    monkeypatch.setattr(copier, "zlib", SimpleNamespace(crc32=lambda *_bytes: copier.ENDS_WELL))
+    monkeypatch.setattr(copier, "zlib", SimpleNamespace(crc32=lambda *_bytes: copier.CRC32_RESIDUE))
     with pytest.raises(AssertionError, match="the flipped bit was not detected"):
         guards.test_bit_flipped_in_transit_is_not_archived(tmp_path, 2000)
 

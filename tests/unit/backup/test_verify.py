@@ -10,13 +10,13 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository import Repository
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stored import AS_IT_IS, Sealing
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stored import PLAIN, FileCodec
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.archive import Archive
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.verify import verify
 from ansible_collections.lossless.mysql_ha.tests.unit.backup.test_stream import FILES, KEY, executed, receive
 
 
-def kept(place: Path, codec: Sealing = AS_IT_IS) -> Repository:
+def kept(place: Path, codec: FileCodec = PLAIN) -> Repository:
     repository = Repository.open(str(place / "r"), "ledger", create=True)
     receive(repository, random.Random(3), None, FILES, codec)
     archive = Archive(repository, codec)
@@ -36,8 +36,8 @@ def test_intact_archive_has_no_problems(tmp_path: Path) -> None:
     assert found.gtids <= executed() and found.transactions
 
 
-@pytest.mark.parametrize("codec", [AS_IT_IS, Sealing(KEY, compress=True)], ids=["plain", "encrypted"])
-def test_any_flipped_bit_is_reported_with_offset(tmp_path: Path, codec: Sealing) -> None:
+@pytest.mark.parametrize("codec", [PLAIN, FileCodec(KEY, compress=True)], ids=["plain", "encrypted"])
+def test_any_flipped_bit_is_reported_with_offset(tmp_path: Path, codec: FileCodec) -> None:
     repository = kept(tmp_path, codec)
     assert verify(repository, codec.key).problems == ()
     chance = random.Random(5)

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Optional
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import index, index_file, manifest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.contents import Contents, Full, Gone, Status
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.contents import Contents, FullBackup, RemovedBackup, Status
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository import Repository
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.retention import Plan
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY, GtidSet, union
@@ -57,7 +57,7 @@ class File:
 
 @dataclasses.dataclass
 class Backup:
-    full: Full
+    full: FullBackup
     commits: frozenset[Commit]
     life: int = 0
 
@@ -80,7 +80,7 @@ class World:
         self.files: list[File] = []
         self.open: list[Commit] = []
         self.backups: list[Backup] = []
-        self.gone: list[Gone] = []
+        self.gone: list[RemovedBackup] = []
         self.missed: set[Commit] = set()
         self.lost: set[Commit] = set()
         self.life = 0
@@ -238,7 +238,7 @@ class World:
             data_size=9_000_000_000,
             files=(manifest.File("data/ibdata1", 3, "aa"),),
         )
-        self.backups.append(Backup(Full(about), frozenset(held), self.life))
+        self.backups.append(Backup(FullBackup(about), frozenset(held), self.life))
         if proven:
             self.prove(len(self.backups) - 1)
 
@@ -252,7 +252,7 @@ class World:
         """Apply a retention plan."""
         leaving = {each.name for each in plan.fulls}
         self.backups = [backup for backup in self.backups if backup.full.name not in leaving]
-        self.gone += [Gone(each.name, self.now, each.span.start, each.span.end) for each in plan.fulls]
+        self.gone += [RemovedBackup(each.name, self.now, each.span.start, each.span.end) for each in plan.fulls]
         self.entries += [index.Removed(file.epoch, file.file, self.now) for file in plan.files]
         self.files = [file for file in self.files if file.entry not in plan.files]
 

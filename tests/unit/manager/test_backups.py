@@ -57,7 +57,7 @@ class Host:
 
     def __init__(self, world: World, place: Path) -> None:
         self.log: list[str] = []
-        site = answers.Answers(world.write(place), TOKEN, 15, lambda: world.now)
+        site = answers.CatalogueHandler(world.write(place), TOKEN, 15, lambda: world.now)
         self._listeners = http_service.Listeners()
         self.port = self._listeners.listen(
             "127.0.0.1", 0, http_service.Site(site.answer, lambda _priority, line: self.log.append(line), "it", 4)

@@ -6,7 +6,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.coverage import Passage
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.coverage import RollForwardFile
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.contents import walk
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.events import Kind
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY, GtidSet, union
@@ -17,7 +17,7 @@ from ansible_collections.lossless.mysql_ha.tests.unit.binlog import samples
 
 def written(place: Path, held: GtidSet, name: str = "plain") -> RelayLogs:
     logs = RelayLogs(str(place / "relay"), held, Newest())
-    passages = [Passage(None, EMPTY)] * 2
+    passages = [RollForwardFile(None, EMPTY)] * 2
     paths = [str(samples.FIXTURES / f"{name}.binlog")] * 2
     logs.write(iter(paths), passages, None, lambda _line: None)
     return logs

@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.coverage import Stream
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.coverage import ArchivedBinlog
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.retention import Plan, Policy, plan
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.events import GtidEvent
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.files import membership
@@ -22,7 +22,7 @@ from hypothesis import strategies as st
 def restored(world: World, backup: Backup, second: float) -> set[Commit]:
     held, has = set(backup.commits), backup.full.manifest.gtids
     course = Course(Moment(int(second * 1e6)), membership(has))
-    for passage in Stream(world.contents).path(backup.full):
+    for passage in ArchivedBinlog(world.contents).path(backup.full):
         file = next((file.commits for file in world.files if file.entry == passage.entry), world.open)
         for commit in file:
             event = GtidEvent(one_gtid(str(commit.gtid)), original_commit_timestamp=int(commit.at * 1e6))
@@ -37,7 +37,7 @@ def restored(world: World, backup: Backup, second: float) -> set[Commit]:
 
 
 def is_exact(world: World) -> None:
-    stream = Stream(world.contents)
+    stream = ArchivedBinlog(world.contents)
     for backup in world.backups:
         span = stream.reach(backup.full).span
         for second in world.moments():

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.contents import Full
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.contents import FullBackup
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.manifest import Manifest, Proof
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
@@ -19,12 +19,12 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.verification.cho
 ABLE = frozenset({"clone", "mydumper", "mysqldump"})
 
 
-def full(at: float, method: str, *tries: float, problem: str = "") -> Full:
+def full(at: float, method: str, *tries: float, problem: str = "") -> FullBackup:
     about = Manifest(f"{at:g}-{method}", "ledger", method, "", "s1", "", "8.4.2", GtidSet(), at, at, 1, 1, ())
-    return Full(about, tuple(Proof(when, "pass") for when in tries), problem)
+    return FullBackup(about, tuple(Proof(when, "pass") for when in tries), problem)
 
 
-def chosen(*fulls: Full, able: frozenset[str] = ABLE, name: str = "") -> str:
+def chosen(*fulls: FullBackup, able: frozenset[str] = ABLE, name: str = "") -> str:
     found = next_backup(fulls, able, name)
     return found.name if found else ""
 

@@ -36,7 +36,7 @@ _TABLESPACES = (
 )
 
 
-def accounts(session: Session, *, within: float) -> bytes:
+def dump_accounts(session: Session, *, within: float) -> bytes:
     """Dump every account with its grants and password hash."""
     # A hash can contain any byte, which a text literal would corrupt.
     session.execute("SET SESSION print_identified_with_as_hex = ON", within=within)
@@ -49,7 +49,7 @@ def accounts(session: Session, *, within: float) -> bytes:
     return _file(line.encode() for line in lines)
 
 
-def tablespaces(session: Session, *, within: float) -> bytes:
+def dump_tablespaces(session: Session, *, within: float) -> bytes:
     """Dump the general tablespaces. They are restored into the data directory, wherever their files were."""
     return _file(
         f"CREATE TABLESPACE {identifier(str(row['name']))} FILE_BLOCK_SIZE = {int(row['block'])}".encode()
@@ -57,7 +57,7 @@ def tablespaces(session: Session, *, within: float) -> bytes:
     )
 
 
-def programs(session: Session, *, within: float) -> bytes:
+def dump_stored_programs(session: Session, *, within: float) -> bytes:
     """Dump the routines, triggers and events of all schemas, each in its original character set."""
     found = [row for sql in _PROGRAMS for row in session.query(sql, SYSTEM, within=within)]
     lines: list[bytes] = []

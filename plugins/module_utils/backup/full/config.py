@@ -13,8 +13,8 @@ from ...server.session import Login
 from ...server.state import Member
 from ..manifest import CLONE, METHODS
 from ..stored import read_key
-from .copied import Patience
-from .plan import Wanted
+from .copied import Timeouts
+from .plan import BackupOptions
 from .run import Request
 
 _NEXT_STEP = "Correct the variables of the backup role and run it again."
@@ -72,13 +72,13 @@ def load(path: str) -> Config:
     request = Request(
         values["directory"],
         values["cluster"],
-        Wanted(values["method"], values["source"], values["compress"]),
+        BackupOptions(values["method"], values["source"], values["compress"]),
         key=read_key(values["key_file"]) if values["key_file"] else None,
         checksums=values["checksums"],
         threads=values["threads"],
         program=values["program"],
         throttle=Throttle(values["data_bandwidth"], values["network_bandwidth"], values["threads"]),
-        timeouts=Patience(start=600.0, lock=_LOCK_TIMEOUT),
+        timeouts=Timeouts(start=600.0, lock=_LOCK_TIMEOUT),
     )
     login = Login(values["user"], values["password"], ca=values["ca"])
     return Config(values["schedule"], members, login, request, values["tries"])

@@ -38,7 +38,7 @@ def schemas(session: Session, *, within: float) -> tuple[str, ...]:
     return tuple(name for name in found if name.lower() not in SYSTEM)
 
 
-def names(session: Session, *, within: float) -> list[tuple[str, str]]:
+def table_names(session: Session, *, within: float) -> list[tuple[str, str]]:
     """Return the schema and name of every base table, largest first."""
     return [(str(row["schema"]), str(row["table"])) for row in session.query(_TABLES, SYSTEM, within=within)]
 
@@ -48,11 +48,11 @@ def views(session: Session, *, within: float) -> list[str]:
     return [f"{row['schema']}.{row['table']}" for row in session.query(_VIEWS, SYSTEM, within=within)]
 
 
-def having(session: Session, columns: str, *, within: float) -> frozenset[tuple[str, str]]:
+def tables_with_columns(session: Session, columns: str, *, within: float) -> frozenset[tuple[str, str]]:
     """Return the base tables with a column that matches ``columns``, a SQL condition on information_schema.COLUMNS."""
     sql = "SELECT DISTINCT TABLE_SCHEMA AS `schema`, TABLE_NAME AS `table` FROM information_schema.COLUMNS"
     found = {(str(row["schema"]), str(row["table"])) for row in session.query(f"{sql} WHERE {columns}", within=within)}
-    return frozenset(found.intersection(names(session, within=within)))
+    return frozenset(found.intersection(table_names(session, within=within)))
 
 
 def tables(
@@ -61,7 +61,7 @@ def tables(
     checksums: bool,
     within: float,
     table_within: float,
-    said: Optional[Callable[[int, int], None]] = None,
+    on_progress: Optional[Callable[[int, int], None]] = None,
     on_table: Optional[Callable[[Session, str, str], None]] = None,
 ) -> tuple[Table, ...]:
     """Return the row count and checksum of every table. Each session reads one table at a time.
@@ -71,7 +71,7 @@ def tables(
     :param on_table: called for each table with the session that reads it.
     :raises HaError: a session's error.
     """
-    all_tables = names(sessions[0], within=within)
+    all_tables = table_names(sessions[0], within=within)
     free: queue.SimpleQueue[Session] = queue.SimpleQueue()
     for session in sessions:
         free.put(session)
@@ -91,8 +91,8 @@ def tables(
         try:
             for done in concurrent.futures.as_completed(work):
                 found.append(done.result())
-                if said is not None:
-                    said(len(found), len(all_tables))
+                if on_progress is not None:
+                    on_progress(len(found), len(all_tables))
         except HaError:
             for each in work:
                 each.cancel()

@@ -11,11 +11,11 @@ from ...gtid import GtidSet
 from ...server.session import Login, Session
 from ...server.state import Member
 from ..manifest import File, Table
-from ..stored import Sealing
+from ..stored import FileCodec
 
 
 @dataclasses.dataclass(frozen=True)
-class Patience:
+class Timeouts:
     """Timeouts in seconds.
 
     ``statement``: for one statement; ``start``: for the local mysqld; ``copy``: for the whole copy; ``lock``: for
@@ -29,7 +29,7 @@ class Patience:
 
 
 @dataclasses.dataclass(frozen=True)
-class Job:
+class BackupJob:
     """The input of a backup method.
 
     :param directory: the target directory, which exists and is empty.
@@ -43,17 +43,17 @@ class Job:
     connect: Callable[[], Session]
     program: str
     directory: str
-    codec: Sealing
+    codec: FileCodec
     throttle: Throttle
     checksums: bool
     readers: int
-    timeouts: Patience
+    timeouts: Timeouts
     data: int
     report_progress: Callable[[str], None]
 
 
 @dataclasses.dataclass(frozen=True)
-class Copied:
+class BackupResult:
     """A checked copy. ``gtids``: exactly the transactions that it contains.
 
     :param files: the files that are already finalized; ``data``: their original size in bytes.

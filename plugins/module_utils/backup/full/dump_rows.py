@@ -21,7 +21,7 @@ _LONGEST_HEAD = 1 << 20
 """Maximum bytes of an INSERT before its first value: 4096 columns of 64 characters."""
 
 
-class OfMysqldump:
+class MysqldumpRowCounter:
     """Row counter for mysqldump output, fed in chunks. ``rows`` has the counts by schema and table."""
 
     def __init__(self) -> None:
@@ -89,7 +89,7 @@ class OfMysqldump:
             self._carry = b"\\"
 
 
-class OfMydumper:
+class MydumperRowCounter:
     """Row counter for mydumper files, fed in chunks, possibly one thread per file. Each row starts a line."""
 
     def __init__(self) -> None:

@@ -15,8 +15,8 @@ from ...rows import literals
 from ...server.session import Session, identifier
 from . import content
 
-ROUNDED = "DATA_TYPE = 'float' AND GENERATION_EXPRESSION = ''"
-LOST = f"({ROUNDED}) OR LOCATE('DEFAULT_GENERATED', EXTRA) OR LOCATE('INVISIBLE', EXTRA)"
+FLOAT_COLUMNS = "DATA_TYPE = 'float' AND GENERATION_EXPRESSION = ''"
+COLUMNS_LOST_BY_MYDUMPER = f"({FLOAT_COLUMNS}) OR LOCATE('DEFAULT_GENERATED', EXTRA) OR LOCATE('INVISIBLE', EXTRA)"
 """SQL conditions on columns, for ``tables_with_columns``."""
 ROWS = 1_000_000
 """Approximate number of rows per file."""
@@ -33,9 +33,9 @@ _CHUNK_KEYS = """SELECT DISTINCT s.TABLE_SCHEMA AS `schema`, s.TABLE_NAME AS `ta
         FROM information_schema.TABLE_CONSTRAINTS WHERE CONSTRAINT_TYPE = 'PRIMARY KEY'))"""
 
 
-def endless(session: Session, *, within: float, table_within: float) -> set[tuple[str, str]]:
+def tables_with_overflowing_keys(session: Session, *, within: float, table_within: float) -> set[tuple[str, str]]:
     """Return the tables whose largest key is negative or needs 64 bits: mydumper's unsigned counter overflows."""
-    base_tables, found = set(content.names(session, within=within)), set()
+    base_tables, found = set(content.table_names(session, within=within)), set()
     for row in session.query(_CHUNK_KEYS, within=table_within):
         schema, table, key = (str(row[part]) for part in ("schema", "table", "name"))
         if (schema, table) in base_tables:

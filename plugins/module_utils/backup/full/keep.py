@@ -16,7 +16,7 @@ from typing import Callable, Optional, Sequence
 
 from ... import durable_file
 from ..manifest import MANIFEST, METHODS, File
-from ..stored import FRAME, Sealing, Writer, endings
+from ..stored import FRAME, FileCodec, Writer, name_suffixes
 
 _LIBC = ctypes.CDLL(None)
 _PUNCH_HOLE_EVERY = 64 << 20
@@ -34,7 +34,7 @@ def interrupted(full: str) -> list[str]:
     )
 
 
-def clear(full: str) -> list[str]:
+def remove_interrupted(full: str) -> list[str]:
     """Remove the remains of interrupted backups. The caller must hold the lock.
 
     :returns: their names.
@@ -46,9 +46,9 @@ def clear(full: str) -> list[str]:
     return found
 
 
-def put_away(
+def finalize_files(
     directory: str,
-    codec: Sealing,
+    codec: FileCodec,
     ready: Sequence[File] = (),
     *,
     threads: int,
@@ -92,8 +92,8 @@ def put_away(
     return tuple(sorted(files, key=lambda file: file.path)), total
 
 
-def _finalize_file(directory: str, path: str, codec: Sealing, read: Read) -> File:
-    ending = endings(codec)
+def _finalize_file(directory: str, path: str, codec: FileCodec, read: Read) -> File:
+    ending = name_suffixes(codec)
     name = os.path.relpath(path, directory) + ending
     if not ending:
         return _finalize_plain(path, name, read)

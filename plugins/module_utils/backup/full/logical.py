@@ -21,12 +21,12 @@ from ...fault_points import reach
 from ...gtid import GtidSet
 from ...server.session import Session
 from ..manifest import File, Table
-from ..stored import Writer, endings
+from ..stored import Writer, name_suffixes
 from . import beside, content, exact_tables, keep
-from .copied import Copied, Job
-from .dump_rows import OfMydumper, OfMysqldump
-from .running import Running
-from .snapshot import Definitions, definitions_kept, let_go, open_together
+from .copied import BackupResult, BackupJob
+from .dump_rows import MydumperRowCounter, MysqldumpRowCounter
+from .running import ToolProcess
+from .snapshot import BackupLock, backup_lock, release_lock, open_together
 
 DUMP = "dump"
 _POLL_INTERVAL = 2.0
@@ -43,7 +43,7 @@ _SHOWN = 5
 
 
 @contextlib.contextmanager
-def _sessions(job: Job) -> Iterator[tuple[Session, Session, list[Session]]]:
+def _sessions(job: BackupJob) -> Iterator[tuple[Session, Session, list[Session]]]:
     """Open one session for the backup lock, one for the global read lock, and the readers."""
     opened: list[Session] = []
     try:
@@ -64,22 +64,22 @@ class _DumpSteps(NamedTuple):
     """
 
     prepare: Callable[[Session], None]
-    follow: Callable[[GtidSet, Definitions], None]
+    follow: Callable[[GtidSet, BackupLock], None]
     on_table: Optional[Callable[[Session, str, str], None]] = None
 
 
-def _take(job: Job, program: Running, steps: _DumpSteps) -> tuple[GtidSet, tuple[Table, ...]]:
+def _take(job: BackupJob, program: ToolProcess, steps: _DumpSteps) -> tuple[GtidSet, tuple[Table, ...]]:
     """Open the snapshot and run the tool. Return the GTID set and the tables that the dump must contain."""
     within = job.timeouts.statement
     try:
-        with _sessions(job) as sessions, definitions_kept(sessions[0], within=within) as definitions:
+        with _sessions(job) as sessions, backup_lock(sessions[0], within=within) as definitions:
             _backup_lock_session, locker, readers = sessions
             steps.prepare(locker)
             job.report_progress("blocking commits briefly to open a consistent snapshot")
             gtids = open_together(locker, readers, program, job.login.user, within=within)
             reach("backup:snapshot")
-            _write(job, beside.ACCOUNTS, beside.accounts(locker, within=within))
-            _write(job, beside.TABLESPACES, beside.tablespaces(locker, within=within))
+            _write(job, beside.ACCOUNTS, beside.dump_accounts(locker, within=within))
+            _write(job, beside.TABLESPACES, beside.dump_tablespaces(locker, within=within))
             with concurrent.futures.ThreadPoolExecutor(1) as executor:
                 counting = executor.submit(
                     content.tables,
@@ -102,13 +102,13 @@ def _take(job: Job, program: Running, steps: _DumpSteps) -> tuple[GtidSet, tuple
             tables = counting.result()
             definitions.still_held()
             for reader in readers:
-                let_go(reader, "ROLLBACK", within)
+                release_lock(reader, "ROLLBACK", within)
     finally:
         program.close()
     return gtids, tables
 
 
-def _write(job: Job, name: str, text: bytes) -> None:
+def _write(job: BackupJob, name: str, text: bytes) -> None:
     """:raises OSError:"""
     handle = durable_file.open_file(os.path.join(job.directory, name), os.O_WRONLY | os.O_CREAT)
     with open(handle, "wb") as file:
@@ -153,28 +153,28 @@ SET @@GLOBAL.GTID_PURGED = /*!80000 '+'*/ '{gtids}';
 _AFTER = "SET @@SESSION.SQL_LOG_BIN = @MYSQLDUMP_TEMP_LOG_BIN;\n"
 
 
-def mysqldump(job: Job) -> Copied:
+def mysqldump(job: BackupJob) -> BackupResult:
     """Take a backup with mysqldump: one SQL file, compressed and encrypted as it is written.
 
     :raises HaError: ``backup_program_failed``, ``copy_incomplete``, and those of ``snapshot``.
     """
-    program = Running(job, _MYSQLDUMP, 1, out=subprocess.PIPE)
-    name = f"{DUMP}.sql{endings(job.codec)}"
+    program = ToolProcess(job, _MYSQLDUMP, 1, out=subprocess.PIPE)
+    name = f"{DUMP}.sql{name_suffixes(job.codec)}"
     files: list[File] = []
     sizes: list[int] = []
     warnings: list[str] = []
-    rows = OfMysqldump()
+    rows = MysqldumpRowCounter()
 
     def prepare(session: Session) -> None:
         program.add("--databases", "--", *content.schemas(session, within=job.timeouts.statement))
-        rounded = sorted(map(".".join, content.having(session, exact_tables.ROUNDED, within=job.timeouts.statement)))
+        rounded = sorted(map(".".join, content.tables_with_columns(session, exact_tables.FLOAT_COLUMNS, within=job.timeouts.statement)))
         if rounded:
             warnings.append(
                 f"mysqldump keeps only six digits of a FLOAT, which affects {len(rounded)} tables"
                 f" ({', '.join(rounded[:_SHOWN])}); the method clone keeps all digits"
             )
 
-    def follow(gtids: GtidSet, definitions: Definitions) -> None:
+    def follow(gtids: GtidSet, definitions: BackupLock) -> None:
         handle = durable_file.open_file(os.path.join(job.directory, name), os.O_WRONLY | os.O_CREAT, mode=0o640)
         try:
             writer = Writer(handle, job.codec)
@@ -199,10 +199,10 @@ def mysqldump(job: Job) -> Copied:
 
     gtids, tables = _take(job, program, _DumpSteps(prepare, follow))
     _compare(tables, rows.rows)
-    return Copied(gtids, tables, tuple(files), sum(sizes), tuple(warnings))
+    return BackupResult(gtids, tables, tuple(files), sum(sizes), tuple(warnings))
 
 
-def _read_output(job: Job, program: Running, definitions: Definitions) -> Iterator[bytes]:
+def _read_output(job: BackupJob, program: ToolProcess, definitions: BackupLock) -> Iterator[bytes]:
     """Yield the tool's output, throttled to the bandwidth limit."""
     out = program.process.stdout
     if out is None:
@@ -232,7 +232,7 @@ _DUMPING = r"Thread \d+:? dumping"
 """Logged for the first object that mydumper writes. It writes nothing until all its threads have their snapshot."""
 
 
-def mydumper(job: Job) -> Copied:
+def mydumper(job: BackupJob) -> BackupResult:
     """Take a backup with mydumper: a directory written by several threads, restorable table by table.
 
     :raises HaError: as ``mysqldump``.
@@ -254,17 +254,17 @@ def mydumper(job: Job) -> Copied:
         "--verbose=3",
         *tls,
     ]
-    program = Running(job, arguments, threads, begun=_DUMPING)
+    program = ToolProcess(job, arguments, threads, begun=_DUMPING)
     within, started = job.timeouts.statement, time.monotonic()
     fallback_tables: set[tuple[str, str]] = set()
     views: list[str] = []
 
     def prepare(session: Session) -> None:
         os.mkdir(dump, 0o700)
-        _write(job, beside.PROGRAMS, beside.programs(session, within=within))
+        _write(job, beside.PROGRAMS, beside.dump_stored_programs(session, within=within))
         views.extend(content.views(session, within=within))
-        fallback_tables.update(content.having(session, exact_tables.LOST, within=within))
-        fallback_tables.update(exact_tables.endless(session, within=within, table_within=job.timeouts.copy))
+        fallback_tables.update(content.tables_with_columns(session, exact_tables.COLUMNS_LOST_BY_MYDUMPER, within=within))
+        fallback_tables.update(exact_tables.tables_with_overflowing_keys(session, within=within, table_within=job.timeouts.copy))
         omitted = program.file("omitted", "".join(f"{schema}.{table}\n" for schema, table in fallback_tables))
         program.add(f"--omit-from-file={omitted}")
 
@@ -281,13 +281,13 @@ def mydumper(job: Job) -> Copied:
                 session, schema, table, dump, lambda: pause(ahead()), within=within, table_within=job.timeouts.copy
             )
 
-    def follow(_gtids: GtidSet, definitions: Definitions) -> None:
+    def follow(_gtids: GtidSet, definitions: BackupLock) -> None:
         checked_at = active_at = time.monotonic()
         while True:
             with contextlib.suppress(subprocess.TimeoutExpired):
                 program.process.wait(_THROTTLED_INTERVAL if job.throttle.data else _POLL_INTERVAL)
                 break
-            program.rest(min(ahead(), _MAX_PAUSE))
+            program.suspend(min(ahead(), _MAX_PAUSE))
             now = time.monotonic()
             if now - checked_at < _POLL_INTERVAL:
                 continue
@@ -309,8 +309,8 @@ def mydumper(job: Job) -> Copied:
     warnings = _skipped_view_warnings(
         [view for view in views if not os.path.exists(os.path.join(dump, f"{view}-schema-view.sql"))]
     )
-    rows = OfMydumper()
-    files, data = keep.put_away(
+    rows = MydumperRowCounter()
+    files, data = keep.finalize_files(
         job.directory,
         job.codec,
         threads=job.readers,
@@ -320,7 +320,7 @@ def mydumper(job: Job) -> Copied:
         read=lambda path, chunk: rows.feed(os.path.basename(path), chunk),
     )
     _compare(tables, rows.rows)
-    return Copied(gtids, tables, files, data, warnings)
+    return BackupResult(gtids, tables, files, data, warnings)
 
 
 def _skipped_view_warnings(views: Sequence[str]) -> tuple[str, ...]:

@@ -19,16 +19,16 @@ from ...topology.diagnose import primary_of_record
 from ...topology.observe import Members
 from ..programs import program_of
 from ..repository import FULL, shared
-from .plan import PROGRAMS, Here, Program, Source
-from .snapshot import OF_CLIENTS
+from .plan import PROGRAMS, BackupHost, Program, SourceFacts
+from .snapshot import CLIENT_THREADS
 
 _RUNNING_STATEMENTS = (
     "SELECT COUNT(*) AS number FROM performance_schema.threads WHERE PROCESSLIST_COMMAND IN ('Query', 'Execute')"
-    f" AND {OF_CLIENTS}"
+    f" AND {CLIENT_THREADS}"
 )
 
 
-def sources(members: Members, observation: Observation, *, within: float, catch_up_timeout: float) -> dict[str, Source]:
+def read_sources(members: Members, observation: Observation, *, within: float, catch_up_timeout: float) -> dict[str, SourceFacts]:
     """Read the backup-specific facts of the reachable members.
 
     :param catch_up_timeout: seconds for a replica to apply what the primary had executed.
@@ -36,12 +36,12 @@ def sources(members: Members, observation: Observation, *, within: float, catch_
     name, _uuid = primary_of_record(observation)
     primary_gtids = str(observation.states[name].executed) if name in observation.states and name else ""
 
-    def read_facts(session: Session) -> Source:
+    def read_facts(session: Session) -> SourceFacts:
         state = observation.states[session.name]
         late = bool(primary_gtids) and session.name != name and (state.receiver is not None or state.in_quorum)
         if late:
             late = not wait_executed(session, primary_gtids, patience=catch_up_timeout, statement=within)
-        return Source(
+        return SourceFacts(
             read_clone_facts(session, members.login.user, within=within),
             late=late,
             at_work=int(session.one(_RUNNING_STATEMENTS, within=within)["number"]),
@@ -50,7 +50,7 @@ def sources(members: Members, observation: Observation, *, within: float, catch_
     within_all = 3 * within + catch_up_timeout
     found = members.on_each(list(observation.states), read_facts, within=within_all)
     return {
-        each: outcome if isinstance(outcome, Source) else Source(unknown=_unreachable_reason(each, outcome, within_all))
+        each: outcome if isinstance(outcome, SourceFacts) else SourceFacts(unknown=_unreachable_reason(each, outcome, within_all))
         for each, outcome in found.items()
     }
 
@@ -66,7 +66,7 @@ def _unreachable_reason(name: str, error: Optional[HaError], within: float) -> R
     return Reason(error.code, error.message, error.evidence, error.next_step)
 
 
-def here(directory: str, method: str, program: str, data: Iterable[str]) -> Here:
+def read_backup_host(directory: str, method: str, program: str, data: Iterable[str]) -> BackupHost:
     """Read the facts of the backup host.
 
     :param data: the data directories that the servers report; some may be on this host.
@@ -75,7 +75,7 @@ def here(directory: str, method: str, program: str, data: Iterable[str]) -> Here
     while not os.path.isdir(existing):
         existing = os.path.dirname(existing) or "/"
     filesystem = os.statvfs(existing)
-    return Here(
+    return BackupHost(
         Program(*program_of(PROGRAMS[method], program)),
         filesystem.f_bavail * filesystem.f_frsize,
         owner=_other_writer(directory) if existing == directory else "",

@@ -21,11 +21,11 @@ from ...fault_points import reach
 from ...gtid import GtidSet
 from ...server.session import Session
 from ..manifest import SETTINGS
-from ..own_server import RESTART, OwnServer
+from ..own_server import RESTART, ScratchMysqld
 from ..programs import find
 from . import content, write_back
-from .copied import Copied, Job
-from .running import Running
+from .copied import BackupResult, BackupJob
+from .running import ToolProcess
 
 DATA = "data"
 _PLUGIN = "--plugin-load-add=mysql_clone.so"
@@ -36,7 +36,7 @@ _INSTANCE_FILES = ("auto.cnf", "#innodb_temp")
 """Files of the temporary server that any mysqld recreates. The same goes for .pem files and relay logs."""
 
 
-def take(job: Job) -> Copied:
+def clone_backup(job: BackupJob) -> BackupResult:
     """Take a backup with the clone plugin.
 
     :raises HaError: as ``clone/copy.py``; ``own_server_failed``, ``snapshot_inexact``.
@@ -46,13 +46,13 @@ def take(job: Job) -> Copied:
     try:
         variables = read_clone_facts(source, job.login.user, within=within).variables
         data = os.path.join(job.directory, DATA)
-        with OwnServer(job.program, data, {name: variables[name] for name in SETTINGS}) as server:
+        with ScratchMysqld(job.program, data, {name: variables[name] for name in SETTINGS}) as server:
             job.report_progress("initializing a data directory for the clone")
             server.initialise()
             # With autotuning, CLONE starts with one thread and takes many seconds to add more.
             threads = f"--clone-max-concurrency={job.throttle.threads or job.readers}"
             server.start(_PLUGIN, threads, "--clone-autotune-concurrency=OFF")
-            with write_back.meanwhile(data, job.codec):
+            with write_back.flush_in_background(data, job.codec):
                 _clone(job, source, server)
             reach("backup:cloned")
             copied = _check(job, server)
@@ -63,7 +63,7 @@ def take(job: Job) -> Copied:
     return copied
 
 
-def _clone(job: Job, source: Session, server: OwnServer) -> None:
+def _clone(job: BackupJob, source: Session, server: ScratchMysqld) -> None:
     within, start = job.timeouts.statement, job.timeouts.start
     session = server.session(start_within=start)
     uuid = str(session.one("SELECT @@GLOBAL.server_uuid AS uuid", within=within)["uuid"]).lower()
@@ -119,7 +119,7 @@ def _clone(job: Job, source: Session, server: OwnServer) -> None:
         )
 
 
-def xtrabackup(job: Job) -> Copied:
+def xtrabackup(job: BackupJob) -> BackupResult:
     """Take a backup with Percona XtraBackup on the source's host: copy, prepare, and start it once like a clone.
 
     Written from its documentation and never run.
@@ -146,15 +146,15 @@ def xtrabackup(job: Job) -> Copied:
         ("preparing the copy", ["--prepare"]),
     ):
         job.report_progress(f"xtrabackup is {what}")
-        program = Running(job, [*arguments, f"--target-dir={data}"], 0, out=subprocess.DEVNULL)
+        program = ToolProcess(job, [*arguments, f"--target-dir={data}"], 0, out=subprocess.DEVNULL)
         try:
             program.start()
             program.wait_for_success()
         finally:
             program.close()
     with open(os.path.join(data, "xtrabackup_binlog_info"), encoding="utf-8") as file:
-        gtids = position(file.read())
-    with OwnServer(mysqld, data, {name: variables[name] for name in SETTINGS}) as server:
+        gtids = parse_binlog_info(file.read())
+    with ScratchMysqld(mysqld, data, {name: variables[name] for name in SETTINGS}) as server:
         server.start("--skip-grant-tables")
         session = server.session(start_within=job.timeouts.start)
         executed = GtidSet.parse(str(session.one("SELECT @@GLOBAL.gtid_executed AS gtids", within=within)["gtids"]))
@@ -169,12 +169,12 @@ def xtrabackup(job: Job) -> Copied:
     return copied
 
 
-def position(text: str) -> GtidSet:
+def parse_binlog_info(text: str) -> GtidSet:
     """Parse the GTID set of ``xtrabackup_binlog_info``: file, position and set, which may span several lines."""
     return GtidSet.parse("".join(text.split("\t", 2)[2:]).replace("\n", ""))
 
 
-def _check(job: Job, server: OwnServer) -> Copied:
+def _check(job: BackupJob, server: ScratchMysqld) -> BackupResult:
     within = job.timeouts.statement
     sessions = [server.session(start_within=job.timeouts.start) for _reader in range(job.readers)]
     try:
@@ -184,9 +184,9 @@ def _check(job: Job, server: OwnServer) -> Copied:
             checksums=job.checksums,
             within=within,
             table_within=job.timeouts.copy,
-            said=lambda done, total: job.report_progress(f"reading the copy: {done} of {total} tables"),
+            on_progress=lambda done, total: job.report_progress(f"reading the copy: {done} of {total} tables"),
         )
-        return Copied(GtidSet.parse(executed), tables)
+        return BackupResult(GtidSet.parse(executed), tables)
     finally:
         for session in sessions:
             session.close()

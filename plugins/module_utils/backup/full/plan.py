@@ -40,7 +40,7 @@ class Program:
 
 
 @dataclasses.dataclass(frozen=True)
-class Here:
+class BackupHost:
     """Facts about the backup host.
 
     :param free: free bytes on the repository's file system.
@@ -55,7 +55,7 @@ class Here:
 
 
 @dataclasses.dataclass(frozen=True)
-class Source:
+class SourceFacts:
     """Facts about a candidate source, in addition to its ``ServerState``.
 
     :param late: it did not apply the primary's transactions within ``catch_up_timeout``.
@@ -70,7 +70,7 @@ class Source:
 
 
 @dataclasses.dataclass(frozen=True)
-class Wanted:
+class BackupOptions:
     """The options that affect the plan. ``source``: empty to choose one automatically."""
 
     method: str = CLONE
@@ -79,7 +79,7 @@ class Wanted:
 
 
 @dataclasses.dataclass(frozen=True)
-class Take:
+class BackupPlan:
     """The planned backup. ``data``: size of the source's data in bytes; ``passed_over``: rejected sources and why."""
 
     method: str
@@ -95,8 +95,8 @@ class Take:
 
 
 def decide(
-    options: Wanted, observation: Observation, sources: Mapping[str, Source], host: Here
-) -> Union[Take, Refusal]:
+    options: BackupOptions, observation: Observation, sources: Mapping[str, SourceFacts], host: BackupHost
+) -> Union[BackupPlan, Refusal]:
     """Return the backup plan, or a ``Refusal`` with every reason against it."""
     if options.method == MYSQLPUMP:
         return Refusal((_MYSQLPUMP_REFUSAL,))
@@ -116,7 +116,7 @@ def decide(
         warnings.append(f"{chosen} did not catch up with the primary in time: the backup contains what it had applied")
     if checks.primary is None:
         warnings.append("the primary is unknown or unreachable: the source's replication lag is unknown")
-    return Take(options.method, chosen, sources[chosen].clone.data, host.program, tuple(warnings), rejected)
+    return BackupPlan(options.method, chosen, sources[chosen].clone.data, host.program, tuple(warnings), rejected)
 
 
 _MYSQLPUMP_REFUSAL = Reason(
@@ -134,7 +134,7 @@ def _reason(code: str, message: str, next_step: str, **evidence: Any) -> Reason:
 class _Checks:
     """The checks for one backup request."""
 
-    def __init__(self, options: Wanted, observation: Observation, sources: Mapping[str, Source], host: Here) -> None:
+    def __init__(self, options: BackupOptions, observation: Observation, sources: Mapping[str, SourceFacts], host: BackupHost) -> None:
         self.options = options
         self.observation = observation
         self.sources = sources

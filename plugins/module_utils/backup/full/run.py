@@ -23,13 +23,13 @@ from ...topology.observe import Members
 from .. import background, manifest
 from ..manifest import CLONE, MYDUMPER, MYSQLDUMP, XTRABACKUP, Manifest
 from ..repository import FULL, Repository, make_directory
-from ..stored import Sealing
+from ..stored import FileCodec
 from . import keep, logical, look, physical
-from .copied import Copied, Job, Patience
-from .plan import MYSQLPUMP, PROGRAMS, Here, Program, Take, Wanted, decide
+from .copied import BackupResult, BackupJob, Timeouts
+from .plan import MYSQLPUMP, PROGRAMS, BackupHost, Program, BackupPlan, BackupOptions, decide
 
-_METHODS: Mapping[str, Callable[[Job], Copied]] = {
-    CLONE: physical.take,
+_METHODS: Mapping[str, Callable[[BackupJob], BackupResult]] = {
+    CLONE: physical.clone_backup,
     MYDUMPER: logical.mydumper,
     MYSQLDUMP: logical.mysqldump,
     XTRABACKUP: physical.xtrabackup,
@@ -50,17 +50,17 @@ class Request:
 
     directory: str
     cluster: str
-    options: Wanted = Wanted()
+    options: BackupOptions = BackupOptions()
     key: Optional[bytes] = dataclasses.field(default=None, repr=False)
     checksums: bool = True
     threads: int = 2
     program: str = ""
     throttle: Throttle = Throttle()
-    timeouts: Patience = Patience()
+    timeouts: Timeouts = Timeouts()
     catch_up_timeout: float = 10.0
 
 
-def plan(members: Members, request: Request) -> Take:
+def plan(members: Members, request: Request) -> BackupPlan:
     """Plan the backup without taking it.
 
     :raises HaError: the backup is refused; the evidence has all reasons.
@@ -68,13 +68,13 @@ def plan(members: Members, request: Request) -> Take:
     method = request.options.method
     if method == MYSQLPUMP:
         # Refused regardless of the servers' state.
-        verdict = decide(request.options, members.observe([]), {}, Here(Program(), 0))
+        verdict = decide(request.options, members.observe([]), {}, BackupHost(Program(), 0))
     else:
         within = request.timeouts.statement
         observation = members.observe(within=within)
-        sources = look.sources(members, observation, within=within, catch_up_timeout=request.catch_up_timeout)
+        sources = look.read_sources(members, observation, within=within, catch_up_timeout=request.catch_up_timeout)
         data = (source.clone.variables.get("datadir", "") for source in sources.values())
-        here = look.here(request.directory, method, request.program, data)
+        here = look.read_backup_host(request.directory, method, request.program, data)
         verdict = decide(request.options, observation, sources, here)
     if isinstance(verdict, Refusal):
         raise verdict.as_error()
@@ -83,7 +83,7 @@ def plan(members: Members, request: Request) -> Take:
 
 def back_up(
     members: Sequence[Member], login: Login, request: Request, report_progress: Callable[[str], None]
-) -> tuple[Take, Manifest]:
+) -> tuple[BackupPlan, Manifest]:
     """Take one full backup.
 
     :param report_progress: called repeatedly with a line of progress.
@@ -93,7 +93,7 @@ def back_up(
     connections = Members(members, login, connect_within=request.timeouts.statement)
     try:
         with repository.writing(FULL, request.timeouts.lock):
-            keep.clear(repository.full)
+            keep.remove_interrupted(repository.full)
             backup_plan = plan(connections, request)
             return _execute(repository, connections, backup_plan, request, report_progress)
     except OSError as error:
@@ -110,15 +110,15 @@ def back_up(
 def _execute(
     repository: Repository,
     members: Members,
-    backup_plan: Take,
+    backup_plan: BackupPlan,
     request: Request,
     report_progress: Callable[[str], None],
-) -> tuple[Take, Manifest]:
+) -> tuple[BackupPlan, Manifest]:
     started = time.time()
     source = members.member(backup_plan.source)
     name = f"{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime(started))}-{backup_plan.method}"
     directory = os.path.join(repository.full, name)
-    codec = Sealing(request.key, request.options.compress)
+    codec = FileCodec(request.key, request.options.compress)
     settings = ", ".join(f"@@GLOBAL.{name} AS {name}" for name in manifest.SETTINGS)
     server_facts = members.session(source.name).one(
         f"SELECT @@GLOBAL.server_uuid AS uuid, VERSION() AS version, {settings}", within=request.timeouts.statement
@@ -132,7 +132,7 @@ def _execute(
     try:
         reach("backup:begun")
         copied = _METHODS[backup_plan.method](
-            Job(
+            BackupJob(
                 source=source,
                 login=members.login,
                 connect=connect,
@@ -148,7 +148,7 @@ def _execute(
             )
         )
         reach("backup:checked")
-        files, data = keep.put_away(
+        files, data = keep.finalize_files(
             directory,
             codec,
             copied.files,
@@ -179,7 +179,7 @@ def _execute(
         durable_file.replace(os.path.join(directory, manifest.MANIFEST), manifest.text(completed), mode=0o640).close()
     except (HaError, OSError):
         # The partial backup may be large, and the binlog archiver needs the disk space.
-        keep.clear(repository.full)
+        keep.remove_interrupted(repository.full)
         raise
     return dataclasses.replace(backup_plan, warnings=backup_plan.warnings + copied.warnings), completed
 
@@ -226,7 +226,7 @@ def report(
         warnings = values.pop("warnings")
         return Report({**values, **_ended("")}, warnings)
     repository = Repository.open(request.directory, request.cluster, create=True)
-    state = background.part(repository.full, work, run=str((under_way or {}).get("run", "")), seconds=pause_after)
+    state = background.follow_in_background(repository.full, work, run=str((under_way or {}).get("run", "")), seconds=pause_after)
     if state.result is None:
         return Report({"finished": False, "progress": {"line": state.line}, "under_way": {"run": state.run}})
     values = dict(state.result)
@@ -234,7 +234,7 @@ def report(
     return Report({**values, **_ended(state.line)}, warnings)
 
 
-def _planned(backup_plan: Take) -> dict[str, Any]:
+def _planned(backup_plan: BackupPlan) -> dict[str, Any]:
     return {"plan": [backup_plan.sentence], "passed_over": dict(backup_plan.passed_over)}
 
 

@@ -14,18 +14,18 @@ import time
 from typing import Optional, Sequence
 
 from ...errors import HaError
-from ..programs import dies_with_us, environment, option_file
-from .copied import Job
+from ..programs import die_with_parent, environment, option_file
+from .copied import BackupJob
 
 _SHOWN = 5
 """Number of log lines shown in an error."""
 
 
-class Running:
+class ToolProcess:
     """A backup tool's process, with a private option file for its login."""
 
     def __init__(
-        self, job: Job, arguments: Sequence[str], snapshots: int, *, out: Optional[int] = None, begun: str = ""
+        self, job: BackupJob, arguments: Sequence[str], snapshots: int, *, out: Optional[int] = None, begun: str = ""
     ) -> None:
         """Prepare the command without starting it.
 
@@ -63,7 +63,7 @@ class Running:
                 stderr=errors,
                 cwd=self._temp_dir,
                 env=environment(),
-                preexec_fn=dies_with_us,  # noqa: PLW1509 - one call, of a library that is loaded
+                preexec_fn=die_with_parent,  # noqa: PLW1509 - one call, of a library that is loaded
             )
 
     @property
@@ -81,7 +81,7 @@ class Running:
             raise AssertionError("the process was not started")
         return self._process
 
-    def rest(self, seconds: float) -> None:
+    def suspend(self, seconds: float) -> None:
         """Suspend the process for ``seconds``, if positive."""
         if seconds <= 0:
             return

@@ -23,7 +23,7 @@ from .. import schedule
 from ..manifest import Manifest
 from ..repository import Repository, shared
 from . import config, run
-from .plan import Take
+from .plan import BackupPlan
 
 EXIT_CONFIG = 78
 """EX_CONFIG of sysexits.h: a retry would fail too."""
@@ -49,7 +49,7 @@ def take(settings: config.Config, log: Say, sleep: Callable[[float], object] = t
     log(f"{manifest.name} of {manifest.source} is complete: {size(manifest.size)}, {len(manifest.tables)} tables")
 
 
-def _back_up_with_retries(settings: config.Config, log: Say, sleep: Callable[[float], object]) -> tuple[Take, Manifest]:
+def _back_up_with_retries(settings: config.Config, log: Say, sleep: Callable[[float], object]) -> tuple[BackupPlan, Manifest]:
     left = settings.tries
     while True:
         left -= 1

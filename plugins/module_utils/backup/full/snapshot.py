@@ -20,7 +20,7 @@ from ...gtid import GtidSet
 from ...server import running
 from ...server.session import Session, StatementFailed
 
-LOCK_PATIENCE = 2
+LOCK_WAIT_TIMEOUT = 2
 """Seconds that each attempt waits for a lock (``lock_wait_timeout``)."""
 PAUSES = (0.0, 0.5, 1.0, 2.0, 4.0, 8.0)
 _ER_LOCK_WAIT_TIMEOUT = 1205
@@ -28,10 +28,10 @@ _OPENED_WITHIN = 10.0
 _POLL_INTERVAL = 0.12
 """InnoDB refreshes INNODB_TRX only if it has not been read for 0.1 s."""
 # An applier thread shows the user who started it, at least up to 8.0.33.
-OF_CLIENTS = "PROCESSLIST_ID <> CONNECTION_ID() AND NAME NOT LIKE 'thread/sql/replica%' AND NAME NOT LIKE '%/slave%'"
+CLIENT_THREADS = "PROCESSLIST_ID <> CONNECTION_ID() AND NAME NOT LIKE 'thread/sql/replica%' AND NAME NOT LIKE '%/slave%'"
 _LONG_STATEMENTS = (
     "SELECT COUNT(*) AS number FROM performance_schema.threads WHERE PROCESSLIST_COMMAND IN ('Query', 'Execute')"
-    f" AND {OF_CLIENTS} AND PROCESSLIST_TIME >= 2"
+    f" AND {CLIENT_THREADS} AND PROCESSLIST_TIME >= 2"
 )
 # The _pid attribute identifies the tool's connections. One that is still in START TRANSACTION has no snapshot yet.
 _OPENED = """SELECT COUNT(DISTINCT t.PROCESSLIST_ID) AS number
@@ -71,7 +71,7 @@ class Program(Protocol):
         """
 
 
-class Definitions:
+class BackupLock:
     """LOCK INSTANCE FOR BACKUP, held by a dedicated session."""
 
     def __init__(self, session: Session, within: float) -> None:
@@ -100,14 +100,14 @@ class Definitions:
 
 
 @contextmanager
-def definitions_kept(session: Session, *, within: float) -> Iterator[Definitions]:
+def backup_lock(session: Session, *, within: float) -> Iterator[BackupLock]:
     """Block DDL (CREATE, ALTER, DROP) for the duration of the block. Rows may still change.
 
     :raises HaError: ``ddl_at_work``.
     """
-    session.execute(f"SET SESSION lock_wait_timeout = {LOCK_PATIENCE}", within=within)
+    session.execute(f"SET SESSION lock_wait_timeout = {LOCK_WAIT_TIMEOUT}", within=within)
     try:
-        session.execute("LOCK INSTANCE FOR BACKUP", within=LOCK_PATIENCE + within)
+        session.execute("LOCK INSTANCE FOR BACKUP", within=LOCK_WAIT_TIMEOUT + within)
     except StatementFailed as error:
         if error.errno != _ER_LOCK_WAIT_TIMEOUT:
             raise
@@ -118,9 +118,9 @@ def definitions_kept(session: Session, *, within: float) -> Iterator[Definitions
             next_step="Wait for it to finish (SHOW PROCESSLIST), then run the backup again.",
         ) from error
     try:
-        yield Definitions(session, within)
+        yield BackupLock(session, within)
     finally:
-        let_go(session, "UNLOCK INSTANCE", within)
+        release_lock(session, "UNLOCK INSTANCE", within)
 
 
 def open_together(
@@ -138,16 +138,16 @@ def open_together(
     :returns: the exact GTID set of the snapshot.
     :raises HaError: ``snapshot_not_locked``, ``snapshot_not_seen``.
     """
-    locker.execute(f"SET SESSION lock_wait_timeout = {LOCK_PATIENCE}", within=within)
+    locker.execute(f"SET SESSION lock_wait_timeout = {LOCK_WAIT_TIMEOUT}", within=within)
     for pause in PAUSES:
         sleep(pause)
         if int(locker.one(_LONG_STATEMENTS, within=within)["number"]):
             continue
         try:
-            locker.execute("FLUSH TABLES WITH READ LOCK", within=LOCK_PATIENCE + within)
+            locker.execute("FLUSH TABLES WITH READ LOCK", within=LOCK_WAIT_TIMEOUT + within)
         except StatementFailed as error:
             # A failed FLUSH TABLES WITH READ LOCK keeps the locks that it had already acquired.
-            let_go(locker, "UNLOCK TABLES", within)
+            release_lock(locker, "UNLOCK TABLES", within)
             if error.errno != _ER_LOCK_WAIT_TIMEOUT:
                 raise
             continue
@@ -158,11 +158,11 @@ def open_together(
             _wait_for(locker, program, user, within, sleep)
             return GtidSet.parse(str(locker.one("SELECT @@GLOBAL.gtid_executed AS gtids", within=within)["gtids"]))
         finally:
-            let_go(locker, "UNLOCK TABLES", within)
+            release_lock(locker, "UNLOCK TABLES", within)
     raise HaError(
         "snapshot_not_locked",
         f"{locker.name}: cannot take the global read lock: long-running statements block it",
-        evidence={"member": locker.name, "attempts": len(PAUSES), "patience": LOCK_PATIENCE},
+        evidence={"member": locker.name, "attempts": len(PAUSES), "patience": LOCK_WAIT_TIMEOUT},
         next_step="Run the backup again when no long statement is running (SHOW PROCESSLIST), or use the method clone.",
     )
 
@@ -189,7 +189,7 @@ def _wait_for(locker: Session, program: Program, user: str, within: float, sleep
             )
 
 
-def let_go(session: Session, sql: str, within: float) -> None:
+def release_lock(session: Session, sql: str, within: float) -> None:
     """Release a lock. If that fails, close the connection, which releases it too."""
     try:
         if session.usable:

@@ -15,7 +15,7 @@ import time
 from typing import Iterator
 
 from ... import durable_file
-from ..stored import Sealing, endings
+from ..stored import FileCodec, name_suffixes
 
 _EVERY = 0.25
 _MIN_SIZE = 8 << 20
@@ -25,12 +25,12 @@ _PAUSE_FACTOR = 20
 
 
 @contextlib.contextmanager
-def meanwhile(directory: str, codec: Sealing) -> Iterator[None]:
+def flush_in_background(directory: str, codec: FileCodec) -> Iterator[None]:
     """Flush large files in the background. Skipped if they are compressed or encrypted (and so rewritten) later.
 
     :raises OSError: when the block ends.
     """
-    if endings(codec):
+    if name_suffixes(codec):
         yield
         return
     ended = threading.Event()

@@ -24,14 +24,14 @@ from ...errors import HaError
 from .. import index, index_file, manifest
 from ..index import Entry, Epoch, Removed
 from ..manifest import Manifest
-from ..reading import GONE, check_names
-from ..repository import FULL, IDENTITY, OFFSITE, STREAM, Repository, strangers
+from ..reading import REMOVED_LOG, check_names
+from ..repository import FULL, IDENTITY, OFFSITE, STREAM, Repository, unrelated_entries
 from . import config, names
-from .choice import Choice, assembled, choose, path_of
-from .copy import belongs, say_to_journal
-from .fetching import Fetching
+from .choice import DownloadPlan, assemble_segments, plan_download, path_of
+from .copy import holds_cluster, log_to_journal
+from .fetching import Fetcher
 from .here import INDEX_PATH
-from .plan import chained
+from .plan import is_index_chain
 from .record import Record
 from .remote import Remote
 
@@ -39,7 +39,7 @@ COMING, BEGUN, DONE = "coming", "bringing.json", "brought.json"
 """In ``offsite/``: incomplete downloads, the marker of a started download, and the result of a finished one."""
 
 
-class Bringing:
+class RepositoryDownload:
     """One download of a repository."""
 
     def __init__(
@@ -101,7 +101,7 @@ class Bringing:
         """:raises HaError: ``offsite_target_used``."""
         top = self._repository.directory
         if os.path.isdir(top) and not os.path.lexists(self._path(OFFSITE, BEGUN)):
-            others = strangers(top)
+            others = unrelated_entries(top)
             if others:
                 raise self._target_not_empty(", ".join(sorted(others)[:3]))
 
@@ -126,8 +126,8 @@ class Bringing:
 
         :raises HaError: ``offsite_empty``, ``offsite_foreign``; nothing has been written locally yet.
         """
-        listed = {name: remote_size for name, remote_size in self._remote.listing().items() if names.inside(name)}
-        if not belongs(self._remote, listed, self._repository.cluster):
+        listed = {name: remote_size for name, remote_size in self._remote.listing().items() if names.is_safe_path(name)}
+        if not holds_cluster(self._remote, listed, self._repository.cluster):
             raise HaError(
                 "offsite_empty",
                 "the remote path is empty",
@@ -137,23 +137,23 @@ class Bringing:
 
     def _download(self, listed: Mapping[str, int], newest: bool) -> dict[str, Any]:
         coming = self._path(OFFSITE, COMING)
-        fetcher = Fetching(self._remote, listed, self._repository.directory, coming, self._report_progress)
+        fetcher = Fetcher(self._remote, listed, self._repository.directory, coming, self._report_progress)
         try:
             return self._download_chosen(fetcher, listed, newest)
         finally:
             self._record_checksums(fetcher.read)
 
-    def _download_chosen(self, fetcher: Fetching, listed: Mapping[str, int], newest: bool) -> dict[str, Any]:
+    def _download_chosen(self, fetcher: Fetcher, listed: Mapping[str, int], newest: bool) -> dict[str, Any]:
         texts = fetcher.texts(filter(_is_metadata, listed))
         fetcher.write(f"{OFFSITE}/{IDENTITY}", _newest_json(IDENTITY, texts))
         Repository.open(self._path(OFFSITE), self._repository.cluster)
-        text = assembled(INDEX_PATH, texts, lambda before, piece: chained(piece, _last_digest(before)))
+        text = assemble_segments(INDEX_PATH, texts, lambda before, piece: is_index_chain(piece, _last_digest(before)))
         entries = tuple(index.entries(text.decode().split("\n")[:-1]))
         for entry in entries:
             check_names(entry)
-        removed = _lines(f"{FULL}/{GONE}", texts)
+        removed = _lines(f"{FULL}/{REMOVED_LOG}", texts)
         if removed:
-            fetcher.write(f"{FULL}/{GONE}", removed)
+            fetcher.write(f"{FULL}/{REMOVED_LOG}", removed)
         gone = {json.loads(line)["name"] for line in removed.splitlines()}
         missing: dict[str, str] = {}
         manifests = {
@@ -163,7 +163,7 @@ class Bringing:
         }
         while True:
             known = [found for found, _said in manifests.values()]
-            choice = choose(self._repository.cluster, entries, known, listed, newest=newest)
+            choice = plan_download(self._repository.cluster, entries, known, listed, newest=newest)
             self._require_disk_space(choice, listed)
             fulls = []
             for full in choice.fulls:
@@ -179,7 +179,7 @@ class Bringing:
         return {"cluster": self._repository.cluster, "fulls": fulls, "files": files, "missing": missing}
 
     def _download_full(
-        self, full: Manifest, manifest_text: bytes, texts: Mapping[str, bytes], fetcher: Fetching
+        self, full: Manifest, manifest_text: bytes, texts: Mapping[str, bytes], fetcher: Fetcher
     ) -> dict[str, str]:
         """Download one full backup. Return the files that failed; if there are any, the whole backup is discarded."""
         top = f"{FULL}/{full.name}"
@@ -191,7 +191,7 @@ class Bringing:
             shutil.rmtree(self._path(top), ignore_errors=True)
             return errors
         for directory in json.loads(_newest_json(f"{top}/{names.DIRECTORIES}", texts) or b"[]"):
-            if names.inside(directory):
+            if names.is_safe_path(directory):
                 os.makedirs(self._path(top, directory), mode=0o750, exist_ok=True)
         proofs = _lines(f"{FULL}/{manifest.proofs_of(full.name)}", texts)
         if proofs:
@@ -201,7 +201,7 @@ class Bringing:
         durable_file.sync_directory(self._path(top))
         return {}
 
-    def _write_index(self, text: bytes, entries: Sequence[Entry], choice: Choice) -> None:
+    def _write_index(self, text: bytes, entries: Sequence[Entry], choice: DownloadPlan) -> None:
         """Write the original index, and mark the files that are not downloaded as removed."""
         for entry in entries:
             if isinstance(entry, Epoch):
@@ -217,7 +217,7 @@ class Bringing:
         for parent, _directories, _files in os.walk(self._path(part)):
             durable_file.sync_directory(parent)
 
-    def _require_disk_space(self, choice: Choice, listed: Mapping[str, int]) -> None:
+    def _require_disk_space(self, choice: DownloadPlan, listed: Mapping[str, int]) -> None:
         """:raises HaError: ``offsite_no_room``."""
         paths = [f"{FULL}/{full.name}/{file.path}" for full in choice.fulls for file in full.files]
         paths += [path_of(entry) for entry in choice.files]
@@ -249,7 +249,7 @@ def _is_metadata(name: str) -> bool:
     path = name.partition("~")[0]
     in_full = path.startswith(f"{FULL}/") and path.count("/") == 2
     describes_backup = in_full and path.endswith((f"/{manifest.MANIFEST}", f"/{names.DIRECTORIES}"))
-    return path == IDENTITY or describes_backup or names.piece_of(name) is not None
+    return path == IDENTITY or describes_backup or names.parse_segment(name) is not None
 
 
 def _newest_json(path: str, texts: Mapping[str, bytes]) -> bytes:
@@ -278,7 +278,7 @@ def _manifests(texts: Mapping[str, bytes], errors: dict[str, str]) -> Iterator[t
 
 
 def _lines(path: str, texts: Mapping[str, bytes]) -> bytes:
-    return assembled(path, texts, lambda _before, piece: _are_json(piece))
+    return assemble_segments(path, texts, lambda _before, piece: _are_json(piece))
 
 
 def _are_json(piece: bytes) -> bool:
@@ -303,10 +303,10 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
     os.umask(0o027)
     try:
         settings = config.load(options.config)
-        download = Bringing(settings.directory, settings.cluster, settings.remote, report_progress=say_to_journal)
+        download = RepositoryDownload(settings.directory, settings.cluster, settings.remote, report_progress=log_to_journal)
         found = download.run(newest=options.newest)
     except HaError as error:
-        say_to_journal(str(error))
+        log_to_journal(str(error))
         return 1
     sys.stdout.write(json.dumps(found, indent=2) + "\n")
     return 0

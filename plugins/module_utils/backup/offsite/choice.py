@@ -7,15 +7,15 @@ import dataclasses
 from typing import Callable, Iterable, Mapping
 
 from ...errors import HaError
-from ..contents import Contents, Full, live
-from ..coverage import Stream
+from ..contents import Contents, FullBackup, without_removed
+from ..coverage import ArchivedBinlog
 from ..index import Closed, Entry
 from ..manifest import File, Manifest
 from ..repository import FULL, STREAM
 from . import names
 
 
-def assembled(path: str, pieces: Mapping[str, bytes], fits: Callable[[bytes, bytes], bool]) -> bytes:
+def assemble_segments(path: str, pieces: Mapping[str, bytes], fits: Callable[[bytes, bytes], bool]) -> bytes:
     """Reassemble an append-only file from its uploaded segments, given by name.
 
     :param fits: checks a segment against the text before it.
@@ -23,7 +23,7 @@ def assembled(path: str, pieces: Mapping[str, bytes], fits: Callable[[bytes, byt
     """
     by_begin: dict[int, list[tuple[int, str]]] = {}
     for name in pieces:
-        piece = names.piece_of(name)
+        piece = names.parse_segment(name)
         if piece is not None and piece[0] == path:
             by_begin.setdefault(piece[1], []).append((piece[2], name))
     text = b""
@@ -36,7 +36,7 @@ def assembled(path: str, pieces: Mapping[str, bytes], fits: Callable[[bytes, byt
         text += piece_text
     if any(begin > len(text) for begin in by_begin):
         raise _damaged(
-            names.piece(path, len(text), len(text)), "the segment at that offset is missing, later ones exist"
+            names.segment_name(path, len(text), len(text)), "the segment at that offset is missing, later ones exist"
         )
     return text
 
@@ -51,7 +51,7 @@ def _damaged(name: str, why: str) -> HaError:
 
 
 @dataclasses.dataclass(frozen=True)
-class Choice:
+class DownloadPlan:
     """What to download: full backups, newest first, and binlog files, oldest first.
 
     ``dropped``: binlog files that none of these backups needs and that are not downloaded.
@@ -62,14 +62,14 @@ class Choice:
     dropped: tuple[Closed, ...]
 
 
-def choose(
+def plan_download(
     cluster: str,
     entries: Iterable[Entry],
     manifests: Iterable[Manifest],
     listed: Mapping[str, int],
     *,
     newest: bool,
-) -> Choice:
+) -> DownloadPlan:
     """Choose the backups and binlog files to download.
 
     :param entries: the index; ``manifests``: those of the full backups not removed; ``listed``: the remote's files.
@@ -86,19 +86,19 @@ def choose(
             next_step="Download everything, because the archived binlog is worth keeping. Then take a full backup.",
         )
     fulls = fulls[:1] if newest else fulls
-    contents = Contents(cluster, live(entries), tuple(Full(each) for each in fulls))
+    contents = Contents(cluster, without_removed(entries), tuple(FullBackup(each) for each in fulls))
     removed = contents.removed
     closed = [entry for entry in contents.entries if isinstance(entry, Closed)]
     kept = {path_of(entry): entry for entry in closed if (entry.epoch, entry.file) not in removed}
-    unneeded = [path_of(entry) for entry in Stream(contents).unneeded(contents.fulls)] if fulls else []
+    unneeded = [path_of(entry) for entry in ArchivedBinlog(contents).unneeded(contents.fulls)] if fulls else []
     # Drop unneeded files that have expired on the remote, or they would be reported as missing forever.
     dropped = [kept.pop(path) for path in unneeded if newest or not names.copies(path, listed)]
-    return Choice(tuple(fulls), tuple(kept.values()), tuple(dropped))
+    return DownloadPlan(tuple(fulls), tuple(kept.values()), tuple(dropped))
 
 
 def _listed(full: Manifest, file: File, listed: Mapping[str, int]) -> bool:
     found = names.copies(f"{FULL}/{full.name}/{file.path}", listed)
-    return names.inside(file.path) and any(listed[name] == file.size for name in found)
+    return names.is_safe_path(file.path) and any(listed[name] == file.size for name in found)
 
 
 def path_of(entry: Closed) -> str:

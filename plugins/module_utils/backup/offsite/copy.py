@@ -20,8 +20,8 @@ from ...errors import HaError
 from ..repository import IDENTITY, OFFSITE, Repository
 from . import config, names
 from .fetching import digest
-from .here import INDEX_PATH, Here
-from .plan import STEP_ITEMS, STEP_SIZE, Item, Step, There, chained, step
+from .here import INDEX_PATH, LocalInventory
+from .plan import STEP_ITEMS, STEP_SIZE, Item, Step, RemoteState, is_index_chain, step
 from .record import Record
 from .remote import Remote
 
@@ -30,7 +30,7 @@ OUTGOING = "outgoing"
 """In ``offsite/``: the current upload batch, as symlinks with their remote names."""
 
 
-class Copying:
+class OffsiteCopy:
     """One run of the off-site copy."""
 
     def __init__(
@@ -48,8 +48,8 @@ class Copying:
         self._again = again
         self._report_progress = report_progress
         self._clock = clock
-        self._local = Here(repository)
-        self._remote_state = There({}, {})
+        self._local = LocalInventory(repository)
+        self._remote_state = RemoteState({}, {})
         self._copied = self._size = 0
         self._damaged: dict[str, str] = {}
 
@@ -81,11 +81,11 @@ class Copying:
 
     def _run(self, record: Record) -> dict[str, Any]:
         # Start from the last known state, in case the remote is unreachable.
-        self._remote_state = There(dict.fromkeys(record.read, 0), record.read)
+        self._remote_state = RemoteState(dict.fromkeys(record.read, 0), record.read)
         self._local.refresh()
         listed = self._remote.listing()
-        self._remote_state = There(listed, record.known(listed))
-        belongs(self._remote, listed, self._repository.cluster)
+        self._remote_state = RemoteState(listed, record.known(listed))
+        holds_cluster(self._remote, listed, self._repository.cluster)
         while self._next_batch(record):
             self._write_status(record)
             self._local.refresh()
@@ -151,7 +151,7 @@ class Copying:
             if all(os.path.exists(os.path.join(outgoing, name)) for name in found.new):
                 raise
             listed = self._remote.listing()
-            self._remote_state = There(listed, self._remote_state.read)
+            self._remote_state = RemoteState(listed, self._remote_state.read)
             return False
         finally:
             shutil.rmtree(outgoing, ignore_errors=True)
@@ -192,7 +192,7 @@ class Copying:
 
         :raises HaError: ``offsite_foreign``.
         """
-        if chained(b"".join(self._remote.read(name))):
+        if is_index_chain(b"".join(self._remote.read(name))):
             raise HaError(
                 "offsite_foreign",
                 f"{name} belongs to another repository of {self._repository.cluster}",
@@ -229,7 +229,7 @@ class Copying:
         return status
 
 
-def belongs(remote: Remote, listed: Mapping[str, int], cluster: str) -> bool:
+def holds_cluster(remote: Remote, listed: Mapping[str, int], cluster: str) -> bool:
     """Return True if the remote holds a copy of this cluster, False if it is empty.
 
     :raises HaError: ``offsite_foreign``.
@@ -263,20 +263,20 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
     try:
         settings = config.load(options.config)
         if options.check:
-            belongs(settings.remote, settings.remote.listing(), settings.cluster)
+            holds_cluster(settings.remote, settings.remote.listing(), settings.cluster)
             return 0
         repository = Repository.open(settings.directory, settings.cluster)
-        found = Copying(repository, settings.remote, again=settings.again, report_progress=say_to_journal).run()
+        found = OffsiteCopy(repository, settings.remote, again=settings.again, report_progress=log_to_journal).run()
     except HaError as error:
-        say_to_journal(str(error))
+        log_to_journal(str(error))
         return 1
     for trouble in found["troubles"]:
-        say_to_journal(trouble)
+        log_to_journal(trouble)
     sys.stdout.write(json.dumps(found, indent=2) + "\n")
     return 1 if found["troubles"] else 0
 
 
-def say_to_journal(text: str) -> None:
+def log_to_journal(text: str) -> None:
     sys.stderr.write(" ".join(text.split()) + "\n")
     sys.stderr.flush()
 

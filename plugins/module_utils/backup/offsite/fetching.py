@@ -21,7 +21,7 @@ THREADS = 4
 _CHUNK = 1 << 20
 
 
-class Fetching:
+class Fetcher:
     """Downloads and verifies files.
 
     :param top: the repository; ``coming``: a directory on the same file system for incomplete files.

@@ -9,18 +9,18 @@ from typing import Iterable, Iterator, Mapping, Optional, Sequence
 
 from ...errors import HaError
 from .. import manifest
-from ..contents import Contents, Full
+from ..contents import Contents, FullBackup
 from ..index import Closed, Entry, Removed
-from ..reading import GONE, INDEX, Reader, entries
+from ..reading import REMOVED_LOG, INDEX, Reader, entries
 from ..repository import FULL, IDENTITY, STREAM, Repository
 from . import names
 from .choice import path_of
-from .plan import Item, Standing, There, growing, not_ahead, shown, standing
+from .plan import Item, OffsiteState, RemoteState, segments, require_not_ahead, verified_length, standing
 
 INDEX_PATH = f"{STREAM}/{INDEX}"
 
 
-class Here:
+class LocalInventory:
     """A snapshot of the local repository; ``refresh`` updates it.
 
     :param lost: locally damaged files by their path in the repository, with the reason. They are not copied, and files
@@ -31,7 +31,7 @@ class Here:
         self._repository = repository
         self._reader = Reader(repository)
         self._contents = Contents(repository.cluster)
-        self._fulls: list[tuple[Full, Item]] = []
+        self._fulls: list[tuple[FullBackup, Item]] = []
         self._text = b""
         self._entries: tuple[Entry, ...] = ()
         self._closed: dict[tuple[str, str], Closed] = {}
@@ -59,7 +59,7 @@ class Here:
             if isinstance(entry, Removed):
                 self._closed.pop((entry.epoch, entry.file), None)
 
-    def upload_groups(self, remote: There) -> Iterator[Sequence[Iterable[Item]]]:
+    def upload_groups(self, remote: RemoteState) -> Iterator[Sequence[Iterable[Item]]]:
         """Yield the upload groups for ``plan.step``. The binlog is first: it is small, and every full backup needs it.
 
         :raises HaError: ``offsite_ahead``, ``manifest_broken``, ``archive_unreadable``.
@@ -70,7 +70,7 @@ class Here:
             yield [[identity]]
             return
         if INDEX_PATH not in self.lost:
-            not_ahead(INDEX_PATH, len(self._text), remote)
+            require_not_ahead(INDEX_PATH, len(self._text), remote)
             pieces = self._pieces(remote)
             unread = [piece for piece in pieces if not remote.has(piece) and remote.unread(piece)]
             if unread:
@@ -79,16 +79,16 @@ class Here:
                 return
             yield [pieces]
             yield [self._files(remote)]
-        yield [self._growing(f"{FULL}/{GONE}", remote)]
+        yield [self._growing(f"{FULL}/{REMOVED_LOG}", remote)]
         for full, item in self._fulls:
             if remote.has(item):
                 yield [self._growing(f"{FULL}/{manifest.proofs_of(full.name)}", remote)]
             elif not any(f"{FULL}/{full.name}/{file.path}" in self.lost for file in full.manifest.files):
                 yield [self._files_of(full), [item]]
 
-    def standing(self, remote: There) -> Standing:
+    def standing(self, remote: RemoteState) -> OffsiteState:
         """Return the state of the off-site copy for the catalogue."""
-        length, end = 0, shown(self._pieces(remote), remote)
+        length, end = 0, verified_length(self._pieces(remote), remote)
         seen: list[Entry] = []
         for line, entry in zip(self._text.split(b"\n"), self._entries):
             length += len(line) + 1
@@ -107,26 +107,26 @@ class Here:
 
     # --- the archived binlog -----------------------------------------------------------------------------------------
     @staticmethod
-    def _is_uploaded(entry: Closed, remote: There) -> bool:
+    def _is_uploaded(entry: Closed, remote: RemoteState) -> bool:
         # The size is not needed: a file counts only after its checksum was read back.
         return remote.has(Item(path_of(entry), 0, entry.stored_sha256))
 
-    def _must_upload_first(self, entry: Entry, remote: There) -> bool:
+    def _must_upload_first(self, entry: Entry, remote: RemoteState) -> bool:
         """Return whether this entry's file must be uploaded before its index line may be."""
         if not isinstance(entry, Closed) or (entry.epoch, entry.file) not in self._closed:
             return False
         gone = (entry.epoch, entry.stored) in self._contents.absent or path_of(entry) in self.lost
         return not gone and not self._is_uploaded(entry, remote)
 
-    def _pieces(self, remote: There) -> Sequence[Item]:
+    def _pieces(self, remote: RemoteState) -> Sequence[Item]:
         end = 0
         for line, entry in zip(self._text.split(b"\n"), self._entries):
             if self._must_upload_first(entry, remote):
                 break
             end += len(line) + 1
-        return growing(INDEX_PATH, self._text, remote, end)
+        return segments(INDEX_PATH, self._text, remote, end)
 
-    def _files(self, remote: There) -> Iterator[Item]:
+    def _files(self, remote: RemoteState) -> Iterator[Item]:
         for entry in self._closed.values():
             if self._must_upload_first(entry, remote):
                 size = self._size(path_of(entry))
@@ -134,14 +134,14 @@ class Here:
                     yield Item(path_of(entry), size, entry.stored_sha256)
 
     # --- full backups ------------------------------------------------------------------------------------------------
-    def _manifest(self, full: Full) -> Item:
+    def _manifest(self, full: FullBackup) -> Item:
         path = f"{FULL}/{full.name}/{manifest.MANIFEST}"
         return Item.of(path, self._whole_lines(path))
 
-    def _files_of(self, full: Full) -> Iterator[Item]:
+    def _files_of(self, full: FullBackup) -> Iterator[Item]:
         top = f"{FULL}/{full.name}"
         for file in full.manifest.files:
-            if not names.inside(file.path):
+            if not names.is_safe_path(file.path):
                 raise HaError("manifest_broken", f"{top}: its manifest lists an invalid path {file.path[:100]!r}")
             yield Item(f"{top}/{file.path}", file.size, file.sha256)
         empty = sorted(self._empty_directories(self._path(top)))
@@ -166,10 +166,10 @@ class Here:
         except FileNotFoundError:
             return None
 
-    def _growing(self, path: str, remote: There) -> Iterator[Item]:
+    def _growing(self, path: str, remote: RemoteState) -> Iterator[Item]:
         text = self._whole_lines(path)
-        not_ahead(path, len(text), remote)
-        yield from growing(path, text, remote)
+        require_not_ahead(path, len(text), remote)
+        yield from segments(path, text, remote)
 
     def _whole_lines(self, path: str) -> bytes:
         """Return a file's content without an incomplete last line; b"" if it does not exist."""

@@ -16,14 +16,14 @@ from typing import Collection, Iterator, Optional
 
 LINES = "lines"
 DIRECTORIES = "directories.json"
-MOST = 9
+MAX_UPLOADS = 9
 """Maximum number of uploads of one file."""
 _SEGMENT = re.compile(r"(\d{12})-(\d{12})(?:~[2-9])?")
 
 
 def _possible(path: str) -> Iterator[str]:
     yield path
-    yield from (f"{path}~{number}" for number in range(2, MOST + 1))
+    yield from (f"{path}~{number}" for number in range(2, MAX_UPLOADS + 1))
 
 
 def copies(path: str, listed: Collection[str]) -> tuple[str, ...]:
@@ -31,23 +31,23 @@ def copies(path: str, listed: Collection[str]) -> tuple[str, ...]:
     return tuple(name for name in _possible(path) if name in listed)[::-1]
 
 
-def free(path: str, listed: Collection[str]) -> str:
+def unused_name(path: str, listed: Collection[str]) -> str:
     """Return the next unused name, or "" if the file was uploaded too often."""
     return next((name for name in _possible(path) if name not in listed), "")
 
 
-def piece(path: str, begin: int, end: int) -> str:
+def segment_name(path: str, begin: int, end: int) -> str:
     """Return the name of a segment of an append-only file."""
     return f"{LINES}/{path}/{begin:012}-{end:012}"
 
 
-def piece_of(name: str) -> Optional[tuple[str, int, int]]:
+def parse_segment(name: str) -> Optional[tuple[str, int, int]]:
     """Return the file and byte range of a segment, or None if the name is not a segment's."""
     path, _slash, span = name.partition(f"{LINES}/")[2].rpartition("/")
     match = _SEGMENT.fullmatch(span) if name.startswith(f"{LINES}/") else None
     return (path, int(match[1]), int(match[2])) if match else None
 
 
-def inside(path: str) -> bool:
+def is_safe_path(path: str) -> bool:
     """Return whether an untrusted relative path stays inside its directory."""
     return all(part not in ("", ".", "..") for part in path.split("/")) and not re.search(r"[\0\n\r]", path)

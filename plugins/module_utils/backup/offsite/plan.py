@@ -16,8 +16,8 @@ from typing import Iterable, Mapping, Optional, Sequence
 
 from ...errors import HaError
 from .. import index
-from ..contents import Contents, Full, live
-from ..coverage import Stream, reaches
+from ..contents import Contents, FullBackup, without_removed
+from ..coverage import ArchivedBinlog, restorable_ranges
 from ..index import Entry
 from . import names
 
@@ -40,7 +40,7 @@ class Item:
         return cls(path, len(text), hashlib.sha256(text).hexdigest(), text)
 
 
-class There:
+class RemoteState:
     """The known state of the remote, by name: ``listed`` has sizes, ``read`` the checksums that were read back."""
 
     def __init__(self, listed: Mapping[str, int], read: Mapping[str, str]) -> None:
@@ -52,7 +52,7 @@ class There:
 
     def add(self, name: str, size: int) -> None:
         self.listed[name] = size
-        piece = names.piece_of(name)
+        piece = names.parse_segment(name)
         if piece is not None:
             path, begin, end = piece
             ends = self._pieces.setdefault(path, {})
@@ -85,7 +85,7 @@ class Step:
     new: frozenset[str]
 
 
-def step(groups: Iterable[Iterable[Iterable[Item]]], remote: There) -> Optional[Step]:
+def step(groups: Iterable[Iterable[Iterable[Item]]], remote: RemoteState) -> Optional[Step]:
     """Return the next batch, or None if everything is on the remote.
 
     :param groups: in order of priority. Each has stages, and a stage starts when the earlier ones are on the remote.
@@ -111,34 +111,34 @@ def step(groups: Iterable[Iterable[Iterable[Item]]], remote: There) -> Optional[
     return Step(found, frozenset(new)) if found else None
 
 
-def _new_name(item: Item, remote: There) -> str:
-    name = names.free(item.path, remote.listed)
+def _new_name(item: Item, remote: RemoteState) -> str:
+    name = names.unused_name(item.path, remote.listed)
     if not name:
         raise HaError(
             "offsite_never_right",
-            f"{item.path} was uploaded {names.MOST} times, and no remote copy has the right checksum",
+            f"{item.path} was uploaded {names.MAX_UPLOADS} times, and no remote copy has the right checksum",
             evidence={"file": item.path},
             next_step="Check the remote and the network path to it: uploads are being corrupted.",
         )
     return name
 
 
-def growing(path: str, text: bytes, remote: There, end_of_new: Optional[int] = None) -> tuple[Item, ...]:
+def segments(path: str, text: bytes, remote: RemoteState, end_of_new: Optional[int] = None) -> tuple[Item, ...]:
     """Return the segments of an append-only file: those on the remote, and a new one for the rest.
 
     :param text: its complete lines from the start. ``end_of_new``: the offset up to which it may be uploaded.
     """
     found, at = [], 0
     while at < (end := remote.end_of(path, at)) <= len(text):
-        found.append(Item.of(names.piece(path, at, end), text[at:end]))
+        found.append(Item.of(names.segment_name(path, at, end), text[at:end]))
         at = end
     upto = len(text) if end_of_new is None else end_of_new
     if at < upto:
-        found.append(Item.of(names.piece(path, at, upto), text[at:upto]))
+        found.append(Item.of(names.segment_name(path, at, upto), text[at:upto]))
     return tuple(found)
 
 
-def not_ahead(path: str, size: int, remote: There) -> None:
+def require_not_ahead(path: str, size: int, remote: RemoteState) -> None:
     """Check that the remote copy of an append-only file is not longer than the local file.
 
     :param size: the local size.
@@ -157,7 +157,7 @@ def not_ahead(path: str, size: int, remote: There) -> None:
         )
 
 
-def chained(text: bytes, before: Optional[str] = None) -> bool:
+def is_index_chain(text: bytes, before: Optional[str] = None) -> bool:
     """Return whether the text is a valid chain of index lines that follows the line with checksum ``before``."""
     lines = text.decode("utf-8", "replace").split("\n")
     try:
@@ -168,13 +168,13 @@ def chained(text: bytes, before: Optional[str] = None) -> bool:
     return bool(recorded) and not lines[-1] and recorded == digests[: len(recorded)]
 
 
-def shown(pieces: Iterable[Item], remote: There) -> int:
+def verified_length(pieces: Iterable[Item], remote: RemoteState) -> int:
     """Return how many leading bytes of an append-only file are verified on the remote."""
     return sum(piece.size for piece in itertools.takewhile(remote.has, pieces))
 
 
 @dataclasses.dataclass(frozen=True)
-class Standing:
+class OffsiteState:
     """The state of the off-site copy.
 
     ``through``: the latest Unix time that can be restored from it alone; 0 if none. ``behind``: the number of binlog
@@ -186,13 +186,13 @@ class Standing:
 
 
 def standing(
-    cluster: str, entries: Sequence[Entry], fulls: Sequence[Full], missing: frozenset[tuple[str, str]], behind: int
-) -> Standing:
+    cluster: str, entries: Sequence[Entry], fulls: Sequence[FullBackup], missing: frozenset[tuple[str, str]], behind: int
+) -> OffsiteState:
     """Compute the state of the off-site copy.
 
     :param entries: the remote's index; ``fulls``: the remote's full backups.
     :param missing: files that the index lists but the remote lacks, as (epoch, stored name).
     """
-    contents = Contents(cluster, live(entries), tuple(fulls), absent=missing)
-    ends = [reach.span.end for reach in reaches(contents, Stream(contents)).values()]
-    return Standing(max(ends, default=0.0), behind)
+    contents = Contents(cluster, without_removed(entries), tuple(fulls), absent=missing)
+    ends = [reach.span.end for reach in restorable_ranges(contents, ArchivedBinlog(contents)).values()]
+    return OffsiteState(max(ends, default=0.0), behind)

@@ -15,7 +15,7 @@ import tempfile
 from typing import Iterator, Optional, Protocol, Sequence
 
 from ...errors import HaError
-from ..programs import dies_with_us, environment
+from ..programs import die_with_parent, environment
 
 _NOT_FOUND = 3
 """rclone's exit status for a missing directory."""
@@ -110,7 +110,7 @@ class Rclone:
                 stdout=subprocess.PIPE,
                 stderr=errors,
                 env=environment(),
-                preexec_fn=dies_with_us,  # noqa: PLW1509 - one call, of a library that is loaded
+                preexec_fn=die_with_parent,  # noqa: PLW1509 - one call, of a library that is loaded
             )
         except OSError as error:
             raise HaError(

@@ -20,11 +20,11 @@ from ...errors import HaError
 from ...gtid import EMPTY, GtidSet
 from .. import index, index_file, stored
 from ..index import RESET, Closed, Entry, Epoch
-from ..names import natural
+from ..names import binlog_sort_key
 from ..repository import Repository, make_directory
-from ..stored import AS_IT_IS, Sealing
-from .part import ENDING, Part
-from .plan import Begin, GoOn, Known
+from ..stored import PLAIN, FileCodec
+from .part import ENDING, PartialBinlog
+from .plan import NewEpoch, Resume, ArchivePosition
 
 INDEX, STATUS = "index.jsonl", "status.json"
 
@@ -35,7 +35,7 @@ class Archive:
     :param durable: the transactions that are on disk, plus those that precede the first file.
     """
 
-    def __init__(self, repository: Repository, codec: Sealing = AS_IT_IS) -> None:
+    def __init__(self, repository: Repository, codec: FileCodec = PLAIN) -> None:
         """Open the archive and recover its unfinished files.
 
         :param codec: compression and encryption. The file that is being received is encrypted but not compressed.
@@ -43,7 +43,7 @@ class Archive:
         """
         self._repository = repository
         self._codec = codec
-        self._part: Optional[Part] = None
+        self._part: Optional[PartialBinlog] = None
         self._epoch: Optional[Epoch] = None
         self._last: Optional[Closed] = None
         self._finisher: Optional[futures.ThreadPoolExecutor] = None
@@ -81,7 +81,7 @@ class Archive:
         directory, last = self._directory(), self._last
         with _writing(directory):
             names = {name.partition(ENDING)[0] for name in os.listdir(directory) if ENDING in name}
-        for number, file in enumerate(sorted(names, key=natural), 1):
+        for number, file in enumerate(sorted(names, key=binlog_sort_key), 1):
             part = self._open(file)
             if last is not None and last.file == file:
                 # The file is already in the index; only its partial file had not been deleted yet.
@@ -92,10 +92,10 @@ class Archive:
             elif number < len(names):
                 self.end()
 
-    def _open(self, file: str) -> Part:
+    def _open(self, file: str) -> PartialBinlog:
         directory = self._directory()
         with _writing(directory):
-            self._part = part = Part(directory, file, self._codec.key)
+            self._part = part = PartialBinlog(directory, file, self._codec.key)
             durable_file.sync_directory(directory)
         if part.contents.previous is not None:
             part.contents.previous |= self._unlogged
@@ -127,31 +127,31 @@ class Archive:
         return self._epoch.name if self._epoch else ""
 
     @property
-    def known(self) -> Known:
+    def known(self) -> ArchivePosition:
         """Return the archiver's current position."""
         if self._epoch is None:
-            return Known()
+            return ArchivePosition()
         if self._part is not None:
             part = self._part
-            return Known(self._epoch.server_uuid, part.file, part.size, part.contents.begins, False, self.durable)
+            return ArchivePosition(self._epoch.server_uuid, part.file, part.size, part.contents.begins, False, self.durable)
         if self._last is not None:
-            return Known(self._epoch.server_uuid, self._last.file, self._last.size, 0, True, self.durable)
+            return ArchivePosition(self._epoch.server_uuid, self._last.file, self._last.size, 0, True, self.durable)
         # Do not report unrecoverable transactions as missing a second time.
-        return Known(self._epoch.server_uuid, had=self.durable | self._epoch.missing)
+        return ArchivePosition(self._epoch.server_uuid, had=self.durable | self._epoch.missing)
 
-    def prepare(self, decision: Union[GoOn, Begin], server_uuid: str, version: str) -> int:
+    def prepare(self, decision: Union[Resume, NewEpoch], server_uuid: str, version: str) -> int:
         """Prepare for what the source will send, and return the position to request.
 
         :raises HaError: ``archive_unwritable``.
         """
         part = self._part
-        if part is not None and isinstance(decision, GoOn) and part.file == decision.file:
+        if part is not None and isinstance(decision, Resume) and part.file == decision.file:
             part.expect_resend(decision.position)
             return decision.position
         if part is not None:
             # Nothing more will arrive for this file, so discard an incomplete last transaction.
             self._reopen(part)
-        if isinstance(decision, GoOn):
+        if isinstance(decision, Resume):
             return decision.position
         self.end()
         number = int(self._epoch.name.partition("-")[0]) + 1 if self._epoch else 1
@@ -186,7 +186,7 @@ class Archive:
             return part.position
         if part is not None:
             self.end()
-        if self._last is not None and natural(file) <= natural(self._last.file):
+        if self._last is not None and binlog_sort_key(file) <= binlog_sort_key(self._last.file):
             raise HaError(
                 "stream_diverged",
                 f"the source continues with {file} after {self._last.file}",
@@ -236,7 +236,7 @@ class Archive:
         with _writing(part.path):
             digest = part.digest()
             part.close()
-        found, stored_as = part.contents, part.file + stored.endings(self._codec)
+        found, stored_as = part.contents, part.file + stored.name_suffixes(self._codec)
         summary = (found.previous or EMPTY, found.gtids, found.transactions, found.first, found.last)
         closed = Closed(self.epoch, part.file, stored_as, part.size, digest, digest, *summary)
         self._last = closed
@@ -259,7 +259,7 @@ class Archive:
             handle = os.open(f"{final}.new", os.O_RDWR | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o640)
             try:
                 writer = stored.Writer(handle, self._codec)
-                for chunk in stored.pieces(path, self._codec.key):
+                for chunk in stored.read_chunks(path, self._codec.key):
                     writer.write(chunk)
                 writer.close()
                 os.fsync(handle)
@@ -290,7 +290,7 @@ class Archive:
             self._sync(self._part)
         self._collect_finalized(wait=False)
 
-    def _sync(self, part: Part) -> None:
+    def _sync(self, part: PartialBinlog) -> None:
         with _writing(part.path):
             found = part.sync()
         if found:
@@ -307,7 +307,7 @@ class Archive:
         if self._part is not None and not (whole and self._part.contents.previous is not None):
             self._reopen(self._part)
 
-    def _reopen(self, part: Part) -> None:
+    def _reopen(self, part: PartialBinlog) -> None:
         """Reopen the file as at startup, which truncates an incomplete transaction."""
         part.close()
         self._open(part.file)

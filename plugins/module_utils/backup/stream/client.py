@@ -24,7 +24,7 @@ from ...errors import HaError
 from ...gtid import GtidSet
 from ...server.session import Login
 from ...server.state import Member
-from ..programs import dies_with_us
+from ..programs import die_with_parent
 from . import official, raw
 from .plan import BEGINNING
 from .source import HEARTBEAT, WITHIN, Connection
@@ -50,9 +50,9 @@ class Clients:
         """:raises HaError: as ``ask``."""
         return Client(member, self.ask(member), self)
 
-    def ask(self, member: Member) -> official.Statements:
+    def ask(self, member: Member) -> official.MysqlCliSession:
         """:raises HaError: ``ConnectFailed``, ``backup_program_missing``, ``backup_program_unfit``."""
-        return official.Statements(self.programs()[1], self.login, member, within=WITHIN)
+        return official.MysqlCliSession(self.programs()[1], self.login, member, within=WITHIN)
 
     def programs(self) -> tuple[str, str]:
         """Return the paths of ``mysqlbinlog`` and ``mysql``. The search is repeated until it succeeds."""
@@ -67,11 +67,11 @@ class Client(Connection):
     silence = 15.0
     # The source sends nothing while it reads a large event.
 
-    def __init__(self, member: Member, session: official.Statements, clients: Clients) -> None:
+    def __init__(self, member: Member, session: official.MysqlCliSession, clients: Clients) -> None:
         super().__init__(member, session)
         self._clients = clients
 
-    def stream(self, file: str, position: int, has: Callable[[], GtidSet]) -> Log:
+    def stream(self, file: str, position: int, has: Callable[[], GtidSet]) -> PipedBinlog:
         """As ``Connection.stream``."""
         arguments = [
             "--read-from-remote-source=BINLOG-DUMP-NON-GTIDS",
@@ -91,16 +91,16 @@ class Client(Connection):
                     stdin=subprocess.DEVNULL,
                     stdout=output,
                     stderr=output,
-                    preexec_fn=dies_with_us,
+                    preexec_fn=die_with_parent,
                 )
 
-        return Log(begin, file, position, Pulse(functools.partial(self._clients.ask, self.member)), has)
+        return PipedBinlog(begin, file, position, GtidPoller(functools.partial(self._clients.ask, self.member)), has)
 
 
-class Pulse:
+class GtidPoller:
     """Polls the source's gtid_executed, because mysqlbinlog does not pass heartbeats on."""
 
-    def __init__(self, ask: Callable[[], official.Statements]) -> None:
+    def __init__(self, ask: Callable[[], official.MysqlCliSession]) -> None:
         self._ask = ask
         self._ended = threading.Event()
         self._executed: Optional[GtidSet] = None
@@ -124,7 +124,7 @@ class Pulse:
         self._ended.set()
 
 
-class Log:
+class PipedBinlog:
     """The binlog as mysqlbinlog receives it, with a socket's interface for reading."""
 
     def __init__(
@@ -132,7 +132,7 @@ class Log:
         begin: Callable[[str], subprocess.Popen[bytes]],
         file: str,
         position: int,
-        pulse: Pulse,
+        pulse: GtidPoller,
         has: Callable[[], GtidSet],
     ) -> None:
         """Start the client.
@@ -207,9 +207,9 @@ class Log:
             return b""
         executed = self._pulse.taken()
         if executed is not None and executed <= self._has():
-            return raw.nothing_new(self._file)
+            return raw.heartbeat_event(self._file)
         # A repeated Rotate event only shows that the connection is alive.
-        return raw.turn(self._file, self._position) if self._has_received() else b""
+        return raw.rotate_event(self._file, self._position) if self._has_received() else b""
 
     def _has_received(self) -> bool:
         """Return whether the client has received anything since the last call.
@@ -226,7 +226,7 @@ class Log:
         if self._announced:
             return b""
         self._announced = True
-        return raw.turn(self._file, self._position)
+        return raw.rotate_event(self._file, self._position)
 
     def _ended(self) -> HaError:
         """Return the error that explains why the client stopped."""

@@ -9,7 +9,7 @@ from typing import Any, Mapping
 from ...config_file import Document, Kind, read_private
 from ...server.session import Login
 from ...server.state import Member
-from ..stored import Sealing, read_key
+from ..stored import FileCodec, read_key
 from . import client, native
 
 DIRECTORY = "/etc/lossless-mysql-ha/backup"
@@ -35,7 +35,7 @@ class Config:
     members: tuple[Member, ...]
     login: Login
     server_id: int
-    codec: Sealing
+    codec: FileCodec
     engine: str = native.NAME
     program: str = ""
 
@@ -75,7 +75,7 @@ def load(path: str) -> Config:
         members,
         Login(values["user"], values["password"], ca=values["ca"]),
         values["server_id"],
-        Sealing(read_key(values["key_file"]) if values["key_file"] else None, values["compress"]),
+        FileCodec(read_key(values["key_file"]) if values["key_file"] else None, values["compress"]),
         values["engine"],
         values["program"],
     )

@@ -16,7 +16,7 @@ from ...binlog.events import CHECKSUM_LENGTH, CONTROL_KINDS, GTID_KINDS, HEADER_
 from ...errors import HaError
 from ...gtid import EMPTY, GtidSet
 
-ENDS_WELL = 0x2144DF1C
+CRC32_RESIDUE = 0x2144DF1C
 """The CRC-32 of any data that is followed by its own CRC-32."""
 CRC32 = 1
 """The checksum algorithm code in a Format_description event."""
@@ -31,7 +31,7 @@ def gtid_event(kind: int, body: bytes) -> GtidEvent:
     return events.decode_gtid_tagged(body) if kind == Kind.GTID_TAGGED else events.decode_gtid(body, kind)
 
 
-class Gathered:
+class GtidCollector:
     """Collects GTIDs one at a time, cheaply: most are consecutive."""
 
     def __init__(self) -> None:
@@ -118,7 +118,7 @@ def walk(chunks: Iterable[bytes]) -> Iterator[Event]:
             # This checksum was computed before the in-use flag was set.
             valid = events.format_checksum_valid(body)
         else:
-            valid = not checksums or crc == ENDS_WELL
+            valid = not checksums or crc == CRC32_RESIDUE
         if not valid:
             raise Broken(offset, f"the checksum of a {events.kind_name(kind)} event is wrong")
         yield Event(kind, body[HEADER_LENGTH : -CHECKSUM_LENGTH if checksums else None], offset, offset + length)
@@ -153,7 +153,7 @@ class Contents:
 
 def read(chunks: Iterable[bytes]) -> Contents:
     """Summarize a file up to its first invalid event. Errors of ``chunks`` propagate."""
-    found, gathered = Contents(), Gathered()
+    found, gathered = Contents(), GtidCollector()
     opened: Optional[tuple[int, GtidEvent]] = None
     at = 0
 

@@ -18,7 +18,7 @@ from ...binlog.events import CHECKSUM_LENGTH, GTID_KINDS, HEADER_LENGTH, Kind
 from ...errors import HaError
 from ...gtid import GtidSet
 from . import protocol
-from .contents import CRC32, ENDS_WELL, gtid_event
+from .contents import CRC32, CRC32_RESIDUE, gtid_event
 
 _HEAD = struct.Struct("<IBIBIIIH")
 """A packet's length and sequence number, its status byte, and the header of its event."""
@@ -40,7 +40,7 @@ _NOTABLE = frozenset(
 )
 
 
-class Keeper(Protocol):
+class Sink(Protocol):
     """The sink that stores the received binlog."""
 
     def begin(self, file: str) -> int:
@@ -62,7 +62,7 @@ class Keeper(Protocol):
 class Copier:
     """The replication stream of one connection. Call ``feed``; ``flush`` writes the buffered events."""
 
-    def __init__(self, sink: Keeper) -> None:
+    def __init__(self, sink: Sink) -> None:
         self._sink = sink
         self._checksums = False
         """Whether this file's events have checksums, according to its Format_description event."""
@@ -119,7 +119,7 @@ class Copier:
                     break
                 if packet != length + 1 or length < HEADER_LENGTH:
                     raise self._damaged(f"a packet of {packet} bytes with an event of {length}")
-                if checksums and crc32(view[begin:stop]) != ENDS_WELL and log_position:
+                if checksums and crc32(view[begin:stop]) != CRC32_RESIDUE and log_position:
                     raise self._damaged(f"the checksum of a {events.kind_name(kind)} event is wrong")
                 at = stop
                 if kind in GTID_KINDS:
@@ -184,7 +184,7 @@ class Copier:
             self._event -= taken
             self._position += taken
         if not self._event and not self._more:
-            if self._checksums and self._crc != ENDS_WELL:
+            if self._checksums and self._crc != CRC32_RESIDUE:
                 raise self._damaged("the checksum of a large event is wrong")
             if self._position == self._ends:
                 self._complete_transaction()
@@ -193,11 +193,11 @@ class Copier:
     # --- control events ----------------------------------------------------------------------------------------------
     def _handle_control_event(self, kind: int, event: bytes, log_position: int, flags: int) -> None:
         if kind == Kind.FORMAT_DESCRIPTION:
-            if zlib.crc32(event) != ENDS_WELL:
+            if zlib.crc32(event) != CRC32_RESIDUE:
                 raise self._damaged("the checksum of the Format_description event is wrong")
             self._checksums = event[-CHECKSUM_LENGTH - 1] == CRC32
         # An artificial event, which is in no file, may or may not have a checksum.
-        checked = self._checksums if log_position and not flags & _ARTIFICIAL else zlib.crc32(event) == ENDS_WELL
+        checked = self._checksums if log_position and not flags & _ARTIFICIAL else zlib.crc32(event) == CRC32_RESIDUE
         body = event[HEADER_LENGTH : -CHECKSUM_LENGTH if checked else None]
         self.idle = kind in _HEARTBEATS
         if self.idle:

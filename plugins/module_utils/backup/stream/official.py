@@ -85,7 +85,7 @@ def start(
         os.close(options)
 
 
-class Statements:
+class MysqlCliSession:
     """A session with one server through ``mysql``, with the methods that the archiver needs. Not thread-safe."""
 
     def __init__(self, program: str, login: Login, member: Member, *, within: float) -> None:

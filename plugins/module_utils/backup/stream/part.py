@@ -15,8 +15,8 @@ from ...binlog.events import MAGIC, GtidEvent
 from ...errors import HaError
 from ...gtid import GtidSet
 from .. import stored
-from ..stored import ENC, Sealing
-from .contents import Contents, Gathered, read
+from ..stored import ENC, FileCodec
+from .contents import Contents, GtidCollector, read
 
 ENDING = ".part"
 _CHUNK = 1 << 20
@@ -72,9 +72,9 @@ class _Encrypted:
         with contextlib.suppress(FileNotFoundError):
             os.unlink(temporary)
         self._handle = os.open(temporary, os.O_RDWR | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o640)
-        self._writer = stored.Writer(self._handle, Sealing(key))
+        self._writer = stored.Writer(self._handle, FileCodec(key))
         if size:
-            for chunk in stored.pieces(path, key, unfinished=True):
+            for chunk in stored.read_chunks(path, key, unfinished=True):
                 self._writer.write(chunk[:size])
                 size -= len(chunk[:size])
         self.sync()
@@ -95,7 +95,7 @@ class _Encrypted:
 
     def since(self, position: int) -> Iterator[bytes]:
         at = 0
-        for chunk in stored.pieces(self._path, self._key, unfinished=True):
+        for chunk in stored.read_chunks(self._path, self._key, unfinished=True):
             yield chunk[max(position - at, 0) :]
             at += len(chunk)
 
@@ -103,7 +103,7 @@ class _Encrypted:
         os.close(self._handle)
 
 
-class Part:
+class PartialBinlog:
     """One binlog file that is being received. Not thread-safe."""
 
     def __init__(self, directory: str, file: str, key: Optional[bytes] = None) -> None:
@@ -124,10 +124,10 @@ class Part:
         """The number of bytes received."""
         self._at = self.size
         self._overlap: Optional[tuple[str, hashlib._Hash]] = None
-        self._gathered = Gathered()
+        self._gathered = GtidCollector()
 
     def _pieces(self) -> Iterator[bytes]:
-        return stored.pieces(self.path, self._key, unfinished=True)
+        return stored.read_chunks(self.path, self._key, unfinished=True)
 
     @property
     def position(self) -> int:

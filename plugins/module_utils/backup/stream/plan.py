@@ -9,9 +9,9 @@ from typing import Callable, Optional, Sequence, Union
 from ...gtid import EMPTY, GtidSet
 from ...refusal import Reason, Refusal
 from ..index import FAILOVER, GAP, RESET, START
-from ..names import natural
+from ..names import binlog_sort_key
 
-FARTHEST = 1 << 32
+MAX_POSITION = 1 << 32
 """The protocol cannot address a position beyond this, so such a file is requested again from its start."""
 BEGINNING = 4
 
@@ -40,7 +40,7 @@ class Source:
 
 
 @dataclasses.dataclass(frozen=True)
-class Known:
+class ArchivePosition:
     """The archiver's position.
 
     :param server_uuid: the source of the newest epoch; empty if there is none yet.
@@ -58,7 +58,7 @@ class Known:
 
 
 @dataclasses.dataclass(frozen=True)
-class GoOn:
+class Resume:
     """Resume the current epoch. The part of the file that is sent again must match the archive."""
 
     file: str
@@ -66,7 +66,7 @@ class GoOn:
 
 
 @dataclasses.dataclass(frozen=True)
-class Begin:
+class NewEpoch:
     """Start a new epoch. ``missing``, ``alone`` and ``unlogged`` are as in ``index.Epoch``."""
 
     reason: str
@@ -81,11 +81,11 @@ class Wait:
     """Wait: the source is about to open its next file, or was elected and has yet to apply archived transactions."""
 
 
-Decision = Union[GoOn, Begin, Wait, Refusal]
+Decision = Union[Resume, NewEpoch, Wait, Refusal]
 
 
 def decide(
-    known: Known, source: Source, previous: Callable[[str], GtidSet], *, diverged: bool = False, has_key: bool = False
+    known: ArchivePosition, source: Source, previous: Callable[[str], GtidSet], *, diverged: bool = False, has_key: bool = False
 ) -> Decision:
     """Decide how to continue archiving from this source.
 
@@ -100,38 +100,38 @@ def decide(
         return Wait()
     unlogged = source.purged - previous(source.files[0].name) if source.purged else EMPTY
     found = _decide(known, source, lambda file: previous(file) | unlogged, diverged)
-    return dataclasses.replace(found, unlogged=unlogged) if isinstance(found, Begin) else found
+    return dataclasses.replace(found, unlogged=unlogged) if isinstance(found, NewEpoch) else found
 
 
-def _decide(known: Known, source: Source, previous: Callable[[str], GtidSet], diverged: bool) -> Decision:
+def _decide(known: ArchivePosition, source: Source, previous: Callable[[str], GtidSet], diverged: bool) -> Decision:
     if not known.server_uuid:
         # Restoring an earlier time would need a full backup from that time, and there is none.
-        return Begin(START, source.files[-1].name)
+        return NewEpoch(START, source.files[-1].name)
     same = source.server_uuid == known.server_uuid
     alone = known.had - source.executed
     if same and not diverged and not known.closed:
         current = next((file for file in source.files if file.name == known.file), None)
         if current is not None and current.size >= known.size:
             position = known.begins or BEGINNING
-            return GoOn(current.name, position if position < FARTHEST else BEGINNING)
+            return Resume(current.name, position if position < MAX_POSITION else BEGINNING)
     if same and not diverged and known.closed and source.files[-1].name == known.file:
         return Wait()
     if same and (diverged or alone):
         # It may have reused GTIDs of archived transactions, so receive its whole binlog again.
         oldest = source.files[0].name
-        return Begin(RESET, oldest, previous(oldest) - known.had, alone)
+        return NewEpoch(RESET, oldest, previous(oldest) - known.had, alone)
     number = _newest_file_without_gap(source.files, known.had, previous)
     if number is None and not known.had and not known.file:
         # The first attempt received nothing, so start again.
         newest = source.files[-1].name
-        return GoOn(newest, BEGINNING) if same else Begin(START, newest)
+        return Resume(newest, BEGINNING) if same else NewEpoch(START, newest)
     if number is None:
         oldest = source.files[0].name
-        return Begin(GAP, oldest, previous(oldest) - known.had, alone)
+        return NewEpoch(GAP, oldest, previous(oldest) - known.had, alone)
     newest = source.files[number].name
-    if same and natural(newest) > natural(known.file):
-        return GoOn(_next_file(source.files, known.file) or newest, BEGINNING)
-    return Begin(RESET if same else FAILOVER, newest, alone=alone)
+    if same and binlog_sort_key(newest) > binlog_sort_key(known.file):
+        return Resume(_next_file(source.files, known.file) or newest, BEGINNING)
+    return NewEpoch(RESET if same else FAILOVER, newest, alone=alone)
 
 
 def _next_file(files: Sequence[LogFile], name: str) -> str:

@@ -23,12 +23,12 @@ _EVENT = struct.Struct("<IBIIIH")
 _ARTIFICIAL = 0x20
 
 
-def turn(file: str, position: int) -> bytes:
+def rotate_event(file: str, position: int) -> bytes:
     """Return an artificial Rotate event: the following events are from this file and position."""
     return _event_packet(Kind.ROTATE, struct.pack("<Q", position) + file.encode(), _ARTIFICIAL)
 
 
-def nothing_new(file: str) -> bytes:
+def heartbeat_event(file: str) -> bytes:
     return _event_packet(Kind.HEARTBEAT, file.encode(), 0)
 
 

@@ -20,11 +20,11 @@ from ...refusal import Refusal
 from ...server.session import StatementFailed
 from ...server.state import Member
 from ..repository import STREAM, Repository
-from ..stored import AS_IT_IS, Sealing
+from ..stored import PLAIN, FileCodec
 from . import plan
 from .archive import STATUS, Archive, unwritable
 from .copier import Copier
-from .source import Arriving, Connect, find
+from .source import PacketReader, Connect, find_primary
 
 STREAMING, CONNECTING, STOPPED, FAILED = "streaming", "connecting", "stopped", "failed"
 
@@ -71,7 +71,7 @@ class Status:
     engine: str = ""
 
 
-class Stream:
+class BinlogArchiver:
     """Archives one cluster's binlog into its repository."""
 
     def __init__(
@@ -81,7 +81,7 @@ class Stream:
         engine: str,
         connect: Connect,
         log: Say,
-        codec: Sealing = AS_IT_IS,
+        codec: FileCodec = PLAIN,
     ) -> None:
         """:param engine: the name of the engine that ``connect`` uses."""
         self._repository = repository
@@ -142,13 +142,13 @@ class Stream:
         while not self._stop.wait(_PRIMARY_CHECK_INTERVAL):
             current = self._source
             with contextlib.suppress(HaError):
-                if current is not None and find(self._members, self._connect, current.name) != current:
+                if current is not None and find_primary(self._members, self._connect, current.name) != current:
                     self._reconnect.set()
 
     # --- one connection ----------------------------------------------------------------------------------------------
     def _stream_once(self, archive: Archive, diverged: bool, failures: int) -> None:
         self._reconnect.clear()
-        member = find(self._members, self._connect)
+        member = find_primary(self._members, self._connect)
         connection = self._connect(member)
         try:
             source = connection.source()
@@ -173,8 +173,8 @@ class Stream:
             copier.flush()
             archive.pause(whole=copier.between_events)
 
-    def _log_decision(self, name: str, decision: Union[plan.GoOn, plan.Begin]) -> None:
-        if isinstance(decision, plan.GoOn):
+    def _log_decision(self, name: str, decision: Union[plan.Resume, plan.NewEpoch]) -> None:
+        if isinstance(decision, plan.Resume):
             self._log_once(f"resuming at {decision.file} of {name}")
             return
         self._log_once(f"starting a new epoch ({decision.reason}) at {decision.file} of {name}")
@@ -185,7 +185,7 @@ class Stream:
         if decision.alone:
             self._log(f"{name} never received these unacknowledged transactions: {decision.alone}")
 
-    def _receive(self, reader: Arriving, copier: Copier, archive: Archive, silence: float, timeout_factor: int) -> None:
+    def _receive(self, reader: PacketReader, copier: Copier, archive: Archive, silence: float, timeout_factor: int) -> None:
         """Receive and store events until the primary changes or the archiver stops.
 
         :param timeout_factor: multiplies ``silence`` until the first new data arrives. A source sends nothing while it

@@ -16,7 +16,7 @@ from ...errors import HaError
 from ..repository import Repository
 from . import client, config
 from .native import Native
-from .run import Stream
+from .run import BinlogArchiver
 from .source import Connect
 
 EXIT_CONFIG = 78
@@ -42,7 +42,7 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
         connect: Connect = functools.partial(Native, settings.login, settings.server_id)
         if settings.engine == client.NAME:
             connect = client.Clients(settings.login, settings.server_id, settings.program)
-        stream = Stream(repository, settings.members, settings.engine, connect, log, settings.codec)
+        stream = BinlogArchiver(repository, settings.members, settings.engine, connect, log, settings.codec)
         for number in (signal.SIGTERM, signal.SIGINT):
             signal.signal(number, lambda _number, _frame: stream.stop())
         stream.run()

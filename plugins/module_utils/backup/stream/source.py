@@ -57,7 +57,7 @@ Connect = Callable[[Member], "Connection"]
 """Raises ``ConnectFailed``, or another ``HaError`` if this host lacks something."""
 
 
-def find(members: Sequence[Member], connect: Connect, current: str = "") -> Member:
+def find_primary(members: Sequence[Member], connect: Connect, current: str = "") -> Member:
     """Return the primary: the one a group elected, or the newest membership record names, or the only writable server.
 
     :param current: preferred if a group has several primaries.
@@ -112,7 +112,7 @@ def _read_role(member: Member, connect: Connect) -> _Role:
         connection.close()
 
 
-class Asked(Protocol):
+class SqlSession(Protocol):
     """The part of ``Session`` that the archiver uses."""
 
     @property
@@ -125,7 +125,7 @@ class Asked(Protocol):
     def close(self) -> None: ...
 
 
-class Arriving(Protocol):
+class PacketReader(Protocol):
     """A source of replication protocol packets, such as a socket."""
 
     def settimeout(self, value: Optional[float], /) -> None: ...
@@ -141,7 +141,7 @@ class Connection(abc.ABC):
     silence = 4.0
     """Seconds without data after which the connection counts as dead."""
 
-    def __init__(self, member: Member, session: Asked) -> None:
+    def __init__(self, member: Member, session: SqlSession) -> None:
         self.member = member
         self._session = session
 
@@ -209,7 +209,7 @@ class Connection(abc.ABC):
         raise HaError("binlog_event_malformed", f"{self.member.name}: {file} has no Previous_gtids event")
 
     @abc.abstractmethod
-    def stream(self, file: str, position: int, has: Callable[[], GtidSet]) -> Arriving:
+    def stream(self, file: str, position: int, has: Callable[[], GtidSet]) -> PacketReader:
         """Request the binlog, and return the packet source for ``Copier``.
 
         :param has: returns the archived transactions.

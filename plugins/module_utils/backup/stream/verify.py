@@ -130,7 +130,7 @@ def _file(repository: Repository, entry: Closed, key: Optional[bytes]) -> Iterat
     if digest.hexdigest() == entry.stored_sha256:
         return
     try:
-        broken = read(stored.pieces(path, key)).broken
+        broken = read(stored.read_chunks(path, key)).broken
         at, why = (broken.offset, str(broken)) if broken else (None, "its checksum does not match the index")
     except HaError as error:
         offset = error.evidence.get("offset")
@@ -160,7 +160,7 @@ def _open_file(repository: Repository, epoch: str, key: Optional[bytes]) -> Iter
 
         def counted(path: str = path) -> Iterator[bytes]:
             nonlocal readable
-            for chunk in stored.pieces(path, key, unfinished=True):
+            for chunk in stored.read_chunks(path, key, unfinished=True):
                 readable += len(chunk)
                 yield chunk
 
