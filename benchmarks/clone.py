@@ -137,7 +137,7 @@ class _Pair:
             restart_within=_BACK,
             say=lambda line, _seen: lines.append(line),
         )
-        if isinstance(back, ours.Begun):
+        if isinstance(back, ours.PreparedClone):
             raise HarnessError("the clone was left before its end")
         cloned = ours.finish(back, begun, within=_STATEMENT)
         seconds = time.monotonic() - began

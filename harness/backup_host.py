@@ -16,7 +16,7 @@ import pymysql
 import pymysql.cursors
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.fault_points import VARIABLE
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.instance import Instance
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.instance import RestoredCopy
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import accounts
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.dialect import Dialect, version_tuple
 
@@ -149,7 +149,7 @@ class Backups:
         """What a copy says of itself, and a cursor there whose rows are dictionaries. It is removed afterwards."""
         try:
             about = self.do("restore", **said)
-            login = Instance(str(self.root / "copy")).login()
+            login = RestoredCopy(str(self.root / "copy")).login()
             with pymysql.connect(
                 unix_socket=login.unix_socket,
                 user=login.user,

@@ -18,8 +18,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.plan
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import run as restoring
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import search, target
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.plan import RELAY_LOGS, Wanted
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.request import target_of
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.plan import RELAY_LOGS, RestoreSpec
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.request import parse_target
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.verification import run as verification
@@ -40,13 +40,13 @@ def take(said: Said) -> Said:
 
 
 def restore(said: Said) -> Said:
-    wanted = target_of(said.get("until"), said.get("through"), said.get("before"))
+    wanted = parse_target(said.get("until"), said.get("through"), said.get("before"))
     request = restoring.Request(
         said["directory"],
         said["into"],
-        Wanted(wanted, said.get("backup", ""), said.get("replay", RELAY_LOGS)),
-        without=target.gtids(said.get("without", ())),
-        tables=[search.table_of(each) for each in said.get("tables", ())],
+        RestoreSpec(wanted, said.get("backup", ""), said.get("replay", RELAY_LOGS)),
+        without=target.expand_gtids(said.get("without", ())),
+        tables=[search.parse_table_name(each) for each in said.get("tables", ())],
         program=said.get("program", ""),
     )
     found = restoring.report(request, check_only=said.get("check", False))
@@ -54,11 +54,11 @@ def restore(said: Said) -> Said:
 
 
 def remove(said: Said) -> Said:
-    return {"changed": restoring.removed(said["into"], check_only=False, within=120.0)}
+    return {"changed": restoring.remove_copy(said["into"], check_only=False, within=120.0)}
 
 
 def find(said: Said) -> Said:
-    return search.searched(said["directory"], "", said["table"], None, None, thorough=said.get("thorough", False))
+    return search.run_search(said["directory"], "", said["table"], None, None, thorough=said.get("thorough", False))
 
 
 def verify(said: Said) -> Said:

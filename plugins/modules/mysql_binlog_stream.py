@@ -191,7 +191,7 @@ def work(params, check_mode, _warn):
         found = verified(directory, params["key_file"] or "")
         return glue.Outcome(False, {"status": control.status(directory), "verified": found})
     if params["state"] == "searched":
-        found = search.searched(
+        found = search.run_search(
             directory,
             params["key_file"] or "",
             params["table"],

@@ -307,8 +307,8 @@ next_step:
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import ansible as glue
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone import directory as clone_directory
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.copy import Begun, Throttle
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.foretold import Foretold
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.copy import PreparedClone, Throttle
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.foretold import PredictedDonor
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication import seed
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import ExecutionOptions
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import DesiredState
@@ -357,7 +357,7 @@ SPEC = dict(
 
 def work(params, check_mode, warn):
     """Run one clone; see ``replication/seed.py`` and ``clone/directory.py``."""
-    begun = Begun.of(params["under_way"]) if params["under_way"] else None
+    begun = PreparedClone.of(params["under_way"]) if params["under_way"] else None
     throttle = Throttle(params["data_bandwidth"], params["network_bandwidth"], params["threads"])
     if params["directory"]:
         return _into_directory(params, throttle, begun, check_mode)
@@ -377,7 +377,7 @@ def work(params, check_mode, warn):
             pause_after=params["pause_after"],
             under_way=begun,
             restored=_restored(params, restored) if restored else None,
-            foretold=Foretold.of(restored["foretold"]) if restored and restored["foretold"] else None,
+            foretold=PredictedDonor.of(restored["foretold"]) if restored and restored["foretold"] else None,
         ),
         DesiredState(
             members,

@@ -221,7 +221,7 @@ SPEC = {
 def work(params, check_mode, _warn):
     """Create or remove the clone donor; see ``restore/donor.py``."""
     if params["state"] == "absent":
-        gone = run.removed(params["into"], check_only=check_mode, within=params["start_timeout"])
+        gone = run.remove_copy(params["into"], check_only=check_mode, within=params["start_timeout"])
         return glue.Outcome(gone, {"finished": True, "progress": {"line": ""}})
     report = lend.report(
         lend.Request(
@@ -236,7 +236,7 @@ def work(params, check_mode, _warn):
             key=stored.read_key(params["key_file"]) if params["key_file"] else None,
             workers=params["workers"],
             program=params["program"] or "",
-            timeouts=run.Patience(params["statement_timeout"], params["start_timeout"], params["still_timeout"]),
+            timeouts=run.Timeouts(params["statement_timeout"], params["start_timeout"], params["still_timeout"]),
         ),
         check_only=check_mode,
         pause_after=params["pause_after"],

@@ -234,8 +234,8 @@ next_step:
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import ansible as glue
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import stored
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import run, search, target
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.plan import Wanted
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.request import target_of
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.plan import RestoreSpec
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.request import parse_target
 
 SPEC = {
     "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
@@ -264,24 +264,24 @@ SPEC = {
 def work(params, check_mode, warn):
     """Create or remove a restored copy; see ``restore/run.py``."""
     if params["state"] == "absent":
-        gone = run.removed(params["into"], check_only=check_mode, within=params["start_timeout"])
+        gone = run.remove_copy(params["into"], check_only=check_mode, within=params["start_timeout"])
         return glue.Outcome(gone, {"restored": {}, "finished": True, "progress": {"line": ""}})
     report = run.report(
         run.Request(
             params["directory"],
             params["into"],
-            Wanted(
-                target_of(params["until"], params["through"], params["before"]),
+            RestoreSpec(
+                parse_target(params["until"], params["through"], params["before"]),
                 params["backup"] or "",
                 params["replay"],
             ),
             cluster=params["cluster"] or "",
-            without=target.gtids(params["without"]),
-            tables=[search.table_of(table) for table in params["tables"]],
+            without=target.expand_gtids(params["without"]),
+            tables=[search.parse_table_name(table) for table in params["tables"]],
             key=stored.read_key(params["key_file"]) if params["key_file"] else None,
             workers=params["workers"],
             program=params["program"] or "",
-            timeouts=run.Patience(params["statement_timeout"], params["start_timeout"], params["still_timeout"]),
+            timeouts=run.Timeouts(params["statement_timeout"], params["start_timeout"], params["still_timeout"]),
         ),
         check_only=check_mode,
         pause_after=params["pause_after"],

@@ -218,19 +218,19 @@ def work(params, check_mode, _warn):
     """Describe, send or export one table of the copy; see ``restore/table/run.py``."""
     request = run.CopyRequest(
         params["copy"],
-        search.table_of(params["table"]),
+        search.parse_table_name(params["table"]),
         program=params["program"] or "",
         statement=params["statement_timeout"],
         start=params["start_timeout"],
     )
     pausing = run.Pausing(params["pause_after"], params["under_way"])
     if params["state"] == "described":
-        report = run.described(request)
+        report = run.describe_table(request)
     elif params["state"] == "exported":
-        report = run.exported(request, params["directory"], pausing, check_only=check_mode)
+        report = run.export_table(request, params["directory"], pausing, check_only=check_mode)
     else:
         login = Login(params["login_user"], params["login_password"] or "", ca=params["ca_cert"] or "")
-        report = run.sent(
+        report = run.send_rows(
             request,
             params["primary"],
             params["servers"],

@@ -210,22 +210,22 @@ SPEC = {
 
 def work(params, check_mode, _warn):
     """Bring the staging table to the requested state; see ``restore/table/run.py``."""
-    request = run.BesideRequest(
+    request = run.StagingRequest(
         Login(params["login_user"], unix_socket=params["login_unix_socket"]),
-        search.table_of(params["table"]),
-        run.past_of(params["definition"]),
+        search.parse_table_name(params["table"]),
+        run.parse_snapshot(params["definition"]),
         statement=params["statement_timeout"],
         check_only=check_mode,
         fire_triggers=params["fire_triggers"],
     )
     pausing = run.Pausing(params["pause_after"], params["under_way"])
     handlers = {
-        "expected": lambda: run.expected(request, params["account_host"], params["account_password"]),
-        "present": lambda: run.present(request, params["rows"], pausing),
-        "swapped": lambda: run.swapped(request),
-        "merged": lambda: run.merged(request, pausing),
-        "absent": lambda: run.absent(request),
-        "given_up": lambda: run.given_up(request),
+        "expected": lambda: run.create_staging(request, params["account_host"], params["account_password"]),
+        "present": lambda: run.complete_and_compare(request, params["rows"], pausing),
+        "swapped": lambda: run.swap_tables(request),
+        "merged": lambda: run.merge_rows(request, pausing),
+        "absent": lambda: run.drop_restored_table(request),
+        "given_up": lambda: run.abort_transfer(request),
     }
     report = handlers[params["state"]]()
     return glue.Outcome(report.changed, report.values)

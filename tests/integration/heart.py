@@ -8,7 +8,7 @@ import time
 from typing import Any
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.acknowledgers import Circle, Reader
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.acknowledgers import QuorumState, LocalReader
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import accounts, schema
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login, Session
 
@@ -58,9 +58,9 @@ class OutOfBandHeartbeatSender:
         row = root.one(schema.SELECT_TERM, within=5)
         root.close()
         keeper = Login(self.ACCOUNT.user, self.PASSWORD, ca=ca)
-        self.circle = Circle(lambda: None)
+        self.circle = QuorumState(lambda: None)
         self.circle.order(serving=True, asking=True, revision=int(row["revision"]))
-        reader = Reader(self.circle, lambda: connect(first, keeper), lambda m: connect(m, keeper), time.monotonic)
+        reader = LocalReader(self.circle, lambda: connect(first, keeper), lambda m: connect(m, keeper), time.monotonic)
         reader.start()
 
     def stop(self) -> None:

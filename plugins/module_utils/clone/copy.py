@@ -65,7 +65,7 @@ class Throttle:
 
 
 @dataclasses.dataclass(frozen=True)
-class Seen:
+class MonitorState:
     """The monitoring state of a clone, passed from one module call to the next. The fields are JSON keys.
 
     Durations are in seconds. ``at``: wall-clock time. ``lasted``: time since monitoring began. ``away``: how long the
@@ -87,7 +87,7 @@ class Seen:
 
 
 @dataclasses.dataclass(frozen=True)
-class Begun:
+class PreparedClone:
     """A prepared clone, as plain values so that another process can monitor it. The fields are JSON keys.
 
     ``before``: BEGIN_TIME of the server's previous clone. ``held``: the donor's GTID set. ``settings``: previous values
@@ -100,19 +100,19 @@ class Begun:
     held: str = ""
     settings: Mapping[str, Any] = dataclasses.field(default_factory=dict)
     opened: bool = True
-    seen: Seen = Seen()
+    seen: MonitorState = MonitorState()
 
     @classmethod
-    def of(cls, values: Mapping[str, Any]) -> Begun:
+    def of(cls, values: Mapping[str, Any]) -> PreparedClone:
         """Build an instance from the output of ``as_dict``."""
-        return cls(**{**values, "seen": Seen(**values.get("seen", {}))})
+        return cls(**{**values, "seen": MonitorState(**values.get("seen", {}))})
 
     def as_dict(self) -> dict[str, Any]:
         return dataclasses.asdict(self)
 
 
 @dataclasses.dataclass(frozen=True)
-class Cloned:
+class CloneResult:
     """A completed and verified clone.
 
     ``executed``, ``binlog_file``, ``binlog_position``: the copy's position in the donor's binlog. ``session``: the
@@ -204,7 +204,7 @@ def clone(
     restart_within: float,
     throttle: Throttle = Throttle(),
     progress: Optional[Callable[[], None]] = None,
-) -> Cloned:
+) -> CloneResult:
     """Replace the recipient's data with the donor's, wait for its restart, and leave it without a replication source.
 
     :param recipient: a connection, which this function closes. The server must be read-only and not an active semi-sync
@@ -229,7 +229,7 @@ def clone(
         restart_within=restart_within,
         progress=progress,
     )
-    if isinstance(session, Begun):
+    if isinstance(session, PreparedClone):
         raise defect("monitoring of a clone paused although it was to run to completion")
     return finish(session, begun, within=statement_within)
 
@@ -243,7 +243,7 @@ def prepare(
     *,
     throttle: Throttle = Throttle(),
     within: float,
-) -> Begun:
+) -> PreparedClone:
     """Prepare the recipient: repeat the safety checks, stop replication, allow the donor and set the limits.
 
     :raises HaError: ``another_server``, ``server_is_writable``, ``still_acknowledges``.
@@ -256,15 +256,15 @@ def prepare(
     recipient.execute("SET GLOBAL clone_valid_donor_list = %s", (f"{host}:{port}",), within=within)
     if login.ca:
         recipient.execute("SET GLOBAL clone_ssl_ca = %s", (login.ca,), within=within)
-    settings = limit(recipient, throttle, within=within)
+    settings = set_limits(recipient, throttle, within=within)
     # Dropping the existing data is a write. read_only stays on, so only our account can write. After the restart, the
     # configuration file makes the server fully read-only again.
     recipient.execute("SET GLOBAL read_only = ON", within=within)
     recipient.execute("SET GLOBAL super_read_only = OFF", within=within)
-    return Begun(donor.name, before, str(held), settings)
+    return PreparedClone(donor.name, before, str(held), settings)
 
 
-def close_wreck(recipient: Session, *, within: float) -> None:
+def protect_failed_recipient(recipient: Session, *, within: float) -> None:
     """Set super_read_only on a server that a failed clone may have left with only read_only.
 
     Such a server has no data. Call this only if ``wrecked`` was observed; ``prepare`` refuses any other server without
@@ -273,7 +273,7 @@ def close_wreck(recipient: Session, *, within: float) -> None:
     recipient.execute("SET GLOBAL super_read_only = ON", within=within)
 
 
-def limit(session: Session, throttle: Throttle, *, within: float) -> dict[str, Any]:
+def set_limits(session: Session, throttle: Throttle, *, within: float) -> dict[str, Any]:
     """Set the clone limits on the server that runs the clone.
 
     :returns: the previous values.
@@ -285,11 +285,11 @@ def limit(session: Session, throttle: Throttle, *, within: float) -> dict[str, A
     before = {
         name: session.one(f"SELECT @@GLOBAL.{name} AS value", within=within)["value"] for name in sorted(new_values)
     }
-    put(session, new_values, within=within)
+    set_variables(session, new_values, within=within)
     return before
 
 
-def put(session: Session, settings: Mapping[str, Any], *, within: float) -> None:
+def set_variables(session: Session, settings: Mapping[str, Any], *, within: float) -> None:
     for name, value in settings.items():
         if name not in _LIMITS:
             raise defect(f"{name} is not a clone limit")
@@ -308,17 +308,17 @@ _LIMITS = frozenset(
 
 def follow(
     name: str,
-    begun: Begun,
+    begun: PreparedClone,
     connect: Callable[[], Session],
     *,
     statement: Optional[Statement] = None,
     statement_within: float,
     clone_within: float,
     restart_within: float,
-    leave: Optional[Callable[[Progress, float], bool]] = None,
+    should_pause: Optional[Callable[[Progress, float], bool]] = None,
     progress: Optional[Callable[[], None]] = None,
     say: Optional[Callable[[str, Progress], None]] = None,
-) -> Union[Session, Begun]:
+) -> Union[Session, PreparedClone]:
     """Monitor a clone until it ends, across lost connections and the automatic or manual restart of mysqld.
 
     :param name: the recipient's name.
@@ -356,7 +356,7 @@ def follow(
         if say is not None:
             say(monitor.line(now), monitor.seen)
         now = time.monotonic()
-        if leave is not None and leave(monitor.seen, now - monitor.started):
+        if should_pause is not None and should_pause(monitor.seen, now - monitor.started):
             if session is not None:
                 session.close()
             return dataclasses.replace(begun, seen=monitor.checkpoint(now))
@@ -369,7 +369,7 @@ class _Monitor:
     def __init__(
         self,
         name: str,
-        begun: Begun,
+        begun: PreparedClone,
         statement: Optional[Statement],
         statement_within: float,
         clone_within: float,
@@ -394,10 +394,10 @@ class _Monitor:
         samples = ((at - earlier.measured, earlier.measured_data), (at, earlier.data))
         self.meter = Meter(samples, at - earlier.still) if earlier.data else Meter()
 
-    def checkpoint(self, now: float) -> Seen:
+    def checkpoint(self, now: float) -> MonitorState:
         """Return the monitoring state for the next process."""
         oldest = self.meter.oldest or (now, 0)
-        return Seen(
+        return MonitorState(
             at=time.time(),
             lasted=now - self._first,
             away=now - self._away_since if self._away_since is not None else 0.0,
@@ -476,14 +476,14 @@ class _Monitor:
     def line(self, now: float) -> str:
         if self._away_since is not None:
             away = now - self._away_since
-            return clone_progress.away_line(self.name, self.begun.donor, self.handed_over, away, self.unsupervised)
+            return clone_progress.unreachable_line(self.name, self.begun.donor, self.handed_over, away, self.unsupervised)
         return clone_progress.line(self.name, self.begun.donor, self.seen, self.meter.rate, self.meter.still_for(now))
 
     def _failed(self, session: Session, seen: Progress, refused: Optional[StatementFailed]) -> HaError:
         """Restore the settings changed for the clone, and return an error with the observed state of the data."""
         if self.begun.opened:
             session.execute("SET GLOBAL super_read_only = ON", within=self.within)
-        put(session, self.begun.settings, within=self.within)
+        set_variables(session, self.begun.settings, within=self.within)
         dropped = seen.has_dropped
         number = refused.errno if refused is not None else seen.error_number
         why = seen.error or (refused.message if refused is not None else "no error was recorded: mysqld was killed")
@@ -530,7 +530,7 @@ def no_supervisor(name: str, donor: str) -> HaError:
     )
 
 
-def finish(session: Session, begun: Begun, *, within: float) -> Cloned:
+def finish(session: Session, begun: PreparedClone, *, within: float) -> CloneResult:
     """Verify the recipient's GTID set, and remove its replication source.
 
     :raises HaError: ``clone_incomplete``.
@@ -551,7 +551,7 @@ def finish(session: Session, begun: Begun, *, within: float) -> Cloned:
     if session.query(_JOINS_BY_DEFAULT, within=within):
         # The plugin was copied without its settings, so every start would log that it finds no group.
         session.execute("SET PERSIST group_replication_start_on_boot = OFF", within=within)
-    return Cloned(session, begun.donor, copied, seen.binlog_file, seen.binlog_position, seen.data, seen.network)
+    return CloneResult(session, begun.donor, copied, seen.binlog_file, seen.binlog_position, seen.data, seen.network)
 
 
 def _check_recipient(recipient: Session, server_uuid: str, within: float) -> None:

@@ -20,7 +20,7 @@ from ..refusal import Refusal
 from ..server.read import read_state
 from ..server.session import Session
 from . import directory_plan as plan
-from .copy import Begun, Statement, Throttle, follow, limit, put
+from .copy import PreparedClone, Statement, Throttle, follow, set_limits, set_variables
 from .facts import read_clone_facts, read_progress, server_uuid_of
 from .progress import Progress, size
 
@@ -39,7 +39,7 @@ class Request:
     within: float = 15.0
     clone_within: float = 86400.0
     pause_after: float = 0.0
-    under_way: Optional[Begun] = None
+    under_way: Optional[PreparedClone] = None
 
 
 @dataclasses.dataclass(frozen=True)
@@ -50,7 +50,7 @@ class DirectoryReport:
     donor: str
     plan: tuple[str, ...]
     record: Mapping[str, Any] = dataclasses.field(default_factory=dict)
-    under_way: Optional[Begun] = None
+    under_way: Optional[PreparedClone] = None
     line: str = ""
     progress: Progress = Progress()
     before: str = ""
@@ -84,13 +84,13 @@ def clone_into(connect: Callable[[], Session], request: Request, *, check_only: 
         state = read_state(session, within=request.within)
         facts = read_clone_facts(session, request.clone_user, within=request.within)
         path = os.path.normpath(request.path)
-        verdict = plan.decide(state, facts, path, look(path, facts.variables.get("datadir", "")))
+        verdict = plan.decide(state, facts, path, inspect_target(path, facts.variables.get("datadir", "")))
         if isinstance(verdict, Refusal):
             raise verdict.as_error()
         if isinstance(verdict, plan.Present):
             return DirectoryReport(False, state.name, (), verdict.record)
-        if isinstance(verdict, plan.Join):
-            begun = Begun(state.name, opened=False)
+        if isinstance(verdict, plan.WaitForClone):
+            begun = PreparedClone(state.name, opened=False)
             if check_only:
                 return DirectoryReport(True, state.name, ("wait for the running clone",), progress=facts.clone)
             return _monitor(session, connect, request, begun, None)
@@ -114,11 +114,11 @@ def clone_into(connect: Callable[[], Session], request: Request, *, check_only: 
             "gtid_at_least": str(state.executed),
             "began": _timestamp(),
         }
-        begun = Begun(
+        begun = PreparedClone(
             state.name,
             facts.clone.began,
             str(state.executed),
-            limit(session, request.throttle, within=request.within),
+            set_limits(session, request.throttle, within=request.within),
             opened=False,
         )
         write_record(path, record)
@@ -135,7 +135,7 @@ def _monitor(
     session: Session,
     connect: Callable[[], Session],
     request: Request,
-    begun: Begun,
+    begun: PreparedClone,
     statement: Optional[Statement],
 ) -> DirectoryReport:
     latest: list[Any] = ["", Progress()]
@@ -143,7 +143,7 @@ def _monitor(
     def on_progress(line: str, seen: Progress) -> None:
         latest[:] = [line, seen]
 
-    def leave(_seen: Progress, seconds: float) -> bool:
+    def should_pause(_seen: Progress, seconds: float) -> bool:
         return bool(request.pause_after) and seconds >= request.pause_after
 
     path = os.path.normpath(request.path)
@@ -155,12 +155,12 @@ def _monitor(
         statement_within=request.within,
         clone_within=request.clone_within,
         restart_within=request.clone_within,
-        leave=leave,
+        should_pause=should_pause,
         say=on_progress,
     )
-    if isinstance(done, Begun):
+    if isinstance(done, PreparedClone):
         return DirectoryReport(True, begun.donor, (), under_way=done, line=latest[0], progress=latest[1])
-    put(done, begun.settings, within=request.within)
+    set_variables(done, begun.settings, within=request.within)
     seen = read_progress(done, within=request.within)
     executed = str(done.one("SELECT @@GLOBAL.gtid_executed AS gtids", within=request.within)["gtids"])
     record = dict(read_record(path) or {})
@@ -187,7 +187,7 @@ def _timestamp() -> str:
 
 
 # --- files -----------------------------------------------------------------------------------------------------------
-def look(path: str, datadir: str) -> plan.Place:
+def inspect_target(path: str, datadir: str) -> plan.TargetDirectory:
     """Inspect the target directory, its record and its file system."""
     parent = os.path.dirname(path) or "/"
     free = 0
@@ -195,7 +195,7 @@ def look(path: str, datadir: str) -> plan.Place:
         stats = os.statvfs(parent)
         free = stats.f_bavail * stats.f_frsize
     files, total_bytes = measure(path)
-    return plan.Place(
+    return plan.TargetDirectory(
         server_uuid=server_uuid_of(datadir),
         parent=os.path.isdir(parent),
         exists=os.path.lexists(path),

@@ -12,7 +12,7 @@ from typing import Any, Iterator, Mapping, Optional, Union
 
 from ..refusal import Reason, Refusal
 from ..server.state import ServerState
-from .plan import LISTED, MARGIN, PACKET, SPARE, CloneFacts
+from .plan import LISTED, MARGIN, MIN_PACKET, SPARE, CloneFacts
 from .progress import size
 
 FORMAT = 1
@@ -20,7 +20,7 @@ BEGUN, COMPLETE = "begun", "complete"
 
 
 @dataclasses.dataclass(frozen=True)
-class Place:
+class TargetDirectory:
     """The state of the target directory on this host.
 
     ``server_uuid``: from the donor's data directory; empty if that is not on this host. ``parent``: the parent
@@ -46,30 +46,30 @@ class Present:
 
 
 @dataclasses.dataclass(frozen=True)
-class Make:
+class CreateClone:
     """A clone is needed. ``data``: its size in bytes."""
 
     data: int
 
 
 @dataclasses.dataclass(frozen=True)
-class Join:
+class WaitForClone:
     """The clone is already running; wait for it."""
 
 
-def decide(donor: ServerState, facts: CloneFacts, path: str, target: Place) -> Union[Present, Join, Make, Refusal]:
+def decide(donor: ServerState, facts: CloneFacts, path: str, target: TargetDirectory) -> Union[Present, WaitForClone, CreateClone, Refusal]:
     """Return the action for a clone of this server into this path, or a ``Refusal`` with all reasons."""
     if target.server_uuid == donor.server_uuid and facts.local_running:
         begun = target.record is not None and target.record.get("state") == BEGUN
         if begun and target.record and target.record.get("donor_uuid") == donor.server_uuid:
-            return Join()
+            return WaitForClone()
     reasons = tuple(_refusal_reasons(donor, facts, path, target))
     if not reasons and target.exists and target.record is not None:
         return Present(target.record)
-    return Refusal(reasons) if reasons else Make(facts.data)
+    return Refusal(reasons) if reasons else CreateClone(facts.data)
 
 
-def _refusal_reasons(donor: ServerState, facts: CloneFacts, path: str, target: Place) -> Iterator[Reason]:
+def _refusal_reasons(donor: ServerState, facts: CloneFacts, path: str, target: TargetDirectory) -> Iterator[Reason]:
     name = donor.name
     if target.server_uuid != donor.server_uuid:
         yield Reason(
@@ -114,11 +114,11 @@ def _refusal_reasons(donor: ServerState, facts: CloneFacts, path: str, target: P
             {"member": name},
             "Wait for it to finish.",
         )
-    packet = int(facts.variables.get("max_allowed_packet") or PACKET)
-    if packet < PACKET:
+    packet = int(facts.variables.get("max_allowed_packet") or MIN_PACKET)
+    if packet < MIN_PACKET:
         yield Reason(
             "max_allowed_packet_small",
-            f"{name}: max_allowed_packet is {packet}, and CLONE needs {PACKET}",
+            f"{name}: max_allowed_packet is {packet}, and CLONE needs {MIN_PACKET}",
             {"member": name, "max_allowed_packet": packet},
             "Set max_allowed_packet to at least 2M on that server and in its configuration file.",
         )
@@ -147,7 +147,7 @@ def _refusal_reasons(donor: ServerState, facts: CloneFacts, path: str, target: P
         )
 
 
-def _mismatch_reasons(donor: ServerState, path: str, target: Place) -> Iterator[Reason]:
+def _mismatch_reasons(donor: ServerState, path: str, target: TargetDirectory) -> Iterator[Reason]:
     """Yield the reason why an existing directory is not a complete clone of this donor."""
     record = target.record
     evidence = {"directory": path, "record": dict(record) if record else None, "bytes": target.bytes}

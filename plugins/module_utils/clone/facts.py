@@ -13,7 +13,7 @@ from ..server.deadline import Deadline
 from ..server.schema import SCHEMA
 from ..server.session import Login, Session, StatementFailed
 from ..server.state import Member
-from .plan import EQUAL, CloneFacts
+from .plan import MATCHING_VARIABLES, CloneFacts
 from .progress import LOCAL, RUNNING, Progress, from_rows
 
 _TABLE_DENIED, _NO_SUCH_TABLE = 1142, 1146
@@ -99,7 +99,7 @@ def read_clone_facts(
     :raises StatementFailed: see ``Session.query``.
     """
     deadline = Deadline(within)
-    names = (*EQUAL, "max_allowed_packet", "mysqlx_port", "datadir", "server_uuid")
+    names = (*MATCHING_VARIABLES, "max_allowed_packet", "mysqlx_port", "datadir", "server_uuid")
     placeholders = ", ".join(["%s"] * len(names))
     rows = session.query(_VARIABLES.format(names=placeholders), names, within=deadline.left)
     variables = {str(row["name"]): str(row["value"]) for row in rows}
@@ -130,7 +130,7 @@ def read_clone_facts(
         may_clone=bool(tables["may_clone"]),
         tls=bool(tables["tls"]),
         account=_account_problem(session, clone_user, deadline.left, password_works),
-        free=free if free is not None else free_here(variables),
+        free=free if free is not None else local_free_bytes(variables),
     )
 
 
@@ -158,7 +158,7 @@ def _account_problem(session: Session, user: str, within: float, password_works:
     return ""
 
 
-def trying(member: Member, login: Login, *, within: float) -> Callable[[], bool]:
+def password_check(member: Member, login: Login, *, within: float) -> Callable[[], bool]:
     """Return a login test against the address that the recipient will use. An unreachable server passes it."""
 
     def check() -> bool:
@@ -171,7 +171,7 @@ def trying(member: Member, login: Login, *, within: float) -> Callable[[], bool]
     return check
 
 
-def free_here(variables: dict[str, str]) -> Optional[int]:
+def local_free_bytes(variables: dict[str, str]) -> Optional[int]:
     """Return the free bytes in the server's data directory, if ``auto.cnf`` shows that it is on this host."""
     datadir = variables.get("datadir", "")
     if not datadir or server_uuid_of(datadir) != variables.get("server_uuid", "").lower():

@@ -8,11 +8,11 @@ from typing import Any, Mapping
 
 from ..gtid import GtidSet
 from ..server.state import ServerState
-from .plan import EQUAL, CloneFacts
+from .plan import MATCHING_VARIABLES, CloneFacts
 
 
 @dataclasses.dataclass(frozen=True)
-class Foretold:
+class PredictedDonor:
     """The predicted donor. ``settings``: variables that the recipient must match. ``data``: size in bytes."""
 
     version: str
@@ -21,7 +21,7 @@ class Foretold:
     settings: Mapping[str, str] = dataclasses.field(default_factory=dict)
 
     @classmethod
-    def of(cls, values: Mapping[str, Any]) -> Foretold:
+    def of(cls, values: Mapping[str, Any]) -> PredictedDonor:
         """Build an instance from the output of ``as_dict``."""
         executed = GtidSet.parse(values["gtid_executed"])
         return cls(values["version"], executed, values["bytes"], {k: str(v) for k, v in values["settings"].items()})
@@ -39,5 +39,5 @@ class Foretold:
 
     def as_facts(self, recipient: CloneFacts) -> CloneFacts:
         """Return the predicted facts. Variables that the backup did not record are assumed to match the recipient."""
-        variables = {name: self.settings.get(name, recipient.variables.get(name, "")) for name in EQUAL}
+        variables = {name: self.settings.get(name, recipient.variables.get(name, "")) for name in MATCHING_VARIABLES}
         return CloneFacts(variables=variables, plugins=frozenset({"clone"}), data=self.data)

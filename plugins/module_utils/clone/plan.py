@@ -23,12 +23,12 @@ from ..topology.diagnose import errant, primary_of_record
 from . import progress as clone_progress
 from .progress import Progress, size
 
-PACKET = 2 << 20
+MIN_PACKET = 2 << 20
 """The minimum max_allowed_packet that CLONE requires."""
 MARGIN, SPARE = 0.05, 128 << 20
 """Disk space that the recipient needs beyond the donor's data: a fraction, plus bytes for the redo log and so on."""
 
-EQUAL = (
+MATCHING_VARIABLES = (
     "character_set_server",
     "collation_server",
     "character_set_filesystem",
@@ -46,7 +46,7 @@ LISTED = 20
 class CloneFacts:
     """The clone-related facts of one server, in addition to its ``ServerState``.
 
-    * ``variables``: those in ``EQUAL``, plus max_allowed_packet, mysqlx_port and datadir.
+    * ``variables``: those in ``MATCHING_VARIABLES``, plus max_allowed_packet, mysqlx_port and datadir.
     * ``plugins``: the active plugins. ``installed``: those from INSTALL PLUGIN, in lower case; a clone loads them too.
     * ``data``: size of its tablespaces in bytes. ``user_tables``: number of tables outside the system and HA schemas.
     * ``not_innodb``: tables that would be cloned empty.
@@ -85,10 +85,10 @@ class CloneFacts:
 
     @property
     def wrecked(self) -> bool:
-        return not self.running and was_wrecked(self.clone, self.user_tables)
+        return not self.running and emptied_by_failed_clone(self.clone, self.user_tables)
 
 
-def was_wrecked(clone: Progress, user_tables: int) -> bool:
+def emptied_by_failed_clone(clone: Progress, user_tables: int) -> bool:
     """Return whether a failed clone dropped the server's data. MySQL does not guarantee to reset gtid_executed too.
 
     A server that has user tables does not count: it was loaded by other means since.
@@ -97,7 +97,7 @@ def was_wrecked(clone: Progress, user_tables: int) -> bool:
 
 
 @dataclasses.dataclass(frozen=True)
-class Wanted:
+class CloneRequest:
     """A clone request. ``donor``: empty to select one. ``expendable``: the recipient's data may be overwritten.
 
     ``restored``: the donor is a restored backup, not a member. It only has to exist if a clone is needed.
@@ -159,12 +159,12 @@ def donors_in_order(
         and s.applier.state == ON
         and not s.applier.delay
         and primary.purged <= s.executed
-        and not incomplete(s, primary)
+        and not permanently_missing(s, primary)
     ]
     return sorted(eligible, key=lambda s: (s.name in acknowledging, len(primary.executed - s.executed), s.name))
 
 
-def incomplete(donor: ServerState, primary: ServerState) -> str:
+def permanently_missing(donor: ServerState, primary: ServerState) -> str:
     """Describe what a clone of this replica would permanently lack; empty if nothing.
 
     A replica skips transactions that carry its own server_id. A former primary must therefore get the transactions that
@@ -211,7 +211,7 @@ def choose_donor(
 
 
 # --- the plan --------------------------------------------------------------------------------------------------------
-def decide(request: Wanted, observation: Observation, facts: Mapping[str, CloneFacts]) -> Verdict:
+def decide(request: CloneRequest, observation: Observation, facts: Mapping[str, CloneFacts]) -> Verdict:
     """Decide whether to clone the recipient and from which donor, or return a ``Refusal`` with all reasons."""
     unknown = [
         _reason(
@@ -234,7 +234,7 @@ def _reason(code: str, message: str, next_step: str, **evidence: Any) -> Reason:
     return Reason(code, message, evidence, next_step)
 
 
-def _unreachable_reasons(request: Wanted, observation: Observation) -> Iterator[Reason]:
+def _unreachable_reasons(request: CloneRequest, observation: Observation) -> Iterator[Reason]:
     for name in dict.fromkeys((request.recipient, "" if request.restored else request.donor)):
         unreachable = observation.silent.get(name)
         if unreachable is not None:
@@ -246,7 +246,7 @@ def _unreachable_reasons(request: Wanted, observation: Observation) -> Iterator[
 class _Planner:
     """Evaluates one clone request. ``primary``: the primary's state; None if it is unknown or unreachable."""
 
-    def __init__(self, request: Wanted, observation: Observation, facts: Mapping[str, CloneFacts]) -> None:
+    def __init__(self, request: CloneRequest, observation: Observation, facts: Mapping[str, CloneFacts]) -> None:
         self.request = request
         self.observation = observation
         self.facts = facts
@@ -483,11 +483,11 @@ class _Planner:
             )
 
     def _packet(self, name: str) -> Iterator[Reason]:
-        packet = int(self.facts[name].variables.get("max_allowed_packet") or PACKET)
-        if packet < PACKET:
+        packet = int(self.facts[name].variables.get("max_allowed_packet") or MIN_PACKET)
+        if packet < MIN_PACKET:
             yield _reason(
                 "max_allowed_packet_small",
-                f"{name}: max_allowed_packet is {packet}, and CLONE needs {PACKET}",
+                f"{name}: max_allowed_packet is {packet}, and CLONE needs {MIN_PACKET}",
                 "Set max_allowed_packet to at least 2M on that server and in its configuration file.",
                 member=name,
                 max_allowed_packet=packet,
@@ -579,7 +579,7 @@ class _Planner:
                 member=name,
                 gtids=str(gap),
             )
-        lacks = incomplete(donor, self.primary) if self.primary and name != self.primary_name else ""
+        lacks = permanently_missing(donor, self.primary) if self.primary and name != self.primary_name else ""
         if lacks and not gap:
             yield _reason(
                 "donor_incomplete",
@@ -680,7 +680,7 @@ class _Planner:
             )
         differing = {
             key: {name: own.variables.get(key, ""), donor.name: donor_facts.variables.get(key, "")}
-            for key in EQUAL
+            for key in MATCHING_VARIABLES
             if own.variables.get(key, "") != donor_facts.variables.get(key, "")
         }
         if differing:

@@ -181,7 +181,7 @@ class Meter:
         return now - self._moved_at if self._moved_at is not None else 0.0
 
 
-STANDS_STILL = 5.0
+STALL_AFTER = 5.0
 """Seconds without progress after which the progress line reports a stall."""
 
 
@@ -198,7 +198,7 @@ def line(recipient: str, donor: str, progress: Progress, rate: float, still: flo
         share = f" ({100 * progress.data // total} %)" if total else ""
         parts.append(f"{size(progress.data)} of {size(total)}{share}")
     copying = progress.state == RUNNING and progress.stage.endswith("COPY")
-    if copying and still >= STANDS_STILL:
+    if copying and still >= STALL_AFTER:
         parts.append(f"no progress for {still:.0f} s (check the network, the donor and the disks; MySQL retries)")
     elif copying and rate > 0:
         parts.append(f"{size(rate)}/s")
@@ -207,7 +207,7 @@ def line(recipient: str, donor: str, progress: Progress, rate: float, still: flo
     return ", ".join(parts)
 
 
-def away_line(recipient: str, donor: str, handed_over: bool, away: float, unsupervised: bool) -> str:
+def unreachable_line(recipient: str, donor: str, handed_over: bool, away: float, unsupervised: bool) -> str:
     """Format the progress line for a recipient that is unreachable."""
     if unsupervised:
         return (
@@ -215,9 +215,9 @@ def away_line(recipient: str, donor: str, handed_over: bool, away: float, unsupe
             f" start mysqld on that host now; waiting for {away:.0f} s"
         )
     if handed_over:
-        hint = "; if no supervisor restarts mysqld, start it now" if away >= STANDS_STILL else ""
+        hint = "; if no supervisor restarts mysqld, start it now" if away >= STALL_AFTER else ""
         return f"{recipient} from {donor}: copy complete, restarting for {away:.0f} s{hint}"
-    hint = " (if mysqld is down and no supervisor restarts it, start it now)" if away >= STANDS_STILL else ""
+    hint = " (if mysqld is down and no supervisor restarts it, start it now)" if away >= STALL_AFTER else ""
     return (
         f"{recipient} from {donor}: unreachable for {away:.0f} s: it restarts when the copy is complete{hint}, and"
         " until then the copy continues on the servers"

@@ -18,10 +18,10 @@ from ..errors import HaError
 from ..server import schema, spoken_heartbeat
 from ..server.session import Session, get_dialect
 from ..server.state import OFF, Member, TermRow, OutOfBandHeartbeat
-from .heartbeat import Board, Clock, Open, Worker
-from .witness import Answer, Own, Row, Vouched, after, confirmation
+from .heartbeat import SharedState, Clock, Open, Worker
+from .witness import Answer, LocalSemiSync, Membership, Confirmation, track_relay_growth, confirmation
 
-ASK_EVERY = 0.25
+POLL_EVERY = 0.25
 PING_EVERY = 3.0
 
 SETTINGS: Mapping[str, Any] = {"wait_timeout": 4 * 3600}
@@ -31,7 +31,7 @@ SETTINGS: Mapping[str, Any] = {"wait_timeout": 4 * 3600}
 
 _RELAY_BYTES = """SELECT SUM_NUMBER_OF_BYTES_WRITE FROM performance_schema.file_summary_by_event_name
     WHERE EVENT_NAME = 'wait/io/file/sql/relaylog'"""
-QUESTION = f"""SELECT LOWER(@@GLOBAL.server_uuid) AS server_uuid, UNIX_TIMESTAMP(NOW(6)) AS clock,
+REPLICA_QUERY = f"""SELECT LOWER(@@GLOBAL.server_uuid) AS server_uuid, UNIX_TIMESTAMP(NOW(6)) AS clock,
     @@GLOBAL.rpl_semi_sync_replica_enabled AS acknowledges,
     c.SERVICE_STATE AS receiver, LOWER(c.SOURCE_UUID) AS source_uuid,
     UNIX_TIMESTAMP(GREATEST(c.LAST_HEARTBEAT_TIMESTAMP, c.LAST_QUEUED_TRANSACTION_END_QUEUE_TIMESTAMP)) AS heard_at,
@@ -49,7 +49,7 @@ SENDING = """SELECT LOWER(v.VARIABLE_VALUE) AS replica FROM performance_schema.t
     WHERE t.PROCESSLIST_COMMAND LIKE 'Binlog Dump%' AND t.PROCESSLIST_STATE LIKE 'Sending binlog event%'"""
 
 
-class Circle(Board):
+class QuorumState(SharedState):
     """State shared between the loop and the polling threads: the loop's requests and the replicas' answers."""
 
     def __init__(self, wake: Callable[[], None]) -> None:
@@ -58,7 +58,7 @@ class Circle(Board):
         self._row: Optional[TermRow] = None
         self._server_uuid = ""
         self._revision = self._sequence = 0
-        self._own: Optional[Own] = None
+        self._own: Optional[LocalSemiSync] = None
         self._answers: dict[str, Answer] = {}
         self._unreachable: dict[str, str] = {}
 
@@ -79,7 +79,7 @@ class Circle(Board):
             if changed_request:
                 self._condition.notify_all()
 
-    def confirmation(self, term: Optional[int], revision: int) -> Optional[Vouched]:
+    def confirmation(self, term: Optional[int], revision: int) -> Optional[Confirmation]:
         """Return the replicas' confirmation, if they were polled under this membership record."""
         with self._condition:
             row, own, answers = self._row, self._own, tuple(self._answers.values())
@@ -87,7 +87,7 @@ class Circle(Board):
         if row is None or own is None or (row.term, row.revision) != (term, revision):
             return None
         uuids = frozenset(m.server_uuid for m in row.acknowledgers)
-        return confirmation(Row(server_uuid, row.term, row.revision, row.k, uuids), own, answers)
+        return confirmation(Membership(server_uuid, row.term, row.revision, row.k, uuids), own, answers)
 
     def last_answers(self) -> dict[str, str]:
         """Return each semi-sync replica's last answer, or the reason why it gave none, for the status file."""
@@ -100,7 +100,7 @@ class Circle(Board):
 
         :returns: whether the local server is primary, and whether to query its semi-sync replicas.
         """
-        interval = ASK_EVERY if known[1] else PING_EVERY
+        interval = POLL_EVERY if known[1] else PING_EVERY
         with self._condition:
             self._condition.wait_for(
                 lambda: self._stopped or (self._serving, self._asking) != known, max(interval - since_last, 0.0)
@@ -127,17 +127,17 @@ class Circle(Board):
                 return ()
             return row.acknowledgers
 
-    def put_own(self, own: Own) -> None:
+    def put_own(self, own: LocalSemiSync) -> None:
         with self._condition:
             self._own = dataclasses.replace(own, said=dataclasses.replace(own.said, sequence=self._sequence))
 
-    def own(self) -> Optional[Own]:
+    def own(self) -> Optional[LocalSemiSync]:
         with self._condition:
             return self._own
 
     def put_answer(self, answer: Answer) -> None:
         with self._condition:
-            self._answers[answer.server_uuid] = after(self._answers.get(answer.server_uuid), answer)
+            self._answers[answer.server_uuid] = track_relay_growth(self._answers.get(answer.server_uuid), answer)
             self._unreachable.pop(answer.name, None)
         self._wake()
 
@@ -146,14 +146,14 @@ class Circle(Board):
             self._unreachable[name] = why
 
 
-class Reader(Worker):
+class LocalReader(Worker):
     """Reads the local membership record and semi-sync state, and keeps one thread for each semi-sync replica."""
 
-    def __init__(self, quorum: Circle, open_session: Open, connect: Callable[[Member], Session], clock: Clock) -> None:
+    def __init__(self, quorum: QuorumState, open_session: Open, connect: Callable[[Member], Session], clock: Clock) -> None:
         super().__init__("witnesses", open_session, clock)
         self.quorum = quorum
         self._connect = connect
-        self._witnesses: dict[Member, Witness] = {}
+        self._witnesses: dict[Member, ReplicaPoller] = {}
 
     def run(self) -> None:
         known, started = (False, False), self._clock()
@@ -183,11 +183,11 @@ class Reader(Worker):
             self._witnesses.pop(member).leave()
         for member in members:
             if member not in self._witnesses:
-                self._witnesses[member] = Witness(self.quorum, member, self._connect, self._clock)
+                self._witnesses[member] = ReplicaPoller(self.quorum, member, self._connect, self._clock)
                 self._witnesses[member].start()
 
 
-def read_row(session: Session, quorum: Circle, *, within: float = 1.0) -> Optional[TermRow]:
+def read_row(session: Session, quorum: QuorumState, *, within: float = 1.0) -> Optional[TermRow]:
     """Read the local server's current membership record, store it in the shared state and return it."""
     own = session.one("SELECT LOWER(@@GLOBAL.server_uuid) AS server_uuid", within=within)
     row = session.one(schema.SELECT_TERM, within=within)
@@ -204,19 +204,19 @@ def _in_lower_case(row: TermRow) -> TermRow:
     return dataclasses.replace(row, primary_uuid=row.primary_uuid.lower(), members=members)
 
 
-def read_own(session: Session, term: int, clock: Clock, *, within: float = 1.0) -> Own:
+def read_own(session: Session, term: int, clock: Clock, *, within: float = 1.0) -> LocalSemiSync:
     """Return the local server's semi-sync state, and the replicas that it is sending an event to."""
     asked_at = clock()
     said = spoken_heartbeat.read_current(session, term, within=within)
     sending = frozenset(str(row["replica"]) for row in session.query(SENDING, within=within))
-    return Own(asked_at, said, sending)
+    return LocalSemiSync(asked_at, said, sending)
 
 
-class Witness(threading.Thread):
+class ReplicaPoller(threading.Thread):
     """The connection to one semi-sync replica. A replica that hangs blocks only this thread."""
 
     def __init__(
-        self, quorum: Circle, member: Member, connect: Callable[[Member], Session], clock: Clock, *, within: float = 1.0
+        self, quorum: QuorumState, member: Member, connect: Callable[[Member], Session], clock: Clock, *, within: float = 1.0
     ) -> None:
         super().__init__(name=f"witness-{member.name}", daemon=True)
         self.quorum = quorum
@@ -266,7 +266,7 @@ class Witness(threading.Thread):
         if own is not None and self._replica_clock is not None and own.asked_at >= self._replica_clock[1]:
             self._last_sent = OutOfBandHeartbeat(own.said, self._replica_clock[0])
             spoken_heartbeat.publish_heartbeat(session, self._last_sent, within=self._within)
-        question = get_dialect(session, within=self._within).semi_sync_variable(QUESTION)
+        question = get_dialect(session, within=self._within).semi_sync_variable(REPLICA_QUERY)
         asked_at = self._clock()
         row = session.one(question, within=self._within)
         if row["server_uuid"] != self.member.server_uuid:
@@ -280,7 +280,7 @@ class Witness(threading.Thread):
 
 
 def read_answer(row: Mapping[str, Any], member: Member, asked_at: float) -> Answer:
-    """Convert a result row of ``QUESTION``."""
+    """Convert a result row of ``REPLICA_QUERY``."""
     return Answer(
         name=member.name,
         server_uuid=member.server_uuid,

@@ -10,7 +10,7 @@ from ..config_file import NUMBER, Document, Kind, read_private
 from ..errors import HaError
 from ..server.session import Login
 from . import address, lease, status
-from .fencing import Spared
+from .fencing import SparedAccounts
 from .hook import Hook
 from .port_rules import WritePort
 
@@ -38,7 +38,7 @@ class Config:
     status_file: str
     self_fence: bool
     restart_unit: str
-    spared: Spared
+    spared: SparedAccounts
     write_port: Optional[WritePort] = None
     health_address: str = ""
     health_port: int = 0
@@ -144,7 +144,7 @@ def parse(text: str, path: str = PATH) -> Config:
         status_file=values["status_file"],
         self_fence=values["self_fence"],
         restart_unit=values["restart_unit"],
-        spared=Spared(frozenset({values["user"], *values["spared_users"]}), values["replication_user_prefix"]),
+        spared=SparedAccounts(frozenset({values["user"], *values["spared_users"]}), values["replication_user_prefix"]),
         write_port=WritePort(values["write_port"], values["mysql_port"]) if values["write_port"] else None,
         health_address=values["health_address"],
         health_port=values["health_port"],

@@ -40,7 +40,7 @@ ASK_PEERS = "ask_peers"
 END_SESSIONS = "end_sessions"
 FENCE = "fence"
 
-PEER_COUNTS_FOR = 3.0
+PEER_REPORT_MAX_AGE = 3.0
 """Seconds for which a peer's report on its receiver is valid. Peers are polled once a second."""
 
 FROZEN_AFTER = 1.0
@@ -51,7 +51,7 @@ _NOTHING_TO_FENCE = frozenset({"stopping", "server_gone", "starting", "no_term",
 
 
 @dataclasses.dataclass(frozen=True)
-class Heard:
+class PeerReport:
     """The last report of one registered peer. ``asked_at``: the local clock before the query was sent.
 
     ``term``, ``revision``, ``primary_uuid`` and ``proof`` are from its latest membership record; revision 0 means that
@@ -72,7 +72,7 @@ class Heard:
 
 
 @dataclasses.dataclass(frozen=True)
-class Stand:
+class Tenure:
     """Since when the local server has been the reachable, writable primary of its own latest term."""
 
     since: float
@@ -89,9 +89,9 @@ class Facts:
     """
 
     local: lease.Facts
-    tenure: Optional[Stand] = None
+    tenure: Optional[Tenure] = None
     acknowledgers: frozenset[str] = frozenset()
-    reported: tuple[Heard, ...] = ()
+    reported: tuple[PeerReport, ...] = ()
 
 
 @dataclasses.dataclass(frozen=True)
@@ -107,17 +107,17 @@ class Decision:
     text: str
     term: int = 0
     revision: int = 0
-    deposed_by: Optional[Heard] = None
+    deposed_by: Optional[PeerReport] = None
 
 
-def tenure(local: lease.Facts, timing: lease.Timing, before: Optional[Stand]) -> Optional[Stand]:
+def tenure(local: lease.Facts, timing: lease.Timing, before: Optional[Tenure]) -> Optional[Tenure]:
     """Return the local server's tenure as primary, given the previous value."""
     if lease.claim(local, timing).standing == lease.NOBODY or local.seen is None:
         return None
     seen = local.seen
     if before is not None and (before.server_uuid, before.term) == (seen.server_uuid, seen.term):
         return before
-    return Stand(local.now, seen.server_uuid, seen.term)
+    return Tenure(local.now, seen.server_uuid, seen.term)
 
 
 def decide(facts: Facts, timing: lease.Timing) -> Decision:
@@ -157,10 +157,10 @@ def decide(facts: Facts, timing: lease.Timing) -> Decision:
     return _end_sessions(facts, claim, seen)
 
 
-def _end_sessions(facts: Facts, claim: lease.Claim, seen: lease.Seen) -> Decision:
+def _end_sessions(facts: Facts, claim: lease.Claim, seen: lease.LocalStatus) -> Decision:
     """Return END_SESSIONS with its cause. The peers' reports affect only the explanation for the operator."""
     now = facts.local.now
-    fresh = [h for h in facts.reported if 0 <= now - h.asked_at <= PEER_COUNTS_FOR]
+    fresh = [h for h in facts.reported if 0 <= now - h.asked_at <= PEER_REPORT_MAX_AGE]
     if not fresh:
         return _decision(seen, END_SESSIONS, "peers_silent", f"{claim.text}; no peer has answered")
     stopped = sorted(
@@ -180,12 +180,12 @@ def _end_sessions(facts: Facts, claim: lease.Claim, seen: lease.Seen) -> Decisio
     return _decision(seen, END_SESSIONS, claim.code, f"{claim.text}; receivers: {reported}")
 
 
-def _decision(seen: lease.Seen, action: str, code: str, text: str, deposed_by: Optional[Heard] = None) -> Decision:
+def _decision(seen: lease.LocalStatus, action: str, code: str, text: str, deposed_by: Optional[PeerReport] = None) -> Decision:
     """Return a decision based on the latest local membership record. It is void once that record changes."""
     return Decision(action, code, text, seen.term or 0, seen.revision, deposed_by)
 
 
-def _demoted_by(facts: Facts, seen: lease.Seen) -> Optional[Heard]:
+def _demoted_by(facts: Facts, seen: lease.LocalStatus) -> Optional[PeerReport]:
     """Return the peer with the latest record, if that is newer than the local one and names another primary."""
     newest = max(facts.reported, key=lambda h: (h.term, h.revision), default=None)
     if newest is None or (newest.term, newest.revision) <= (seen.term or 0, seen.revision):
@@ -193,13 +193,13 @@ def _demoted_by(facts: Facts, seen: lease.Seen) -> Optional[Heard]:
     return newest if newest.primary_uuid not in ("", seen.server_uuid) else None
 
 
-def _describe_record(reported: Heard) -> str:
+def _describe_record(reported: PeerReport) -> str:
     return (
         f"{reported.name} has term {reported.term}.{reported.revision}, which names {reported.primary_uuid} as primary"
     )
 
 
-def still_holds(decision: Decision, seen: lease.Seen) -> bool:
+def still_holds(decision: Decision, seen: lease.LocalStatus) -> bool:
     """Return whether the decision still applies to the local server, as re-read on the connection that acts."""
     same_row = (seen.term, seen.revision) == (decision.term, decision.revision)
     if not same_row or seen.primary_uuid != seen.server_uuid:

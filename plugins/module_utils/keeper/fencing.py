@@ -18,14 +18,14 @@ from ..server.pool import in_parallel
 from ..server.session import Login, Session, StatementFailed
 from ..server.state import CONNECTING, OFF, ON, Member
 from . import fence
-from .fence import Heard
-from .heartbeat import NO_SUCH_THING, Board, Clock, Open, Worker, read_seen
+from .fence import PeerReport
+from .heartbeat import NO_SUCH_THING, SharedState, Clock, Open, Worker, read_local_status
 from .restart import Restart
 
-ASK_EVERY = 1.0
+POLL_EVERY = 1.0
 END_AGAIN_AFTER = 0.2
 FENCE_AGAIN_AFTER = 2.0
-WARM_EVERY = 5.0
+KEEPALIVE_EVERY = 5.0
 CLOSE_WITHIN = 3.0
 
 SETTINGS: Mapping[str, Any] = {"lock_wait_timeout": 1}
@@ -42,7 +42,7 @@ _PEER = f"""SELECT LOWER(@@GLOBAL.server_uuid) AS server_uuid,
 
 
 @dataclasses.dataclass(frozen=True)
-class Spared:
+class SparedAccounts:
     """The collection's own accounts, whose sessions are never ended. ``prefix``: of the replication accounts."""
 
     users: frozenset[str] = frozenset()
@@ -53,7 +53,7 @@ class Spared:
 
 
 @dataclasses.dataclass(frozen=True)
-class Done:
+class FencingResult:
     """What was done since the lease was lost.
 
     ``ended``: sessions ended. ``refused``: accounts whose sessions can be ended only with SYSTEM_USER. ``waits``: why
@@ -65,7 +65,7 @@ class Done:
     waits: str = ""
 
 
-class Orders(Board):
+class FencingState(SharedState):
     """State shared between the loop and the fencing threads: the loop's decision and the threads' results."""
 
     def __init__(self, wake: Callable[[], None]) -> None:
@@ -75,9 +75,9 @@ class Orders(Board):
         self._members: tuple[Member, ...] = ()
         self._own_uuid = ""
         self._revision: Optional[int] = None
-        self._reported: dict[str, Heard] = {}
+        self._reported: dict[str, PeerReport] = {}
         self._unreachable: dict[str, str] = {}
-        self._done = Done()
+        self._done = FencingResult()
         self._trouble = ""
 
     # --- the loop ----------------------------------------------------------------------------------------------------
@@ -88,11 +88,11 @@ class Orders(Board):
             if asked and not asks:
                 # The reports belong to the period without a lease. Discard them, and any that are still in flight.
                 self._generation += 1
-                self._reported, self._unreachable, self._done, self._trouble = {}, {}, Done(), ""
+                self._reported, self._unreachable, self._done, self._trouble = {}, {}, FencingResult(), ""
             if _key(before) != _key(decision):
                 self._condition.notify_all()
 
-    def reported(self) -> tuple[Heard, ...]:
+    def reported(self) -> tuple[PeerReport, ...]:
         with self._condition:
             return tuple(self._reported.values())
 
@@ -101,7 +101,7 @@ class Orders(Board):
         with self._condition:
             return dict(self._unreachable)
 
-    def done(self) -> Done:
+    def done(self) -> FencingResult:
         with self._condition:
             return self._done
 
@@ -163,7 +163,7 @@ class Orders(Board):
             self._own_uuid, self._revision, self._members = own_uuid, revision, members
             self._condition.notify_all()
 
-    def put_report(self, generation: int, reported: Heard) -> None:
+    def put_report(self, generation: int, reported: PeerReport) -> None:
         with self._condition:
             if generation != self._generation:
                 return
@@ -186,7 +186,7 @@ class Orders(Board):
         with self._condition:
             self._trouble = ""
             if self._decision.action != fence.NOTHING and decision.action != fence.NOTHING:
-                self._done = Done(self._done.ended + ended, refused or self._done.refused, waits)
+                self._done = FencingResult(self._done.ended + ended, refused or self._done.refused, waits)
 
     def put_error(self, text: str) -> None:
         with self._condition:
@@ -203,10 +203,10 @@ class Fencer(Worker):
 
     def __init__(
         self,
-        fencing_state: Orders,
+        fencing_state: FencingState,
         open_session: Open,
         clock: Clock,
-        spared: Spared,
+        spared: SparedAccounts,
         *,
         deadline: float,
         restart: Optional[Restart] = None,
@@ -220,7 +220,7 @@ class Fencer(Worker):
 
     def run(self) -> None:
         while not self.fencing_state.stopped:
-            order = self.fencing_state.wait_for_work(WARM_EVERY)
+            order = self.fencing_state.wait_for_work(KEEPALIVE_EVERY)
             if order is None:
                 self.keep_alive()
                 continue
@@ -245,7 +245,7 @@ class Fencer(Worker):
             if order.action == fence.ASK_PEERS:
                 self.fencing_state.put_done(order, 0, (), "")
                 return
-            seen = read_seen(session, self._clock(), within=self._deadline)
+            seen = read_local_status(session, self._clock(), within=self._deadline)
             if not fence.still_holds(order, seen) or not self.fencing_state.is_current(order):
                 return
             if order.action == fence.END_SESSIONS:
@@ -334,7 +334,7 @@ class Peer:
         self._busy = threading.Lock()
         self._session: Optional[Session] = None
 
-    def ask(self, fencing_state: Orders, generation: int) -> None:
+    def ask(self, fencing_state: FencingState, generation: int) -> None:
         if not self._busy.acquire(blocking=False):
             return  # the previous query has not timed out yet
         try:
@@ -357,7 +357,7 @@ class Peer:
             self._session = None
 
 
-def read_peer(session: Session, member: Member, asked_at: float, *, within: float) -> Heard:
+def read_peer(session: Session, member: Member, asked_at: float, *, within: float) -> PeerReport:
     """Read a peer's latest membership record and receiver state.
 
     :raises HaError: ``another_server`` if it is not the registered server; see also ``Session.query``.
@@ -371,7 +371,7 @@ def read_peer(session: Session, member: Member, asked_at: float, *, within: floa
             next_step="Check the member addresses, then run the playbook lossless.mysql_ha.site.",
         )
     receiver = str(row["receiver"] or OFF)
-    return Heard(
+    return PeerReport(
         name=member.name,
         server_uuid=member.server_uuid,
         asked_at=asked_at,
@@ -384,10 +384,10 @@ def read_peer(session: Session, member: Member, asked_at: float, *, within: floa
     )
 
 
-class Asker(threading.Thread):
+class PeerPoller(threading.Thread):
     """Polls all peers in parallel, at most once a second, and only while there is no lease."""
 
-    def __init__(self, fencing_state: Orders, login: Callable[[], Login], clock: Clock, *, deadline: float) -> None:
+    def __init__(self, fencing_state: FencingState, login: Callable[[], Login], clock: Clock, *, deadline: float) -> None:
         """Create the poller. ``login`` is called for each new connection."""
         super().__init__(name="asker", daemon=True)
         self.fencing_state = fencing_state
@@ -398,14 +398,14 @@ class Asker(threading.Thread):
 
     def run(self) -> None:
         while not self.fencing_state.stopped:
-            question = self.fencing_state.wait_for_question(WARM_EVERY)
+            question = self.fencing_state.wait_for_question(KEEPALIVE_EVERY)
             if question is None:
                 self._close_others(())
                 continue
             generation, members = question
             started = self._clock()
             self.ask(generation, members)
-            self.fencing_state.wait_for_other(question, started + ASK_EVERY - self._clock())
+            self.fencing_state.wait_for_other(question, started + POLL_EVERY - self._clock())
 
     def ask(self, generation: int, members: tuple[Member, ...]) -> None:
         """Query each peer once. Reports are stored as they arrive; a slow peer is not waited for."""
@@ -415,7 +415,7 @@ class Asker(threading.Thread):
         work = {
             peer.member.name: (lambda p=peer: p.ask(self.fencing_state, generation)) for peer in self._peers.values()
         }
-        in_parallel(work, within=ASK_EVERY)
+        in_parallel(work, within=POLL_EVERY)
 
     def _close_others(self, members: tuple[Member, ...]) -> None:
         for member in set(self._peers) - set(members):

@@ -17,7 +17,7 @@ from ..server import schema
 from ..server.dialect import SUPER_READ_ONLY
 from ..server.session import ConnectFailed, Login, Session, StatementFailed
 from ..server.state import REFUSED
-from .lease import Beat, Seen
+from .lease import Beat, LocalStatus
 
 Clock = Callable[[], float]
 Open = Callable[[], Session]
@@ -45,7 +45,7 @@ global read lock would outlive its connection, and one more every half minute wo
 _WARM_EVERY = 5.0
 
 
-class Board:
+class SharedState:
     """Base class for state that the loop and its threads share under one lock, with a stop flag.
 
     :param wake: called by the thread that stored an update that the loop is waiting for.
@@ -67,18 +67,18 @@ class Board:
             return self._stopped
 
 
-class Notes(Board):
+class LocalState(SharedState):
     """The threads' latest results for the loop, and the term in which the loop requests heartbeats."""
 
     def __init__(self, wake: Callable[[], None]) -> None:
         super().__init__(wake)
-        self._seen: Optional[Seen] = None
+        self._seen: Optional[LocalStatus] = None
         self._gone = ""
         self._beat: Optional[Beat] = None
         self._trouble: dict[str, str] = {}
         self._order: Optional[int] = None
 
-    def put_seen(self, seen: Seen) -> None:
+    def put_seen(self, seen: LocalStatus) -> None:
         with self._condition:
             changed = self._gone or self._seen is None or _changed(self._seen, seen)
             self._seen, self._gone = seen, ""
@@ -103,7 +103,7 @@ class Notes(Board):
         with self._condition:
             self._trouble[thread_name] = text
 
-    def read(self) -> tuple[Optional[Seen], Optional[Beat], str, tuple[str, ...]]:
+    def read(self) -> tuple[Optional[LocalStatus], Optional[Beat], str, tuple[str, ...]]:
         """Return the last observation, the last heartbeat, why the server is down, and any other errors."""
         with self._condition:
             return self._seen, self._beat, self._gone, tuple(self._trouble.values())
@@ -132,7 +132,7 @@ class Notes(Board):
             return self._condition.wait_for(lambda: self._stopped, max(within, 0.0))
 
 
-def _changed(old: Seen, new: Seen) -> bool:
+def _changed(old: LocalStatus, new: LocalStatus) -> bool:
     """Return whether anything that the loop acts on has changed, ignoring the time and the sequence number."""
     ignored: dict[str, Any] = {"asked_at": 0.0, "sequence": 0}
     return dataclasses.replace(old, **ignored) != dataclasses.replace(new, **ignored)
@@ -165,7 +165,7 @@ class Worker(threading.Thread, abc.ABC):
 class Observer(Worker):
     """Polls the local server once per tick."""
 
-    def __init__(self, local_state: Notes, open_session: Open, clock: Clock, *, tick: float, deadline: float) -> None:
+    def __init__(self, local_state: LocalState, open_session: Open, clock: Clock, *, tick: float, deadline: float) -> None:
         super().__init__("observer", open_session, clock)
         self.local_state = local_state
         self._tick = tick
@@ -184,7 +184,7 @@ class Observer(Worker):
         """
         asked_at = self._clock()
         try:
-            self.local_state.put_seen(read_seen(self.session(), asked_at, within=self._deadline))
+            self.local_state.put_seen(read_local_status(self.session(), asked_at, within=self._deadline))
         except ConnectFailed as error:
             if error.kind == REFUSED or _socket_missing(error):
                 self.local_state.put_gone(error.message)
@@ -208,7 +208,7 @@ def _socket_missing(error: ConnectFailed) -> bool:
     return False
 
 
-def read_seen(session: Session, asked_at: float, *, within: float) -> Seen:
+def read_local_status(session: Session, asked_at: float, *, within: float) -> LocalStatus:
     """Read the local server's role and latest membership record."""
     try:
         row = session.one(_SEEN, within=within)
@@ -217,7 +217,7 @@ def read_seen(session: Session, asked_at: float, *, within: float) -> Seen:
             raise
         row = session.one(_SEEN_WITHOUT_SCHEMA, within=within)
     term = row.get("term")
-    return Seen(
+    return LocalStatus(
         asked_at=asked_at,
         server_uuid=str(row["server_uuid"]),
         writable=not (row["read_only"] or row["super_read_only"] or row["offline"]),
@@ -231,11 +231,11 @@ def read_seen(session: Session, asked_at: float, *, within: float) -> Seen:
     )
 
 
-class Beater(Worker):
+class HeartbeatWriter(Worker):
     """Commits the heartbeat row on request. Each heartbeat is due one interval after the previous one was sent."""
 
     def __init__(
-        self, local_state: Notes, open_session: Open, clock: Clock, *, interval: float, deadline: float
+        self, local_state: LocalState, open_session: Open, clock: Clock, *, interval: float, deadline: float
     ) -> None:
         super().__init__("heartbeat", open_session, clock)
         self.local_state = local_state

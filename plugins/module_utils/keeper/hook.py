@@ -18,7 +18,7 @@ import threading
 from typing import Any, Callable, Mapping, Optional
 
 from . import status
-from .heartbeat import Board, Clock
+from .heartbeat import SharedState, Clock
 
 FIRST_RETRY, LAST_RETRY = 1.0, 10.0
 FIRST_REPEAT = 5.0
@@ -48,7 +48,7 @@ def pause(hook: Hook, failures: int, successes: int) -> float:
     return min(FIRST_REPEAT * 2.0 ** min(successes - 1, 16), hook.interval) if hook.interval else math.inf
 
 
-class HookRunner(Board):
+class HookRunner(SharedState):
     """Runs the hook in a thread of its own, so that the loop never waits for it."""
 
     def __init__(self, hook: Hook, clock: Clock, log: Callable[[int, str], None]) -> None:

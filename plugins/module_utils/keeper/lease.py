@@ -29,7 +29,7 @@ import dataclasses
 import math
 from typing import Optional
 
-from .witness import Vouched
+from .witness import Confirmation
 
 NOTHING = "nothing"
 PROBE = "probe"
@@ -53,7 +53,7 @@ SLOW_PROBE_EVERY = 0.5
 """Seconds between probes once another host has kept the VIP for longer than any keeper could."""
 
 
-PROBE_COUNTS_FOR = 0.1
+PROBE_MAX_AGE = 0.1
 """Seconds for which an unanswered probe stays valid after it ends. Another host may take the VIP in the meantime, but a
 busy host may be a few ticks late.
 """
@@ -130,7 +130,7 @@ def problems(timing: Timing) -> tuple[str, ...]:
 
 
 @dataclasses.dataclass(frozen=True)
-class Seen:
+class LocalStatus:
     """The last observation of the local server. ``asked_at``: the local clock before the query was sent.
 
     ``writable``: neither read-only nor offline. ``term`` is ``None`` if there is no membership record yet; ``k``,
@@ -177,11 +177,11 @@ class Facts:
     """
 
     now: float
-    seen: Optional[Seen] = None
+    seen: Optional[LocalStatus] = None
     beat: Optional[Beat] = None
     gone: str = ""
     stopping: bool = False
-    confirmation: Optional[Vouched] = None
+    confirmation: Optional[Confirmation] = None
 
 
 @dataclasses.dataclass(frozen=True)
@@ -319,7 +319,7 @@ def heartbeat_term(facts: Facts, timing: Timing) -> Optional[int]:
     return facts.seen.term
 
 
-def ask_witnesses(facts: Facts, timing: Timing) -> bool:
+def should_poll_replicas(facts: Facts, timing: Timing) -> bool:
     """Return whether to poll the replicas: this server had a lease in this term but its heartbeat is late."""
     seen, beat = facts.seen, facts.beat
     if _candidate(facts, timing).standing != CANDIDATE or seen is None or beat is None:
@@ -370,7 +370,7 @@ def decide(facts: Facts, address: AddressState, timing: Timing, *, probe_first: 
                 return Decision(WAIT, "stranger_stays", text)
             return Decision(PROBE, "stranger_stays", text)
         return Decision(PROBE, "stranger", text + "; waiting for it to release the VIP")
-    if since is None or since > timing.probe_wait + PROBE_COUNTS_FOR:
+    if since is None or since > timing.probe_wait + PROBE_MAX_AGE:
         return Decision(PROBE, own_claim.code, own_claim.text)
     return Decision(TAKE, own_claim.code, f"{own_claim.text}, no other host answered the probe")
 

@@ -13,10 +13,10 @@ from typing import Any, Callable, Optional, Protocol, Sequence
 
 from ..errors import HaError
 from . import fence, lease, status
-from .acknowledgers import Circle
+from .acknowledgers import QuorumState
 from .address import Vip
-from .fencing import Orders
-from .heartbeat import Notes
+from .fencing import FencingState
+from .heartbeat import LocalState
 from .hook import HookRunner
 from .port_lease import PortLease
 from .replica import ReplicaMonitor
@@ -28,7 +28,7 @@ ANNOUNCE_AT = (0.0, 0.1, 0.3, 1.0, 2.0, 5.0, 10.0, 20.0, 40.0, 60.0)
 PROBES = 3
 """Number of probes sent within ``probe_wait``."""
 
-FAILED_AGAIN_AFTER = 0.5
+RETRY_AFTER = 0.5
 """Seconds until a failed action is retried. A failed release is retried on every tick."""
 
 STATUS_EVERY = 1.0
@@ -61,7 +61,7 @@ class Link(Protocol):
 
 
 @dataclasses.dataclass(frozen=True)
-class World:
+class Environment:
     """The loop's side effects.
 
     ``clock`` keeps counting during suspend. ``wall`` is seconds since the epoch. ``link`` returns a VIP's link, which
@@ -86,7 +86,7 @@ class Routing:
     self_check: Optional[SelfCheck] = None
 
 
-class Watched:
+class ManagedVip:
     """One VIP, with its state and pending actions."""
 
     def __init__(self, vip: Vip) -> None:
@@ -111,10 +111,10 @@ class Loop:
         self,
         vips: Sequence[Vip],
         timing: lease.Timing,
-        local_state: Notes,
-        env: World,
-        fencing_state: Optional[Orders] = None,
-        quorum: Optional[Circle] = None,
+        local_state: LocalState,
+        env: Environment,
+        fencing_state: Optional[FencingState] = None,
+        quorum: Optional[QuorumState] = None,
         routing: Optional[Routing] = None,
     ) -> None:
         """Create the loop.
@@ -123,7 +123,7 @@ class Loop:
         :param quorum: the state shared with the threads that poll the semi-sync replicas when a heartbeat is late;
             without it only heartbeats renew the lease.
         """
-        self.watched = [Watched(vip) for vip in vips]
+        self.watched = [ManagedVip(vip) for vip in vips]
         self._timing = timing
         self._local_state = local_state
         self._env = env
@@ -131,7 +131,7 @@ class Loop:
         self._quorum = quorum
         self._routing = routing or Routing()
         self._published: tuple[Any, ...] = ()
-        self._tenure: Optional[fence.Stand] = None
+        self._tenure: Optional[fence.Tenure] = None
         self._decision = fence.Decision(fence.NOTHING, "starting", "the keeper is starting")
         self._decided_at = 0.0
         self._stopping = False
@@ -202,7 +202,7 @@ class Loop:
         serving = None if claim.code in _KEEP_CONNECTIONS else claim.standing != lease.NOBODY
         self._quorum.order(
             serving=serving,
-            asking=lease.ask_witnesses(facts, self._timing),
+            asking=lease.should_poll_replicas(facts, self._timing),
             revision=facts.seen.revision if facts.seen else 0,
             sequence=facts.beat.sequence if facts.beat else 0,
         )
@@ -233,7 +233,7 @@ class Loop:
             what = "no longer ending sessions" if decision.action == fence.NOTHING else "polling the peers"
             self._env.log(status.INFO, f"{what}{ended}: {decision.text}")
 
-    def _listen(self, watched: Watched, now: float) -> None:
+    def _listen(self, watched: ManagedVip, now: float) -> None:
         """Send the probes and announcements that are due, and record other hosts that claim the VIP."""
         if not watched.state.held and watched.state.probe is None:
             return
@@ -277,7 +277,7 @@ class Loop:
             )
             self._status_changed = True
 
-    def _act(self, watched: Watched) -> None:
+    def _act(self, watched: ManagedVip) -> None:
         """Decide and execute the action for one VIP, on the current facts."""
         facts = self._facts()
         decision = lease.decide(facts, watched.state, self._timing, probe_first=not watched.vip.routed)
@@ -294,7 +294,7 @@ class Loop:
         elif decision.action in (lease.TAKE, lease.RENEW):
             self._hold(watched, decision, facts)
 
-    def _probe(self, watched: Watched, now: float) -> None:
+    def _probe(self, watched: ManagedVip, now: float) -> None:
         conflict_since = watched.state.conflict_since
         if watched.state.probe is not None and not watched.state.probe.other_mac:
             conflict_since = None
@@ -310,7 +310,7 @@ class Loop:
         watched.probes_due = [now + wait * number / PROBES for number in range(1, PROBES)]
         watched.update(probe=lease.Probe(now), conflict_since=conflict_since)
 
-    def _hold(self, watched: Watched, decision: lease.Decision, facts: lease.Facts) -> None:
+    def _hold(self, watched: ManagedVip, decision: lease.Decision, facts: lease.Facts) -> None:
         """Add the VIP or renew its kernel lifetime, then check that the lease is still valid."""
         evidence_at = lease.evidence(facts, self._timing)
         if evidence_at is None:
@@ -339,7 +339,7 @@ class Loop:
         if again.action == lease.RELEASE:
             self._release(watched, again)
 
-    def _on_acquired(self, watched: Watched, decision: lease.Decision) -> None:
+    def _on_acquired(self, watched: ManagedVip, decision: lease.Decision) -> None:
         now = self._env.clock()
         watched.announcements_due = [now + offset for offset in ANNOUNCE_AT]
         watched.update(probe=None, conflict_since=None, rival_at=None, rival="")
@@ -349,7 +349,7 @@ class Loop:
         self._listen(watched, now)
         self._env.log(status.INFO, f"{watched.vip} taken on {watched.vip.interface}: {decision.text}")
 
-    def _on_removed(self, watched: Watched) -> None:
+    def _on_removed(self, watched: ManagedVip) -> None:
         decision = lease.Decision(
             lease.RELEASE,
             "removed_by_others",
@@ -360,7 +360,7 @@ class Loop:
         self._changed(watched, decision)
         self._env.log(status.WARNING, f"{watched.vip} is missing: {decision.text}; taking it again")
 
-    def _release(self, watched: Watched, decision: lease.Decision) -> None:
+    def _release(self, watched: ManagedVip, decision: lease.Decision) -> None:
         try:
             self._env.kernel.absent(watched.vip)
         except HaError as error:
@@ -377,27 +377,27 @@ class Loop:
             f"{watched.vip} released on {watched.vip.interface}: {decision.text}",
         )
 
-    def _changed(self, watched: Watched, decision: lease.Decision) -> None:
+    def _changed(self, watched: ManagedVip, decision: lease.Decision) -> None:
         watched.changed_because, watched.changed_text = decision.code, decision.text
         self._status_changed = True
 
-    def _report(self, watched: Watched, error: HaError) -> None:
+    def _report(self, watched: ManagedVip, error: HaError) -> None:
         if watched.error != error.message:
             self._env.log(status.ERROR, f"{watched.vip}: {error}")
             self._status_changed = True
         watched.error = error.message
 
-    def _failed(self, watched: Watched, error: HaError, now: float) -> None:
+    def _failed(self, watched: ManagedVip, error: HaError, now: float) -> None:
         self._report(watched, error)
-        watched.not_before = now + FAILED_AGAIN_AFTER
+        watched.not_before = now + RETRY_AFTER
 
-    def _log_conflict(self, watched: Watched, decision: lease.Decision) -> None:
+    def _log_conflict(self, watched: ManagedVip, decision: lease.Decision) -> None:
         """Log the MAC address of another host that has the VIP: when it first answers, and when it stays too long."""
         if decision.code in ("stranger", "stranger_stays") and decision.code != watched.changed_because:
             self._env.log(status.WARNING, f"{watched.vip} not taken: {decision.text}")
             self._changed(watched, decision)
 
-    def _conflict_expired(self, watched: Watched, now: float) -> bool:
+    def _conflict_expired(self, watched: ManagedVip, now: float) -> bool:
         at = watched.state.rival_at
         return at is None or not 0 <= now - at <= RIVAL_REMEMBERED
 
@@ -464,7 +464,7 @@ class Loop:
         problems = routing.self_check.assess(values) if routing.self_check else []
         return {**values, "problems": [dataclasses.asdict(problem) for problem in problems]}
 
-    def _fence_status(self, seen: Optional[lease.Seen]) -> Optional[dict[str, Any]]:
+    def _fence_status(self, seen: Optional[lease.LocalStatus]) -> Optional[dict[str, Any]]:
         if self._fencing_state is None:
             return None
         decision, done = self._decision, self._fencing_state.done()
@@ -487,7 +487,7 @@ class Loop:
             "waits": done.waits,
         }
 
-    def _address_status(self, watched: Watched, now: float) -> dict[str, Any]:
+    def _address_status(self, watched: ManagedVip, now: float) -> dict[str, Any]:
         state = watched.state
         conflict = ""
         if state.held and not self._conflict_expired(watched, now):

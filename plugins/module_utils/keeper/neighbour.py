@@ -88,7 +88,7 @@ def open_packet_socket(interface: str, ethertype: int, program: frames.FilterPro
     return opened
 
 
-class Wire:
+class NeighbourSocket:
     """An ARP or neighbour discovery socket for one address on one interface.
 
     :raises HaError: see ``open_packet_socket``.
@@ -185,7 +185,7 @@ class Wire:
     def close(self) -> None:
         self._socket.close()
 
-    def __enter__(self) -> Wire:
+    def __enter__(self) -> NeighbourSocket:
         return self
 
     def __exit__(self, *_details: object) -> Optional[bool]:

@@ -11,7 +11,7 @@ from ..errors import HaError
 from ..server import schema
 from ..server.session import Session, StatementFailed
 from ..server.state import OFF, ON, VERIFIED
-from .heartbeat import NO_SUCH_THING, Clock, Notes, Open, Worker
+from .heartbeat import NO_SUCH_THING, Clock, LocalState, Open, Worker
 
 POLL_EVERY = 0.5
 QUERY_TIMEOUT = 2.0
@@ -81,7 +81,7 @@ def obstacle(sample: Sample, lag: float) -> Optional[tuple[str, str]]:
 class ReplicaMonitor(Worker):
     """Samples the local server twice a second. ``status`` is the entry ``replica`` of the status file."""
 
-    def __init__(self, local_state: Notes, open_session: Open, clock: Clock) -> None:
+    def __init__(self, local_state: LocalState, open_session: Open, clock: Clock) -> None:
         super().__init__("replica", open_session, clock)
         self._local_state = local_state
         self._heartbeat: tuple[str, int] = ("", 0)

@@ -85,7 +85,7 @@ def _reset(segment: bytes, whole: int) -> bytes:
     return struct.pack("!HHIIBBHHH", target, source, 0, after, 5 << 4, _RST | _ACK, 0, 0, 0)
 
 
-def is_here(address: Address) -> bool:
+def is_local(address: Address) -> bool:
     """Return whether this host has the address, however it was added. Always true if non-local binds are allowed."""
     family = socket.AF_INET if isinstance(address, ipaddress.IPv4Address) else socket.AF_INET6
     with socket.socket(family, socket.SOCK_DGRAM | socket.SOCK_CLOEXEC) as trial:
@@ -96,7 +96,7 @@ def is_here(address: Address) -> bool:
     return True
 
 
-class Door:
+class ResetSocket:
     """Resets connections to one address on one interface while open. Close it before the address is added here.
 
     :raises HaError: see ``neighbour.NeighbourSocket``.
@@ -117,7 +117,7 @@ class Door:
                 reply = reset_for(frame, self.address) if kind == socket.PACKET_HOST else None
                 if reply is None:
                     continue
-                if is_here(self.address):
+                if is_local(self.address):
                     return False
                 self._socket.send(reply)
             except BlockingIOError:

@@ -11,7 +11,7 @@ from ..server import keeper_report
 from ..server.keeper_report import Problem
 from ..server.session import ConnectFailed
 from ..server.state import REFUSED, TIMED_OUT, UNREACHABLE
-from .heartbeat import Clock, Notes, Open, Worker
+from .heartbeat import Clock, LocalState, Open, Worker
 
 PUBLISH_EVERY = 1.0
 TEST_EVERY = 10.0
@@ -66,7 +66,7 @@ class SelfCheck(Worker):
     """``tests``: by name (``write_port``, ``health``), each returning why it failed, or ""."""
 
     def __init__(
-        self, local_state: Notes, open_session: Open, clock: Clock, tests: Mapping[str, Callable[[], str]]
+        self, local_state: LocalState, open_session: Open, clock: Clock, tests: Mapping[str, Callable[[], str]]
     ) -> None:
         super().__init__("self-check", open_session, clock)
         self._local_state = local_state

@@ -50,7 +50,7 @@ class Kernel:
     def __init__(self, selector: selectors.BaseSelector, log: Callable[[int, str], None]) -> None:
         self._selector = selector
         self._log = log
-        self._reset_sockets: dict[Vip, resets.Door] = {}
+        self._reset_sockets: dict[Vip, resets.ResetSocket] = {}
 
     def present(self, vip: Vip, lifetime: int) -> None:
         self._close(vip)
@@ -64,7 +64,7 @@ class Kernel:
     def has(self, vip: Vip) -> bool:
         return address.find(vip) is not None
 
-    def answer(self, reset_socket: resets.Door) -> None:
+    def answer(self, reset_socket: resets.ResetSocket) -> None:
         """Reset the segments that arrived for a VIP that is not on this host."""
         if not reset_socket.answer():
             self._close(next(vip for vip, own in self._reset_sockets.items() if own is reset_socket))
@@ -73,7 +73,7 @@ class Kernel:
         if vip.routed or vip in self._reset_sockets:
             return
         try:
-            reset_socket = resets.Door(vip.interface, vip.address)
+            reset_socket = resets.ResetSocket(vip.interface, vip.address)
         except HaError as error:
             # Best effort: without resets, clients wait for their timeouts.
             self._log(status.WARNING, f"{vip}: cannot reset clients that still send to this host: {error.message}")
@@ -88,28 +88,28 @@ class Kernel:
             reset_socket.close()
 
 
-class OpenWhenUsed:
+class LazyLink:
     """A ``NeighbourSocket`` that opens on first use, reopens after a failure, and wakes the loop."""
 
     def __init__(self, vip: Vip, selector: selectors.BaseSelector) -> None:
         self._vip = vip
         self._selector = selector
-        self._socket: Optional[neighbour.Wire] = None
+        self._socket: Optional[neighbour.NeighbourSocket] = None
 
-    def _open(self) -> neighbour.Wire:
+    def _open(self) -> neighbour.NeighbourSocket:
         if self._socket is None:
-            self._socket = neighbour.Wire(self._vip.interface, self._vip.address)
+            self._socket = neighbour.NeighbourSocket(self._vip.interface, self._vip.address)
             self._selector.register(self._socket, selectors.EVENT_READ)
         return self._socket
 
     def probe(self) -> None:
-        self._use(neighbour.Wire.probe)
+        self._use(neighbour.NeighbourSocket.probe)
 
     def announce(self) -> None:
-        self._use(neighbour.Wire.announce)
+        self._use(neighbour.NeighbourSocket.announce)
 
     def claims(self) -> tuple[str, ...]:
-        found: tuple[str, ...] = self._use(neighbour.Wire.claims)
+        found: tuple[str, ...] = self._use(neighbour.NeighbourSocket.claims)
         return found
 
     def _use(self, method: Any) -> Any:
@@ -142,7 +142,7 @@ class NoLink:
         """Do nothing."""
 
 
-class Alarm:
+class Waker:
     """Wakes the loop from other threads and from signal handlers, by writing to a socket that the loop selects on."""
 
     def __init__(self, selector: selectors.BaseSelector) -> None:
@@ -177,15 +177,15 @@ class Alarm:
 def run(settings: config.Config) -> None:
     """Maintain the lease, the VIPs and the write port until a stop signal arrives."""
     selector = selectors.DefaultSelector()
-    alarm = Alarm(selector)
+    alarm = Waker(selector)
     journal = status.Journal()
     systemd = status.Systemd(os.environ)
     links: dict[Vip, loop.Link] = {
-        vip: NoLink() if vip.routed else OpenWhenUsed(vip, selector) for vip in settings.addresses
+        vip: NoLink() if vip.routed else LazyLink(vip, selector) for vip in settings.addresses
     }
-    local_state = heartbeat.Notes(alarm.ring)
+    local_state = heartbeat.LocalState(alarm.ring)
     kernel = Kernel(selector, journal.log)
-    env = loop.World(
+    env = loop.Environment(
         clock=clock,
         wall=time.time,
         kernel=kernel,
@@ -193,8 +193,8 @@ def run(settings: config.Config) -> None:
         publish=lambda values: status.write(settings.status_file, values),
         log=journal.log,
     )
-    fencing_state = fencing.Orders(alarm.ring) if settings.self_fence else None
-    quorum = acknowledgers.Circle(alarm.ring)
+    fencing_state = fencing.FencingState(alarm.ring) if settings.self_fence else None
+    quorum = acknowledgers.QuorumState(alarm.ring)
     routing = _routing(settings, local_state, journal)
     keeper = loop.Loop(settings.addresses, settings.timing, local_state, env, fencing_state, quorum, routing)
     # Install the signal handlers first, so that a stop during startup still releases the VIPs.
@@ -210,7 +210,7 @@ def run(settings: config.Config) -> None:
         tick=timing.tick,
         deadline=settings.statement_deadline,
     )
-    beater = heartbeat.Beater(
+    beater = heartbeat.HeartbeatWriter(
         local_state,
         _opener(settings, settings.statement_deadline, heartbeat.SETTINGS),
         clock,
@@ -236,7 +236,7 @@ def run(settings: config.Config) -> None:
                 alive_at = now
                 systemd.notify("WATCHDOG=1")
             for key, _events in selector.select(max(until - now, 0.0)):
-                if isinstance(key.data, resets.Door):
+                if isinstance(key.data, resets.ResetSocket):
                     kernel.answer(key.data)
             alarm.quiet()
         journal.log(status.INFO, f"{alarm.asked_to_stop}: stopping and releasing the lease")
@@ -264,7 +264,7 @@ def _describe(settings: config.Config) -> str:
     return "; ".join(parts)
 
 
-def _routing(settings: config.Config, local_state: heartbeat.Notes, journal: status.Journal) -> loop.Routing:
+def _routing(settings: config.Config, local_state: heartbeat.LocalState, journal: status.Journal) -> loop.Routing:
     port, timeout = settings.write_port, self_check.TIMEOUT
     tests: dict[str, Callable[[], str]] = {}
     if port is not None:
@@ -306,7 +306,7 @@ def _remove_vip(vip: Vip, journal: status.Journal) -> None:
         journal.log(status.WARNING, f"{vip} removed from {vip.interface}: no keeper holds it")
 
 
-def _start_polling_replicas(settings: config.Config, quorum: acknowledgers.Circle) -> None:
+def _start_polling_replicas(settings: config.Config, quorum: acknowledgers.QuorumState) -> None:
     # A slower answer would be too old to renew the lease.
     within = settings.timing.lease - settings.timing.heartbeat_interval
 
@@ -316,15 +316,15 @@ def _start_polling_replicas(settings: config.Config, quorum: acknowledgers.Circl
         )
 
     opener = _opener(settings, settings.statement_deadline, heartbeat.SETTINGS)
-    acknowledgers.Reader(quorum, opener, connect, clock).start()
+    acknowledgers.LocalReader(quorum, opener, connect, clock).start()
 
 
-def _start_fencing(settings: config.Config, fencing_state: fencing.Orders, journal: status.Journal) -> None:
+def _start_fencing(settings: config.Config, fencing_state: fencing.FencingState, journal: status.Journal) -> None:
     deadline = settings.statement_deadline
     opener = _opener(settings, deadline, fencing.SETTINGS)
     restart = Restart(settings.restart_unit, functools.partial(journal.log, status.WARNING))
     fencing.Fencer(fencing_state, opener, clock, settings.spared, deadline=deadline, restart=restart).start()
-    fencing.Asker(fencing_state, lambda: settings.peer_login, clock, deadline=deadline).start()
+    fencing.PeerPoller(fencing_state, lambda: settings.peer_login, clock, deadline=deadline).start()
 
 
 def _opener(settings: config.Config, within: float, variables: Mapping[str, Any]) -> heartbeat.Open:

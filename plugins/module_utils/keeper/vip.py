@@ -67,7 +67,7 @@ def converge(request: Request) -> Result:
         address.require_network(links, vip)
     found: tuple[str, ...] = ()
     if request.state == PROBED or (request.state == PRESENT and current is None):
-        with neighbour.Wire(vip.interface, plain) as link_socket:
+        with neighbour.NeighbourSocket(vip.interface, plain) as link_socket:
             found = link_socket.ask(request.probe_wait)
     if request.state == PROBED:
         return _result(vip, current, current, found, changed=False)
@@ -120,7 +120,7 @@ def _add(vip: Vip, lifetime: Optional[int], current: Optional[Assigned]) -> None
         address.absent(vip)
     address.present(vip, lifetime)
     if current is None:
-        with neighbour.Wire(vip.interface, vip.address) as link_socket:
+        with neighbour.NeighbourSocket(vip.interface, vip.address) as link_socket:
             link_socket.announce_for(ANNOUNCE_AT)
 
 

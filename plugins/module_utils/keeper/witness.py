@@ -36,7 +36,7 @@ from typing import Optional, Sequence
 
 from ..server.state import ON, Heartbeat
 
-PATIENCE = 600.0
+QUEUEING_TIMEOUT = 600.0
 """Seconds for which a receiver may be queueing one transaction while its relay log does not grow.
 
 A compressed transaction is a single event of up to 1 GB. Nothing is written until all of it has arrived, and then it is
@@ -70,7 +70,7 @@ class Answer:
 
 
 @dataclasses.dataclass(frozen=True)
-class Own:
+class LocalSemiSync:
     """This server's own semi-sync state (``said``), and the local clock before it was queried.
 
     ``sending``: the server_uuids of the replicas that it is sending an event to.
@@ -82,7 +82,7 @@ class Own:
 
 
 @dataclasses.dataclass(frozen=True)
-class Row:
+class Membership:
     """The parts of the current local membership record by which answers are counted."""
 
     server_uuid: str
@@ -93,7 +93,7 @@ class Row:
 
 
 @dataclasses.dataclass(frozen=True)
-class Vouched:
+class Confirmation:
     """Confirmation that k semi-sync replicas replicated from ``server_uuid`` at ``at`` (local clock) or later.
 
     ``revision``: the membership record under which they were counted. ``by``: their names.
@@ -105,7 +105,7 @@ class Vouched:
     by: tuple[str, ...] = ()
 
 
-def after(before: Optional[Answer], answer: Answer) -> Answer:
+def track_relay_growth(before: Optional[Answer], answer: Answer) -> Answer:
     """Return the answer with ``grown_at`` set, given the previous answer."""
     if before is None:
         return dataclasses.replace(answer, grown_at=answer.asked_at)
@@ -113,7 +113,7 @@ def after(before: Optional[Answer], answer: Answer) -> Answer:
     return dataclasses.replace(answer, grown_at=before.asked_at if grown else before.grown_at)
 
 
-def moment(answer: Answer, own: Own) -> Optional[float]:
+def confirmed_at(answer: Answer, own: LocalSemiSync) -> Optional[float]:
     """Return the time for which the answer proves replication from this server; ``None`` if it proves nothing."""
     if answer.receiver != ON or answer.source_uuid != own.said.server_uuid or not answer.acknowledges:
         return None
@@ -121,14 +121,14 @@ def moment(answer: Answer, own: Own) -> Optional[float]:
         return answer.asked_at
     if answer.queueing_since:
         queueing_for = min(answer.clock - answer.queueing_since, answer.asked_at - answer.grown_at)
-        if queueing_for <= PATIENCE:
+        if queueing_for <= QUEUEING_TIMEOUT:
             return answer.asked_at
     if not answer.heard_at:
         return None
     return answer.asked_at - max(answer.clock - answer.heard_at, 0.0)
 
 
-def confirmation(row: Row, own: Optional[Own], answers: Sequence[Answer]) -> Optional[Vouched]:
+def confirmation(row: Membership, own: Optional[LocalSemiSync], answers: Sequence[Answer]) -> Optional[Confirmation]:
     """Return the confirmation for the k-th most recent answer; ``None`` if the answers confirm nothing.
 
     :param own: this server must also report that it waits for k acknowledgements at that time. While no heartbeat
@@ -145,13 +145,13 @@ def confirmation(row: Row, own: Optional[Own], answers: Sequence[Answer]) -> Opt
         newer = (answer.term, answer.revision) > (row.term, row.revision)
         if newer and answer.primary_uuid not in ("", row.server_uuid):
             return None
-        at = moment(answer, own)
+        at = confirmed_at(answer, own)
         if at is not None:
             moments.append((at, answer.name))
     if len(moments) < row.k:
         return None
     most_recent = sorted(moments, reverse=True)[: row.k]
     oldest = min((at for at, _name in most_recent), default=own.asked_at)
-    return Vouched(
+    return Confirmation(
         min(oldest, own.asked_at), row.server_uuid, row.revision, tuple(sorted(name for _at, name in most_recent))
     )

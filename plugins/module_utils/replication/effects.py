@@ -10,7 +10,7 @@ import dataclasses
 import time
 from typing import Any, Callable, Mapping, Optional
 
-from ..clone.copy import CloneLogin, clone, close_wreck
+from ..clone.copy import CloneLogin, clone, protect_failed_recipient
 from ..errors import HaError
 from ..gtid import GtidSet
 from ..server import applier as applying
@@ -268,7 +268,7 @@ class StepExecutor:
         self._require_same_server(donor, step.donor_uuid)
         if step.wipes == "":
             if situation.facts_of(step.name).wrecked:
-                close_wreck(session, within=self._options.statement)
+                protect_failed_recipient(session, within=self._options.statement)
             else:
                 executed = self._executed(session)
                 self._guard(not executed, session, "it is not empty", executed=str(executed))

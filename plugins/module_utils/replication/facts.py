@@ -7,7 +7,7 @@ The table list is read on servers that hold data and could become the primary. E
 from __future__ import annotations
 
 from ..clone.facts import is_alive, read_progress
-from ..clone.plan import was_wrecked
+from ..clone.plan import emptied_by_failed_clone
 from ..clone.progress import LOCAL
 from ..server import schema
 from ..server.deadline import Deadline
@@ -76,7 +76,7 @@ def read_facts(session: Session, prefix: str, password: str = "", *, within: flo
         returns=schema.read_rejoin_states(session, within=deadline.left),
         promotions=schema.read_promotions(session, within=deadline.left),
         cloning=cloning,
-        wrecked=was_wrecked(clone, int(counts["user_tables"])),
+        wrecked=emptied_by_failed_clone(clone, int(counts["user_tables"])),
         another_password=bool(
             password and session.query(_ANOTHER_PASSWORD, (password,), within=deadline.left, secret=True)[0]["n"]
         ),

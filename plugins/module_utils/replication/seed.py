@@ -14,10 +14,10 @@ import socket
 from typing import Any, Callable, Mapping, Optional, Sequence, Union
 
 from ..clone import plan as clone_plan
-from ..clone.copy import Begun, Cloned, Statement, Throttle, close_wreck, finish, follow, from_donor, prepare
-from ..clone.facts import read_clone_facts, read_progress, trying
-from ..clone.foretold import Foretold
-from ..clone.plan import CloneFacts, Ready, Running, Unchanged, Verdict, Wanted
+from ..clone.copy import PreparedClone, CloneResult, Statement, Throttle, protect_failed_recipient, finish, follow, from_donor, prepare
+from ..clone.facts import read_clone_facts, read_progress, password_check
+from ..clone.foretold import PredictedDonor
+from ..clone.plan import CloneFacts, Ready, Running, Unchanged, Verdict, CloneRequest
 from ..clone.progress import Progress
 from ..errors import HaError, defect
 from ..refusal import Refusal
@@ -53,9 +53,9 @@ class Request:
     throttle: Throttle = Throttle()
     free: Optional[int] = None
     pause_after: float = 0.0
-    under_way: Optional[Begun] = None
+    under_way: Optional[PreparedClone] = None
     restored: Optional[Member] = None
-    foretold: Optional[Foretold] = None
+    foretold: Optional[PredictedDonor] = None
 
 
 @dataclasses.dataclass(frozen=True)
@@ -68,10 +68,10 @@ class SeedReport:
     why: str = ""
     warnings: tuple[str, ...] = ()
     passed_over: Mapping[str, str] = dataclasses.field(default_factory=dict)
-    under_way: Optional[Begun] = None
+    under_way: Optional[PreparedClone] = None
     line: str = ""
     progress: Progress = Progress()
-    cloned: Optional[Cloned] = None
+    cloned: Optional[CloneResult] = None
     following: Optional[bool] = None
     before: str = ""
     after: str = ""
@@ -165,7 +165,7 @@ class _Seeding:
                 clone.user,
                 within=within,
                 # The clone account is not used to log in to the recipient.
-                password_works=None if recipient else trying(member, clone_login, within=self._connect_timeout),
+                password_works=None if recipient else password_check(member, clone_login, within=self._connect_timeout),
                 free=self._request.free if recipient else None,
             )
 
@@ -200,7 +200,7 @@ class _Seeding:
             observation, facts = self._with_predicted_donor(observation, facts)
         restored = self._request.restored
         donor = restored.name if restored else self._request.donor
-        clone_request = Wanted(self._request.recipient, donor, self._request.expendable, restored is not None)
+        clone_request = CloneRequest(self._request.recipient, donor, self._request.expendable, restored is not None)
         return clone_plan.decide(clone_request, observation, facts), observation, facts
 
     def check(self) -> SeedReport:
@@ -258,7 +258,7 @@ class _Seeding:
             plan = self._sentences(self._attach(check_only=False))
             return SeedReport(bool(plan), "", plan, verdict.why, progress=own.clone, following=self._is_following())
         if isinstance(verdict, Running):
-            return self._wait_and_finish(Begun(verdict.donor), None)
+            return self._wait_and_finish(PreparedClone(verdict.donor), None)
         raise defect("an unknown clone verdict")
 
     def _clone(self) -> SeedReport:
@@ -281,13 +281,13 @@ class _Seeding:
 
     def _start(
         self, verdict: Ready, observation: Observation, facts: Mapping[str, CloneFacts]
-    ) -> tuple[Begun, Statement, Optional[Session]]:
+    ) -> tuple[PreparedClone, Statement, Optional[Session]]:
         """Start the clone, and wait until the recipient reports that it has begun or already finished."""
         name, within = self._request.recipient, self._options.statement
         donor = self._pool.member(verdict.donor)
         address = (donor.host, donor.replication_port)
         if facts[name].wrecked:
-            close_wreck(self._pool.session(name), within=within)
+            protect_failed_recipient(self._pool.session(name), within=within)
         begun = prepare(
             self._pool.session(name),
             observation.states[name].server_uuid,
@@ -302,7 +302,7 @@ class _Seeding:
         seen = self._watch_progress(
             begun, statement, lambda seen, seconds: bool(seen.began) or seconds >= START_SECONDS
         )
-        return begun, statement, None if isinstance(seen, Begun) else seen
+        return begun, statement, None if isinstance(seen, PreparedClone) else seen
 
     def _connect(self) -> Session:
         """Open a dedicated connection to the recipient."""
@@ -312,8 +312,8 @@ class _Seeding:
         )
 
     def _watch_progress(
-        self, begun: Begun, statement: Optional[Statement], leave: Optional[Callable[[Progress, float], bool]]
-    ) -> Union[Session, Begun]:
+        self, begun: PreparedClone, statement: Optional[Statement], should_pause: Optional[Callable[[Progress, float], bool]]
+    ) -> Union[Session, PreparedClone]:
         def record_progress(line: str, seen: Progress) -> None:
             self._line, self._seen = line, seen
 
@@ -325,18 +325,18 @@ class _Seeding:
             statement_within=self._options.statement,
             clone_within=self._options.clone_within,
             restart_within=self._options.restart,
-            leave=leave,
+            should_pause=should_pause,
             say=record_progress,
         )
 
     def _wait_and_finish(
-        self, begun: Begun, statement: Optional[Statement], session: Optional[Session] = None
+        self, begun: PreparedClone, statement: Optional[Statement], session: Optional[Session] = None
     ) -> SeedReport:
         pause = self._request.pause_after
         followed = session or self._watch_progress(
             begun, statement, (lambda _seen, seconds: seconds >= pause) if pause else None
         )
-        if isinstance(followed, Begun):
+        if isinstance(followed, PreparedClone):
             return SeedReport(True, begun.donor, (), under_way=followed, line=self._line, progress=self._seen)
         session = followed
         try:

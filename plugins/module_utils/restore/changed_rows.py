@@ -17,13 +17,13 @@ from ..binlog.rows import Decoder
 from ..binlog.statement_names import TableName
 from ..errors import HaError
 
-MOST_ROWS = 500_000
+MAX_COUNTED_ROWS = 500_000
 """Maximum number of rows counted per transaction."""
 _PAYLOAD_FIELDS = 64
 """Maximum size of the fields that precede the compressed data in a transaction payload event."""
 
 
-class Log:
+class TransactionReader:
     """Forward-only reader of transactions in one binlog file."""
 
     def __init__(self, pieces: Iterable[bytes]) -> None:
@@ -72,7 +72,7 @@ class Log:
 
 
 @dataclasses.dataclass
-class Changed:
+class RowChanges:
     """Totals for one kind of row change in a transaction.
 
     ``size``: bytes of row events. ``thread``: thread ID of the originating session. ``rows``: rows counted.
@@ -86,13 +86,13 @@ class Changed:
     tables: set[str] = dataclasses.field(default_factory=set)
 
 
-def changed(transaction: Iterable[Content], table: Optional[TableName], *, count: bool = False) -> dict[str, Changed]:
+def summarize_changes(transaction: Iterable[Content], table: Optional[TableName], *, count: bool = False) -> dict[str, RowChanges]:
     """Return the totals of a transaction, keyed by ``write``, ``update`` and ``delete``.
 
     :param table: the table to report on; None for all tables.
     :param count: also count rows, which is many times slower.
     """
-    found: dict[str, Changed] = {}
+    found: dict[str, RowChanges] = {}
     matching_tables: dict[int, str] = {}
     thread, decoder = 0, Decoder()
     for kind, body, form in transaction:
@@ -106,10 +106,10 @@ def changed(transaction: Iterable[Content], table: Optional[TableName], *, count
         elif matching_tables and kind in ROWS_KINDS:
             rows = events.decode_rows(body, kind, form)
             if rows.table_id in matching_tables:
-                totals = found.setdefault(rows.operation, Changed(thread, count))
+                totals = found.setdefault(rows.operation, RowChanges(thread, count))
                 totals.size += len(body)
                 totals.tables.add(matching_tables[rows.table_id])
-                number = _count_rows(decoder, Content(kind, body, form)) if count and totals.rows < MOST_ROWS else None
+                number = _count_rows(decoder, Content(kind, body, form)) if count and totals.rows < MAX_COUNTED_ROWS else None
                 totals.rows, totals.all_rows = totals.rows + (number or 0), totals.all_rows and number is not None
     return found
 

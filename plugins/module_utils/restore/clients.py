@@ -15,10 +15,10 @@ from ..errors import HaError
 _MAX_ERROR_LINES = 5
 """Number of stderr lines included in an error."""
 
-End = Union[int, IO[bytes], None]
+Stdio = Union[int, IO[bytes], None]
 
 
-def mysql(socket: str, options: str = "") -> list[str]:
+def mysql_command(socket: str, options: str = "") -> list[str]:
     """Return the mysql command line, in binary mode. It connects only to ``socket``, whatever option files specify.
 
     :param options: option file with the credentials; empty to connect as root.
@@ -66,7 +66,7 @@ class Client:
 
 
 @contextlib.contextmanager
-def running(command: Sequence[str], stdin: End = subprocess.DEVNULL, out: End = subprocess.DEVNULL) -> Iterator[Client]:
+def running(command: Sequence[str], stdin: Stdio = subprocess.DEVNULL, out: Stdio = subprocess.DEVNULL) -> Iterator[Client]:
     """Start a program, and kill it when the context exits. ``given`` and ``out`` are its stdin and stdout."""
     with tempfile.TemporaryFile() as stderr:
         process = subprocess.Popen(

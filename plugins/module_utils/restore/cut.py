@@ -18,7 +18,7 @@ _FOREIGN_SERVER_ID = 0xFFFFFFFF
 """A server_id that differs from the restored copy's."""
 
 
-class Cut:
+class TruncationFinder:
     """Incremental truncation point finder. ``feed`` it the file in chunks of any size, then read ``keep_bytes``.
 
     :param includes: returns whether to include a transaction. The file ends before the first one that is excluded.

@@ -18,7 +18,7 @@ from ..backup.programs import find
 from ..errors import HaError
 from ..server.executed import executed
 from . import clients
-from .load import Backup, plain_name
+from .load import BackupFiles, plain_name
 
 _VIEW = "-schema-view.sql"
 _METADATA = f"{DUMP}/metadata"
@@ -28,7 +28,7 @@ _MAX_LISTED = 5
 ZONES = "/usr/share/zoneinfo"
 
 
-class Loaded(NamedTuple):
+class LoadResult(NamedTuple):
     """Non-fatal problems found while loading a dump.
 
     :param accounts_failed: number of failed account statements. A missing authentication plugin on this host must not
@@ -41,8 +41,8 @@ class Loaded(NamedTuple):
 
 
 def load(
-    full: Manifest, backup: Backup, only: Sequence[File], server: ScratchMysqld, work_dir: str, *, within: float
-) -> Loaded:
+    full: Manifest, backup: BackupFiles, only: Sequence[File], server: ScratchMysqld, work_dir: str, *, within: float
+) -> LoadResult:
     """Load a dump with its stored programs, accounts and GTID set.
 
     :param only: the files of selected tables; empty to load everything.
@@ -51,13 +51,13 @@ def load(
     :raises HaError: ``restore_program_failed``, ``copy_incomplete``.
     """
     named = {plain_name(file.path): file for file in only or full.files}
-    mysql = clients.mysql(server.socket)
+    mysql = clients.mysql_command(server.socket)
 
     def execute(name: str) -> None:
         if name in named:
             clients.feed(mysql, backup.pieces(named[name]))
 
-    _time_zones(mysql)
+    _load_time_zones(mysql)
     execute(TABLESPACES)
     if full.method == MYSQLDUMP:
         backup.on_progress("loading the dump")
@@ -84,12 +84,12 @@ def load(
             on_progress=lambda done, total: backup.on_progress(f"verifying the loaded dump: {done} of {total} tables"),
         )
     expected = [each for each in full.tables if not only or f"{DUMP}/{each.schema}.{each.table}-schema.sql" in named]
-    different = inexact(expected, found)
+    different = find_inexact_tables(expected, found)
     errors = clients.feed([*mysql, "--force"], backup.pieces(named[ACCOUNTS]), may_fail=True)
-    return Loaded(sum(line.startswith("ERROR ") for line in errors), different)
+    return LoadResult(sum(line.startswith("ERROR ") for line in errors), different)
 
 
-def _time_zones(mysql: Sequence[str]) -> None:
+def _load_time_zones(mysql: Sequence[str]) -> None:
     """Load this host's time zone tables, which a dump does not include.
 
     Without them the server rejects every scheduled event and transaction whose session used a named time zone, even
@@ -101,7 +101,7 @@ def _time_zones(mysql: Sequence[str]) -> None:
             clients.feed([*mysql, "--database=mysql"], reader.process.stdout or (), may_fail=True)
 
 
-def _myloader(backup: Backup, files: Sequence[File], server: ScratchMysqld, work_dir: str) -> None:
+def _myloader(backup: BackupFiles, files: Sequence[File], server: ScratchMysqld, work_dir: str) -> None:
     backup.unpack(files, work_dir)
     backup.on_progress("loading the dump")
     options = os.path.join(work_dir, "myloader.cnf")
@@ -114,7 +114,7 @@ def _myloader(backup: Backup, files: Sequence[File], server: ScratchMysqld, work
     shutil.rmtree(work_dir)
 
 
-def inexact(expected: Sequence[Table], found: Iterable[Table]) -> tuple[str, ...]:
+def find_inexact_tables(expected: Sequence[Table], found: Iterable[Table]) -> tuple[str, ...]:
     """Return the tables in which some value differs from the source.
 
     :raises HaError: ``copy_incomplete``: tables or rows are missing.

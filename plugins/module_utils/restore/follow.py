@@ -21,7 +21,7 @@ from ..server.state import OFF, Member
 _POLL_INTERVAL = 2.0
 
 
-def follow(copy: Session, primary: Member, login: Login, *, server_id: int, within: float) -> None:
+def start_replication(copy: Session, primary: Member, login: Login, *, server_id: int, within: float) -> None:
     """Start replication from the primary and wait until the receiver is connected.
 
     :param login: the ``stream`` (binlog archiver) or ``replication`` account.
@@ -34,7 +34,7 @@ def follow(copy: Session, primary: Member, login: Login, *, server_id: int, with
     repoint.wait_connected(copy, within=within)
 
 
-def catch_up(
+def wait_until_caught_up(
     copy: Session, primary: Session, *, within: float, stall_timeout: float, on_progress: Callable[[str], None]
 ) -> GtidSet:
     """Wait until the copy has applied the primary's gtid_executed as of this call.

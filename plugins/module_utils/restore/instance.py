@@ -31,7 +31,7 @@ _POLL_INTERVAL = 0.1
 _OPTIONS = (*ISOLATION_OPTIONS, "--report-host=restored-copy", "--max-allowed-packet=1G")
 
 
-class Instance:
+class RestoredCopy:
     """The restored copy in one directory."""
 
     def __init__(self, directory: str) -> None:

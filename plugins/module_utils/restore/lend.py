@@ -22,12 +22,12 @@ from ..backup.own_server import ScratchMysqld
 from ..backup.repository import Repository
 from ..errors import HaError
 from . import run
-from .instance import USER, Instance
-from .lend_plan import foretold, newest
-from .plan import Wanted
+from .instance import USER, RestoredCopy
+from .lend_plan import predict_donor, newest_physical_backup
+from .plan import RestoreSpec
 from .target import Newest
 
-LENT = "lent.json"
+DONOR_MARKER = "lent.json"
 """Marker file in the copy's directory, written when the donor is ready to be cloned."""
 _CLONE = "Or clone a member (mysql_ha_seed=clone)."
 
@@ -52,7 +52,7 @@ class Request:
     key: Optional[bytes] = dataclasses.field(default=None, repr=False)
     workers: int = 4
     program: str = ""
-    timeouts: run.Patience = run.Patience()
+    timeouts: run.Timeouts = run.Timeouts()
 
 
 def report(
@@ -62,18 +62,18 @@ def report(
 
     :raises HaError: the restore was refused (all reasons are in the evidence) or failed.
     """
-    copy, mark = Instance(request.into), os.path.join(request.into, LENT)
+    copy, mark = RestoredCopy(request.into), os.path.join(request.into, DONOR_MARKER)
     if not under_way and os.path.exists(mark):
         if copy.pid:
             with open(mark, encoding="utf-8") as file:
                 return run.Report(False, {**json.load(file), "plan": [], **_FINISHED})
         # The host was rebooted. The donor's local account was dropped, so it cannot be reused.
-        run.removed(request.into, check_only=check_only, within=request.timeouts.start)
-    prediction = under_way["told"] if under_way else _foretold(request)
+        run.remove_copy(request.into, check_only=check_only, within=request.timeouts.start)
+    prediction = under_way["told"] if under_way else _predict(request)
     restore_request = run.Request(
         request.directory,
         request.into,
-        Wanted(Newest(), prediction["backup"]),
+        RestoreSpec(Newest(), prediction["backup"]),
         request.cluster,
         key=request.key,
         workers=request.workers,
@@ -90,7 +90,7 @@ def report(
     metadata = result.values["restored"]
     donor = {**prediction["donor"], "gtid_executed": metadata["gtid_executed"]}
     donor_info = {"backup": metadata["backup"], "moment": metadata["moment"], "donor": donor}
-    _lend(request, copy, metadata["options"])
+    _serve_as_donor(request, copy, metadata["options"])
     durable_file.replace(mark, json.dumps(donor_info), mode=0o600).close()
     return run.Report(True, {**donor_info, **_FINISHED})
 
@@ -98,13 +98,13 @@ def report(
 _FINISHED: Mapping[str, Any] = {"finished": True, "progress": {"line": ""}}
 
 
-def _foretold(request: Request) -> dict[str, Any]:
+def _predict(request: Request) -> dict[str, Any]:
     """Choose the backup, and predict the state of the donor built from it.
 
     :raises HaError: ``no_backup``; see also ``Repository.open``.
     """
     contents = reading.read(Repository.open(request.directory, request.cluster))
-    name = newest(contents.fulls, request.backup)
+    name = newest_physical_backup(contents.fulls, request.backup)
     if not name:
         raise HaError(
             "no_backup",
@@ -113,16 +113,16 @@ def _foretold(request: Request) -> dict[str, Any]:
             next_step=f"Take one: systemctl start lossless-mysql-ha-full@clone. {_CLONE}",
         )
     version = programs.program_of("mysqld", request.program).version
-    return {"backup": name, "donor": foretold(contents, name, version).as_dict()}
+    return {"backup": name, "donor": predict_donor(contents, name, version).as_dict()}
 
 
-def _precheck(request: Request, copy: Instance) -> None:
+def _precheck(request: Request, copy: RestoredCopy) -> None:
     """Check in advance for problems that would otherwise appear only after the whole restore.
 
     :raises HaError: ``port_taken``, ``own_server_failed``, ``restore_place_unusable``.
     """
     if not copy.pid:
-        _port_is_free(request.port)
+        _check_port_free(request.port)
     parent = os.path.dirname(request.into)
     try:
         for path in (request.certificate, request.certificate_key, request.ca):
@@ -144,7 +144,7 @@ def _precheck(request: Request, copy: Instance) -> None:
         shutil.rmtree(place, ignore_errors=True)
 
 
-def _port_is_free(port: int) -> None:
+def _check_port_free(port: int) -> None:
     with socket.socket(socket.AF_INET, socket.SOCK_STREAM) as probe:
         probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:
@@ -159,7 +159,7 @@ def _port_is_free(port: int) -> None:
             ) from error
 
 
-def _lend(request: Request, copy: Instance, options: Sequence[str]) -> None:
+def _serve_as_donor(request: Request, copy: RestoredCopy, options: Sequence[str]) -> None:
     """Restart with TLS networking and the clone plugin. Drop the operator's account, so that no member inherits it."""
     within = request.timeouts.statement
     copy.stop(within=request.timeouts.start)

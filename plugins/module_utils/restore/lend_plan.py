@@ -8,11 +8,11 @@ from typing import Sequence
 from ..backup.contents import Contents, FullBackup
 from ..backup.coverage import ArchivedBinlog
 from ..backup.manifest import PHYSICAL
-from ..clone.foretold import Foretold
+from ..clone.foretold import PredictedDonor
 from ..gtid import EMPTY, union
 
 
-def newest(fulls: Sequence[FullBackup], name: str = "") -> str:
+def newest_physical_backup(fulls: Sequence[FullBackup], name: str = "") -> str:
     """Return the name of the newest usable physical backup; empty if there is none.
 
     A dump does not qualify: of the ``mysql`` schema it holds only accounts and stored programs.
@@ -25,7 +25,7 @@ def newest(fulls: Sequence[FullBackup], name: str = "") -> str:
     return max(usable, key=lambda full: full.manifest.finished_at).name if usable else ""
 
 
-def foretold(contents: Contents, name: str, version: str) -> Foretold:
+def predict_donor(contents: Contents, name: str, version: str) -> PredictedDonor:
     """Predict the state of a server restored from this backup and all archived binlogs after it.
 
     :param version: version of the mysqld that will run it.
@@ -36,4 +36,4 @@ def foretold(contents: Contents, name: str, version: str) -> Foretold:
         (received if each.entry is None else each.entry.gtids) - each.without for each in ArchivedBinlog(contents).path(full)
     )
     about = full.manifest
-    return Foretold(version, about.gtids | after, about.data_size, about.settings)
+    return PredictedDonor(version, about.gtids | after, about.data_size, about.settings)

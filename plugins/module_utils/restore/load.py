@@ -19,7 +19,7 @@ def plain_name(path: str) -> str:
     return path.removesuffix(stored.ENC).removesuffix(stored.ZST)
 
 
-class Backup:
+class BackupFiles:
     """The full backup in one directory.
 
     :raises HaError: from every method: ``stored_damaged`` and the other errors of ``stored.read_chunks``.

@@ -24,10 +24,10 @@ from ..plain_words import utc
 from ..refusal import Refusal
 from ..server.session import Session
 from . import clients, dump, replay, settled, single_tables
-from .instance import LOGIN, Instance
-from .load import Backup
-from .plan import MYSQLBINLOG, PROGRAMS, REDO, Here, decide
-from .relay_logs import RelayLogs, places
+from .instance import LOGIN, RestoredCopy
+from .load import BackupFiles
+from .plan import MYSQLBINLOG, PROGRAMS, REDO, HostFacts, decide
+from .relay_logs import RelayLogs, binlog_paths
 from .request import Request
 from .target import Before, Through
 
@@ -66,7 +66,7 @@ class _Phases:
         self._since = now
 
 
-class Making:
+class RestoreJob:
     """One restore. The constructor plans it and stores the result in ``plan``.
 
     :raises HaError: the restore was refused (all reasons are in the evidence); from any method, it failed.
@@ -79,11 +79,11 @@ class Making:
         self._phases = _Phases()
         self._repository = Repository.open(request.directory, request.cluster)
         self._contents = settled.read(self._repository)
-        self._copy = Instance(request.into)
+        self._copy = RestoredCopy(request.into)
         self._mysqld = programs.program_of("mysqld", request.program)
         self._without = union(gtid.as_set() for gtid in request.without)
         free_bytes = shutil.disk_usage(_existing_ancestor(request.into)).free + self._copy.size
-        host = Here(
+        host = HostFacts(
             self._mysqld.version, frozenset(filter(programs.find, PROGRAMS)), free_bytes, request.key is not None
         )
         verdict = decide(self._contents, request.spec, host, self._without)
@@ -91,7 +91,7 @@ class Making:
             raise verdict.as_error()
         self.plan = verdict
         directory = os.path.join(self._repository.directory, FULL, verdict.full.name)
-        self._backup = Backup(directory, request.key, request.workers, on_progress)
+        self._backup = BackupFiles(directory, request.key, request.workers, on_progress)
 
     def describe_plan(self) -> list[str]:
         """Describe the plan, and any later transactions on the tables of skipped ones. Leaves nothing on disk."""
@@ -124,15 +124,15 @@ class Making:
         if self._request.spec.replay == MYSQLBINLOG:
             # Replay with mysqlbinlog cannot filter tables.
             return ()
-        files = single_tables.files_of(self.plan.full, self._request.tables)
-        return () if single_tables.depend(self._backup, files) else files
+        files = single_tables.files_for_tables(self.plan.full, self._request.tables)
+        return () if single_tables.have_foreign_keys(self._backup, files) else files
 
     def _restore(self, only: Sequence[manifest.File]) -> dict[str, Any]:
         request, full = self._request, self.plan.full
         self._copy.begin()
         relay = self._write_relay_logs(self._copy.directory)
         affected = relay.tables_affected_by(self._without)
-        if only and not single_tables.rows_alone(relay.files, request.tables, membership(full.gtids)):
+        if only and not single_tables.only_row_events(relay.files, request.tables, membership(full.gtids)):
             only = ()
         self._phases.end("stream")
         reach("restore:read")
@@ -174,7 +174,7 @@ class Making:
         full, files, status = self.plan.full, self.plan.files, self._contents.status
         target = self._request.spec.target
         relay = RelayLogs(os.path.join(parent, "relay"), full.gtids, target, self._without)
-        relay.write(places(self._repository, files, status), files, self._request.key, self._on_progress)
+        relay.write(binlog_paths(self._repository, files, status), files, self._request.key, self._on_progress)
         if status is not None and not relay.reached and any(each.entry is None for each in files):
             # The binlog still being received has no checksum, and is read only up to its first incomplete event.
             missing = status.durable - (status.previous or EMPTY) - full.gtids - relay.gtids
@@ -201,7 +201,7 @@ class Making:
             )
         return relay
 
-    def _load(self, server: ScratchMysqld, only: Sequence[manifest.File], relay: RelayLogs) -> dump.Loaded:
+    def _load(self, server: ScratchMysqld, only: Sequence[manifest.File], relay: RelayLogs) -> dump.LoadResult:
         """Load the full backup and leave the server running."""
         full, start = self.plan.full, self._request.timeouts.start
         physical = full.method in manifest.PHYSICAL
@@ -212,7 +212,7 @@ class Making:
         server.start(*replay.options(relay.directory, self._request.workers), *_RESTORE_OPTIONS, _buffer_pool_option())
         server.session(start_within=start).close()
         if physical:
-            return dump.Loaded()
+            return dump.LoadResult()
         return dump.load(full, self._backup, only, server, os.path.join(self._copy.directory, "rows"), within=start)
 
     def _replay(self, server: ScratchMysqld, relay: RelayLogs, *, partial: bool) -> None:
@@ -222,8 +222,8 @@ class Making:
             session, full, self._copy, self._repository.cluster, within, request.table_names if partial else []
         )
         if partial:
-            replay.these_alone(session, request.tables, within=within)
-        replay.leave_out(session, request.without, within=within)
+            replay.filter_tables(session, request.tables, within=within)
+        replay.skip_transactions(session, request.without, within=within)
         replayer = replay.Replay(
             session,
             full.gtids | relay.gtids,
@@ -232,7 +232,7 @@ class Making:
             on_progress=self._on_progress,
         )
         if relay.gtids and request.spec.replay == MYSQLBINLOG:
-            replayer.by_client(relay, clients.mysql(server.socket, os.path.join(self._copy.directory, LOGIN)))
+            replayer.by_client(relay, clients.mysql_command(server.socket, os.path.join(self._copy.directory, LOGIN)))
         elif relay.gtids:
             replayer.by_appliers(relay)
         session.close()
@@ -251,7 +251,7 @@ def _buffer_pool_option() -> str:
 
 
 def _enable_accounts(
-    session: Session, full: manifest.Manifest, copy: Instance, cluster: str, within: float, tables: Sequence[str]
+    session: Session, full: manifest.Manifest, copy: RestoredCopy, cluster: str, within: float, tables: Sequence[str]
 ) -> None:
     """Check that gtid_executed matches the manifest, enable the grant tables and create the operator's account."""
     executed_gtids = GtidSet.parse(str(session.one("SELECT @@GLOBAL.gtid_executed AS gtids", within=within)["gtids"]))

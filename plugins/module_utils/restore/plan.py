@@ -33,14 +33,14 @@ _LAST_SERIES = frozenset({(8, 4), (9, 7)})
 """The only release series whose data directories can be upgraded to the next major release."""
 
 
-def lacking(method: str, programs: Collection[str]) -> tuple[str, ...]:
+def missing_programs(method: str, programs: Collection[str]) -> tuple[str, ...]:
     """Return the programs needed to load a backup of this method that are not in ``programs``."""
     needed = dict.fromkeys((LOADERS[method], _CLIENT)) if LOADERS[method] else ()
     return tuple(name for name in needed if name not in programs)
 
 
 @dataclasses.dataclass(frozen=True)
-class Here:
+class HostFacts:
     """Facts about the restore host.
 
     ``mysqld``: its version; empty if it is not installed. ``loaders``: the installed programs. ``free``: free bytes in
@@ -54,7 +54,7 @@ class Here:
 
 
 @dataclasses.dataclass(frozen=True)
-class Wanted:
+class RestoreSpec:
     """What to restore. ``backup``: name of the full backup; empty for the newest one that this host can load."""
 
     target: Target
@@ -63,7 +63,7 @@ class Wanted:
 
 
 @dataclasses.dataclass(frozen=True)
-class Restore:
+class RestorePlan:
     """A restore plan.
 
     ``files``: all archived binlogs after the backup; they are read until the target is reached. ``ends_early``: for a
@@ -79,7 +79,7 @@ class Restore:
         return f"restore {self.full.name} ({size(self.full.data_size)}), then {len(self.files)} archived binlog files"
 
 
-def decide(contents: Contents, spec: Wanted, host: Here, without: GtidSet = EMPTY) -> Union[Restore, Refusal]:
+def decide(contents: Contents, spec: RestoreSpec, host: HostFacts, without: GtidSet = EMPTY) -> Union[RestorePlan, Refusal]:
     """Return the restore plan, or a ``Refusal`` with all reasons.
 
     :param without: transactions to skip, which requires a backup older than they are.
@@ -96,15 +96,15 @@ def decide(contents: Contents, spec: Wanted, host: Here, without: GtidSet = EMPT
         return Refusal((_unreachable_reason(contents, spec, reaches),))
     best = max(candidates, key=lambda full: (not without & full.manifest.gtids, _rank(full, host)))
     ends_early = reaches[best.name].why if isinstance(spec.target, Newest) else ""
-    found = Restore(best.manifest, stream.path(best), ends_early)
+    found = RestorePlan(best.manifest, stream.path(best), ends_early)
     reasons = tuple(_refusal_reasons(found, contents, spec, host))
     return Refusal(reasons) if reasons else found
 
 
-def _rank(full: FullBackup, host: Here) -> tuple[bool, float, int]:
+def _rank(full: FullBackup, host: HostFacts) -> tuple[bool, float, int]:
     """Rank a backup: loadable on this host first, then the newest, then the fastest method."""
     return (
-        not lacking(full.manifest.method, host.loaders) and _can_upgrade(host.mysqld, full.manifest),
+        not missing_programs(full.manifest.method, host.loaders) and _can_upgrade(host.mysqld, full.manifest),
         full.manifest.finished_at,
         -_FASTEST.index(full.manifest.method),
     )
@@ -146,7 +146,7 @@ def _reaches(full: FullBackup, reach: RestorableRange, path: Sequence[RollForwar
 
 
 # --- reasons to refuse -----------------------------------------------------------------------------------------------
-def _unreachable_reason(contents: Contents, spec: Wanted, reaches: Mapping[str, RestorableRange]) -> Reason:
+def _unreachable_reason(contents: Contents, spec: RestoreSpec, reaches: Mapping[str, RestorableRange]) -> Reason:
     target = spec.target
     if spec.backup and not reaches:
         known = [full.name for full in contents.fulls]
@@ -183,7 +183,7 @@ def _unreachable_reason(contents: Contents, spec: Wanted, reaches: Mapping[str, 
     )
 
 
-def _refusal_reasons(found: Restore, contents: Contents, spec: Wanted, host: Here) -> Iterator[Reason]:
+def _refusal_reasons(found: RestorePlan, contents: Contents, spec: RestoreSpec, host: HostFacts) -> Iterator[Reason]:
     full, files = found.full, tuple(_files_up_to(found.files, spec.target))
     writers = [full.server_version, *_versions(contents, files)]
     newest = max(writers, key=version_tuple)
@@ -205,7 +205,7 @@ def _refusal_reasons(found: Restore, contents: Contents, spec: Wanted, host: Her
             {"here": host.mysqld, "written_by": newest},
             "Install that version, or a later release of its series, on this host.",
         )
-    missing = " and no ".join(lacking(full.method, host.loaders))
+    missing = " and no ".join(missing_programs(full.method, host.loaders))
     if missing:
         yield Reason(
             "backup_program_missing",

@@ -24,13 +24,13 @@ from ..binlog.touched import scan
 from ..clone.progress import size
 from ..errors import HaError
 from ..gtid import EMPTY, GtidSet
-from .cut import Cut
-from .target import Course, Target, committed_at
+from .cut import TruncationFinder
+from .target import TargetTracker, Target, committed_at
 
 NAME, INDEX = "relay", "relay.index"
 
 
-class Resting(NamedTuple):
+class AffectedTable(NamedTuple):
     """A table of a skipped transaction that a later transaction also changed. The fields are JSON keys.
 
     ``first``: GTID of the first such transaction. ``rows``: rows changed; 0 if the binlog does not show that.
@@ -57,7 +57,7 @@ class RelayLogs:
         """Prepare to write relay logs. ``held``: the full backup's GTID set. ``without``: transactions to skip."""
         self.directory = directory
         self._in_backup = membership(held)
-        self._tracker = Course(target, self._in_backup)
+        self._tracker = TargetTracker(target, self._in_backup)
         self._gathered = GtidCollector()
         self._is_skipped = membership(without)
         self._after_skipped: Optional[GtidCollector] = None
@@ -112,7 +112,7 @@ class RelayLogs:
                 self.start = (os.path.basename(target), cut.begins)
             return True
 
-        cut, digest = Cut(includes), hashlib.sha256()
+        cut, digest = TruncationFinder(includes), hashlib.sha256()
         target = os.path.join(self.directory, f"{NAME}.{len(self._files) + 1:06}")
         needs_more = True
         with open(target, "wb") as file:
@@ -151,7 +151,7 @@ class RelayLogs:
             elif self._is_skipped(event.gtid):
                 self._after_skipped = GtidCollector()
 
-    def tables_affected_by(self, without: GtidSet) -> tuple[Resting, ...]:
+    def tables_affected_by(self, without: GtidSet) -> tuple[AffectedTable, ...]:
         """Return the tables of skipped transactions that later transactions also change. Their data may be
         inconsistent.
 
@@ -174,14 +174,14 @@ class RelayLogs:
             for each in later.full_scans:
                 if is_affected(each.schema, each.table):
                     rows.setdefault((each.schema, each.table), (each.gtid, 0))
-        return tuple(Resting(*named, *found) for named, found in sorted(rows.items()))
+        return tuple(AffectedTable(*named, *found) for named, found in sorted(rows.items()))
 
     @property
     def last_at(self) -> int:
         return committed_at(self.last) if self.last else 0
 
 
-def places(repository: Repository, files: Sequence[RollForwardFile], status: Optional[Status]) -> Iterator[str]:
+def binlog_paths(repository: Repository, files: Sequence[RollForwardFile], status: Optional[Status]) -> Iterator[str]:
     """Yield the path of each binlog, resolved only when it is requested because the archiver may rename the file.
 
     :param status: the binlog archiver's status, which names the file being received.

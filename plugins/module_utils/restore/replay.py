@@ -46,7 +46,7 @@ def options(directory: str, workers: int) -> tuple[str, ...]:
     )
 
 
-def leave_out(session: Session, gtids: Sequence[Gtid], *, within: float) -> None:
+def skip_transactions(session: Session, gtids: Sequence[Gtid], *, within: float) -> None:
     """Commit an empty transaction for each GTID, so that the applier skips it."""
     for gtid in gtids:
         session.execute("SET GTID_NEXT = %s", (str(gtid),), within=within)
@@ -55,7 +55,7 @@ def leave_out(session: Session, gtids: Sequence[Gtid], *, within: float) -> None
     session.execute("SET GTID_NEXT = 'AUTOMATIC'", within=within)
 
 
-def these_alone(session: Session, tables: Sequence[TableName], *, within: float) -> None:
+def filter_tables(session: Session, tables: Sequence[TableName], *, within: float) -> None:
     """Set a replication filter for these tables. Filtered transactions are still added to gtid_executed."""
     names = ", ".join(f"{identifier(each.schema)}.{identifier(each.table)}" for each in tables)
     session.execute(f"CHANGE REPLICATION FILTER REPLICATE_DO_TABLE = ({names})", within=within)

@@ -9,12 +9,12 @@ from typing import Any, Optional, Sequence
 from ..binlog.events import Gtid
 from ..binlog.statement_names import TableName
 from . import moment
-from .plan import Wanted
-from .target import Before, Moment, Newest, Target, Through, one_gtid
+from .plan import RestoreSpec
+from .target import Before, Moment, Newest, Target, Through, parse_single_gtid
 
 
 @dataclasses.dataclass(frozen=True)
-class Patience:
+class Timeouts:
     """Timeouts in seconds. ``statement``: one statement; ``start``: starting mysqld; ``still``: no progress."""
 
     statement: float = 60.0
@@ -37,14 +37,14 @@ class Request:
 
     directory: str
     into: str
-    spec: Wanted
+    spec: RestoreSpec
     cluster: str = ""
     without: Sequence[Gtid] = ()
     tables: Sequence[TableName] = ()
     key: Optional[bytes] = dataclasses.field(default=None, repr=False)
     workers: int = 4
     program: str = ""
-    timeouts: Patience = Patience()
+    timeouts: Timeouts = Timeouts()
 
     @property
     def asked(self) -> dict[str, Any]:
@@ -61,7 +61,7 @@ class Request:
         return [f"{each.schema}.{each.table}" for each in self.tables]
 
 
-def target_of(until: Optional[str], through: Optional[str], before: Optional[str]) -> Target:
+def parse_target(until: Optional[str], through: Optional[str], before: Optional[str]) -> Target:
     """Parse the recovery target from at most one of the three options.
 
     :raises HaError: ``restore_target_unclear``, ``gtid_invalid``.
@@ -69,5 +69,5 @@ def target_of(until: Optional[str], through: Optional[str], before: Optional[str
     if until:
         return Moment(moment.parse(until))
     if through:
-        return Through(one_gtid(through))
-    return Before(one_gtid(before)) if before else Newest()
+        return Through(parse_single_gtid(through))
+    return Before(parse_single_gtid(before)) if before else Newest()

@@ -13,48 +13,48 @@ from typing import Any, Callable, Iterator, Mapping, Optional
 
 from ..backup import background, programs
 from ..errors import HaError
-from .instance import Instance
-from .making import Making
-from .plan import Restore
-from .relay_logs import Resting
-from .request import Patience, Request
+from .instance import RestoredCopy
+from .making import RestoreJob
+from .plan import RestorePlan
+from .relay_logs import AffectedTable
+from .request import Timeouts, Request
 from .target import Newest
 
-__all__ = ["Patience", "Report", "Request", "plan", "removed", "report", "restore", "there"]
+__all__ = ["Timeouts", "Report", "Request", "plan", "remove_copy", "report", "restore", "find_existing_copy"]
 
 
-def plan(request: Request) -> Restore:
+def plan(request: Request) -> RestorePlan:
     """Return the restore plan without running it.
 
     :raises HaError: the restore was refused; all reasons are in the evidence.
     """
-    return Making(request).plan
+    return RestoreJob(request).plan
 
 
-def there(request: Request, *, check_only: bool = False) -> Optional[dict[str, Any]]:
+def find_existing_copy(request: Request, *, check_only: bool = False) -> Optional[dict[str, Any]]:
     """Return the metadata of the requested copy if it exists, and start it unless ``check_only`` is set.
 
     :raises HaError: ``restore_place_taken``: the directory holds a different copy.
     """
-    copy = Instance(request.into)
+    copy = RestoredCopy(request.into)
     metadata = copy.metadata()
     if metadata is None:
         return None
-    if not _serves(metadata, request) or isinstance(request.spec.target, Newest):
-        raise _taken(request, metadata)
+    if not _satisfies(metadata, request) or isinstance(request.spec.target, Newest):
+        raise _directory_in_use_error(request, metadata)
     if not check_only:
         copy.start(programs.find(request.program or "mysqld"), metadata["options"], within=request.timeouts.start)
     return metadata
 
 
-def _serves(metadata: Mapping[str, Any], request: Request) -> bool:
+def _satisfies(metadata: Mapping[str, Any], request: Request) -> bool:
     """Return whether the copy satisfies the request. A partial copy never satisfies a request for a full one."""
     restored_tables = set(metadata.get("tables") or ())
     spec = set(request.table_names)
     return metadata.get("asked") == request.asked and (not restored_tables or (bool(spec) and spec <= restored_tables))
 
 
-def _taken(request: Request, metadata: Mapping[str, Any]) -> HaError:
+def _directory_in_use_error(request: Request, metadata: Mapping[str, Any]) -> HaError:
     part = f" (only {', '.join(metadata['tables'])})" if metadata.get("tables") else ""
     return HaError(
         "restore_place_taken",
@@ -71,7 +71,7 @@ def restore(request: Request, on_progress: Callable[[str], None]) -> dict[str, A
     :raises HaError: the restore was refused or failed. A failed restore leaves no valid copy; the next run starts over.
     """
     with _translate_os_errors(request):
-        return Making(request, on_progress).restore()
+        return RestoreJob(request, on_progress).restore()
 
 
 @contextlib.contextmanager
@@ -110,7 +110,7 @@ class Report:
             )
         if metadata.get("accounts_failed"):
             found.append(f"{metadata['accounts_failed']} account statements failed on the copy")
-        return found + [Resting(**each).sentence for each in metadata.get("resting_on_it", ())]
+        return found + [AffectedTable(**each).sentence for each in metadata.get("resting_on_it", ())]
 
 
 def report(
@@ -120,10 +120,10 @@ def report(
 
     :raises HaError: see ``restore``.
     """
-    existing = None if under_way else there(request, check_only=check_only)
+    existing = None if under_way else find_existing_copy(request, check_only=check_only)
     if check_only:
         with _translate_os_errors(request):
-            plan_lines = [f"{request.into} already holds this copy"] if existing else Making(request).describe_plan()
+            plan_lines = [f"{request.into} already holds this copy"] if existing else RestoreJob(request).describe_plan()
         return Report(existing is None, {"plan": plan_lines, "restored": {}, **_finished("")})
     if existing is not None:
         return Report(False, {"restored": existing, **_finished("")})
@@ -137,8 +137,8 @@ def report(
         run=str((under_way or {}).get("run", "")),
         seconds=pause_after,
     )
-    if progress.result is not None and not _serves(progress.result, request):
-        raise _taken(request, progress.result)
+    if progress.result is not None and not _satisfies(progress.result, request):
+        raise _directory_in_use_error(request, progress.result)
     if progress.result is None:
         return Report(
             True, {"finished": False, "progress": {"line": progress.line}, "under_way": {"run": progress.run}}
@@ -155,9 +155,9 @@ def _finished(line: str) -> dict[str, Any]:
     return {"finished": True, "progress": {"line": line}}
 
 
-def removed(into: str, *, check_only: bool, within: float) -> bool:
+def remove_copy(into: str, *, check_only: bool, within: float) -> bool:
     """Stop any running restore and remove the copy. Return whether there was one."""
-    copy = Instance(into)
+    copy = RestoredCopy(into)
     if check_only:
         return copy.exists()
     background.kill_running(_progress_dir(into), within=within)

@@ -32,12 +32,12 @@ from ..errors import HaError
 from ..gtid import EMPTY, GtidSet
 from ..plain_words import utc
 from . import settled
-from .changed_rows import Changed, Log, changed
+from .changed_rows import RowChanges, TransactionReader, summarize_changes
 from .moment import parse
 
-SMALL = 8 << 10
+SMALL_TRANSACTION = 8 << 10
 """Size in the binlog, in bytes, below which a transaction counts as small."""
-SHORT = 64 << 20
+THOROUGH_LIMIT = 64 << 20
 """Total binlog size in bytes up to which every transaction is examined by default."""
 _LARGEST = {"delete": 3, "update": 3, "write": 1}
 """Number of largest transactions reported for each kind of row change."""
@@ -50,7 +50,7 @@ _MAX_STATEMENT_LENGTH = 200
 
 
 @dataclasses.dataclass(frozen=True)
-class Sought:
+class SearchCriteria:
     """Search criteria.
 
     ``table``: None for any table. ``since``, ``until``: microseconds since the epoch. ``most``: maximum statements
@@ -65,7 +65,7 @@ class Sought:
 
 
 @dataclasses.dataclass(frozen=True)
-class Found:
+class Match:
     """One matching transaction. The fields are result keys.
 
     :param what: the operation, such as DROP TABLE or DELETE.
@@ -107,23 +107,23 @@ class Found:
         return f"{self.what} {names}, by thread {self.thread} of server {self.server_id}"
 
 
-def searched(
+def run_search(
     directory: str, key_file: str, table: Optional[str], since: Optional[str], until: Optional[str], *, thorough: bool
 ) -> dict[str, object]:
     """Run a search from module options. Return the matches and whether every transaction was examined.
 
     :raises HaError: ``restore_target_unclear``; see also ``search``.
     """
-    criteria = Sought(
-        table_of(table) if table else None, parse(since) if since else 0, parse(until) if until else _FOREVER
+    criteria = SearchCriteria(
+        parse_table_name(table) if table else None, parse(since) if since else 0, parse(until) if until else _FOREVER
     )
     files = list(_files(Repository.open(directory), criteria))
-    criteria = dataclasses.replace(criteria, thorough=thorough or sum(file.size for file in files) <= SHORT)
+    criteria = dataclasses.replace(criteria, thorough=thorough or sum(file.size for file in files) <= THOROUGH_LIMIT)
     found = search(files, criteria, stored.read_key(key_file) if key_file else None)
     return {"found": [each.as_result() for each in found], "thorough": criteria.thorough}
 
 
-def table_of(text: str) -> TableName:
+def parse_table_name(text: str) -> TableName:
     """Parse ``schema.table`` as given by the user. Names with dashes are accepted with or without backticks."""
     tokens = list(tokens_of(text)) if "`" in text else text.strip().partition(".")
     named, end = name_at(tokens, 0, "") if "`" in text else (TableName(tokens[0], tokens[2]), len(tokens))
@@ -159,18 +159,18 @@ class _LargeChange(NamedTuple):
     heads: TransactionScanner
 
 
-def search(files: Iterable[File], criteria: Sought, key: Optional[bytes]) -> list[Found]:
+def search(files: Iterable[File], criteria: SearchCriteria, key: Optional[bytes]) -> list[Match]:
     """Return the matching transactions, oldest first.
 
     :raises HaError: ``binlog_event_malformed``; see also ``stored.read_chunks``.
     """
     # Keep a list for each kind, so that no number of other statements can hide a DROP.
-    found: dict[tuple[str, bool], deque[tuple[int, Found]]] = {}
+    found: dict[tuple[str, bool], deque[tuple[int, Match]]] = {}
     large: dict[str, list[_LargeChange]] = {operation: [] for operation in _LARGEST}
-    number, least = 0, 0 if criteria.thorough else SMALL
+    number, least = 0, 0 if criteria.thorough else SMALL_TRANSACTION
     since, until = criteria.since, criteria.until
     for file in files:
-        heads, log = TransactionScanner(), Log(file.pieces(key))
+        heads, log = TransactionScanner(), TransactionReader(file.pieces(key))
         is_repeated = membership(file.repeated) if file.repeated else None
         for head in heads.read(file.pieces(key)):
             if not since <= head.moment <= until or (
@@ -192,7 +192,7 @@ def search(files: Iterable[File], criteria: Sought, key: Optional[bytes]) -> lis
     return [dataclasses.replace(each, after=number - position) for position, each in shown]
 
 
-def _files(repository: Repository, criteria: Sought) -> Iterator[File]:
+def _files(repository: Repository, criteria: SearchCriteria) -> Iterator[File]:
     """Yield the binlogs that may overlap the time range, in order.
 
     After a change of source, the new source sends whole files, so some transactions appear twice.
@@ -218,33 +218,33 @@ def _queries(head: ScannedTransaction, heads: TransactionScanner) -> Iterator[ev
     if heads.form is None:
         return
     with contextlib.suppress(EOFError):
-        for kind, body, form in Log([head.data]).transaction(0, head.length, heads.form):
+        for kind, body, form in TransactionReader([head.data]).transaction(0, head.length, heads.form):
             if kind in (Kind.QUERY, Kind.EXECUTE_LOAD_QUERY):
                 yield events.decode_query(body, form, kind)
 
 
-def _concerns(reach: StatementScope, criteria: Sought) -> bool:
+def _concerns(reach: StatementScope, criteria: SearchCriteria) -> bool:
     if reach == NOTHING or criteria.table is None or reach.everything:
         return reach != NOTHING
     wanted = folded(criteria.table)
     return any(folded(each) in (wanted, TableName(wanted.schema, "")) for each in reach.named)
 
 
-def _names_table(found: Found, criteria: Sought) -> bool:
+def _names_table(found: Match, criteria: SearchCriteria) -> bool:
     return criteria.table is None or ".".join(criteria.table).lower() in map(str.lower, found.tables)
 
 
-def concerned(head: ScannedTransaction, heads: TransactionScanner, criteria: Sought) -> bool:
+def affects_table(head: ScannedTransaction, heads: TransactionScanner, criteria: SearchCriteria) -> bool:
     """Return whether a transaction has a statement that affects, or may affect, the table."""
     return _match_statement(head, heads, criteria) is not None
 
 
-def _match_statement(head: ScannedTransaction, heads: TransactionScanner, criteria: Sought) -> Optional[Found]:
+def _match_statement(head: ScannedTransaction, heads: TransactionScanner, criteria: SearchCriteria) -> Optional[Match]:
     for query in _queries(head, heads):
         reach = scope_of(query)
         if _concerns(reach, criteria):
             event = heads.event(head.data)
-            return Found(
+            return Match(
                 gtid=str(event.gtid or ""),
                 at=head.moment,
                 what=reach.verb,
@@ -263,24 +263,24 @@ def _match_statement(head: ScannedTransaction, heads: TransactionScanner, criter
 
 
 # --- rows ------------------------------------------------------------------------------------------------------------
-def _changed(log: Log, head: ScannedTransaction, heads: TransactionScanner, criteria: Sought, *, count: bool = False) -> dict[str, Changed]:
+def _changed(log: TransactionReader, head: ScannedTransaction, heads: TransactionScanner, criteria: SearchCriteria, *, count: bool = False) -> dict[str, RowChanges]:
     """Return the row changes of a transaction; none if it is still being received."""
     if heads.form is None:
         return {}
     try:
-        return changed(log.transaction(head.offset, head.length, heads.form), criteria.table, count=count)
+        return summarize_changes(log.transaction(head.offset, head.length, heads.form), criteria.table, count=count)
     except EOFError:
         return {}
 
 
-def _count_rows(large: Iterable[_LargeChange], criteria: Sought, key: Optional[bytes]) -> Iterator[tuple[int, Found]]:
+def _count_rows(large: Iterable[_LargeChange], criteria: SearchCriteria, key: Optional[bytes]) -> Iterator[tuple[int, Match]]:
     for file, wanted in itertools.groupby(sorted(large, key=lambda one: one.number), lambda one: one.file):
-        log = Log(file.pieces(key))
+        log = TransactionReader(file.pieces(key))
         for (number, head, heads), same in itertools.groupby(wanted, lambda one: (one.number, one.head, one.heads)):
             counted = _changed(log, head, heads, criteria, count=True)
             for each in same:
                 totals = counted[each.operation]
-                found = Found(
+                found = Match(
                     gtid=str(heads.event(head.data).gtid or ""),
                     at=head.moment,
                     what=_STATEMENT_OF[each.operation],

@@ -28,12 +28,12 @@ _MAX_WAIT = 600.0
 
 def read(repository: Repository) -> Contents:
     deadline = time.monotonic() + _MAX_WAIT
-    while _closing(repository, contents := reading.read(repository)) and time.monotonic() < deadline:
+    while _is_finalizing(repository, contents := reading.read(repository)) and time.monotonic() < deadline:
         time.sleep(_POLL_INTERVAL)
     return contents
 
 
-def _closing(repository: Repository, contents: Contents) -> bool:
+def _is_finalizing(repository: Repository, contents: Contents) -> bool:
     status = contents.status
     if status is None or not status.epoch or abs(time.time() - status.at) > _MAX_STATUS_AGE:
         return False

@@ -17,8 +17,8 @@ from ..backup.manifest import MYDUMPER, File, Manifest
 from ..binlog.events import Gtid
 from ..binlog.heads import MAX_KEPT_BYTES, TransactionScanner
 from ..binlog.statement_names import TableName
-from .load import Backup, plain_name
-from .search import Sought, concerned
+from .load import BackupFiles, plain_name
+from .search import SearchCriteria, affects_table
 
 _TABLE_FILES = re.compile(r"-schema(?:-triggers)?\.sql|(?:\.\d{5,})?\.sql")
 _COMMON_FILES = re.compile(r"metadata|.*-schema-create\.sql")
@@ -26,7 +26,7 @@ _FOREIGN_KEY = b"FOREIGN KEY"
 _PIECE = 1 << 20
 
 
-def files_of(full: Manifest, tables: Sequence[TableName]) -> tuple[File, ...]:
+def files_for_tables(full: Manifest, tables: Sequence[TableName]) -> tuple[File, ...]:
     """Return the dump files that these tables need; empty if the backup has no per-table files or lacks a table."""
     if full.method != MYDUMPER or not tables:
         return ()
@@ -43,7 +43,7 @@ def files_of(full: Manifest, tables: Sequence[TableName]) -> tuple[File, ...]:
     return tuple(found)
 
 
-def depend(backup: Backup, files: Sequence[File]) -> bool:
+def have_foreign_keys(backup: BackupFiles, files: Sequence[File]) -> bool:
     """Return whether any of these tables has a foreign key.
 
     :raises HaError: see ``Backup.pieces``.
@@ -52,7 +52,7 @@ def depend(backup: Backup, files: Sequence[File]) -> bool:
     return any(_FOREIGN_KEY in b"".join(backup.pieces(file)) for file in definitions)
 
 
-def rows_alone(paths: Sequence[str], tables: Sequence[TableName], in_backup: Callable[[Optional[Gtid]], bool]) -> bool:
+def only_row_events(paths: Sequence[str], tables: Sequence[TableName], in_backup: Callable[[Optional[Gtid]], bool]) -> bool:
     """Return whether only row events affect these tables, ignoring transactions that are already in the backup.
 
     :raises HaError: see ``Heads.read``.
@@ -62,7 +62,7 @@ def rows_alone(paths: Sequence[str], tables: Sequence[TableName], in_backup: Cal
         for head in heads.read(_pieces(path)):
             if not head.statements or in_backup(heads.event(head.data).gtid):
                 continue
-            if head.length > MAX_KEPT_BYTES or any(concerned(head, heads, Sought(table)) for table in tables):
+            if head.length > MAX_KEPT_BYTES or any(affects_table(head, heads, SearchCriteria(table)) for table in tables):
                 return False
     return True
 

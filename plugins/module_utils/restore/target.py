@@ -43,7 +43,7 @@ class Newest:
 Target = Union[Moment, Through, Before, Newest]
 
 
-def one_gtid(text: str) -> Gtid:
+def parse_single_gtid(text: str) -> Gtid:
     """Parse a single GTID.
 
     :raises HaError: ``gtid_invalid``; ``restore_target_unclear``: the set does not hold exactly one GTID.
@@ -62,7 +62,7 @@ def one_gtid(text: str) -> Gtid:
 _MAX_SKIPPED = 10_000
 
 
-def gtids(texts: Iterable[str]) -> tuple[Gtid, ...]:
+def expand_gtids(texts: Iterable[str]) -> tuple[Gtid, ...]:
     """Expand GTID sets into individual GTIDs.
 
     :raises HaError: ``gtid_set_invalid``; ``restore_target_unclear``: there are too many to skip individually.
@@ -82,7 +82,7 @@ def committed_at(event: GtidEvent) -> int:
     return event.original_commit_timestamp or event.immediate_commit_timestamp
 
 
-class Course:
+class TargetTracker:
     """Tracks transactions in binlog order until the recovery target is reached.
 
     :param held: returns whether a transaction is already in the backup. Such a transaction never ends the restore.

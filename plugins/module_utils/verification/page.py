@@ -29,7 +29,7 @@ RECOVERY = frozenset({"deciding", "full_backup", "stream", "executing", "settlin
 _POLICY = "default-src 'none'; style-src 'unsafe-inline'; img-src data:"
 
 
-def recovery(report: Mapping[str, Any]) -> float:
+def recovery_seconds(report: Mapping[str, Any]) -> float:
     """Return the recovery time: seconds from the start of the restore until the server accepts connections."""
     return float(sum(seconds for phase, seconds in report["phases"].items() if phase in RECOVERY))
 
@@ -38,7 +38,7 @@ def headline(report: Mapping[str, Any]) -> str:
     """Return the result as one sentence, also used in the systemd journal."""
     if report["verdict"] == PASS:
         return (
-            f"{report['backup']} was restored in {duration(recovery(report))} and matches the primary:"
+            f"{report['backup']} was restored in {duration(recovery_seconds(report))} and matches the primary:"
             f" {counted(report['tables_compared'], 'table')}, {counted(report['rows_compared'], 'row')}"
         )
     if report["tried"]:
@@ -55,7 +55,7 @@ def render(report: Mapping[str, Any], compared: str = "") -> str:
     numbers = "".join(
         f"<div><dt>{title}</dt><dd>{text(value)}</dd></div>"
         for title, value in (
-            ("Recovery time", duration(recovery(report))),
+            ("Recovery time", duration(recovery_seconds(report))),
             ("Backup", report["method"]),
             ("Taken", utc(report["backup_taken_at"])),
             ("Data", size(report["backup_size"])),

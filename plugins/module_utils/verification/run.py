@@ -24,9 +24,9 @@ from ..errors import HaError
 from ..gtid import GtidSet
 from ..restore import follow
 from ..restore import run as restoring
-from ..restore.instance import Instance
-from ..restore.plan import LOADERS, PROGRAMS, lacking
-from ..restore.plan import Wanted as Target
+from ..restore.instance import RestoredCopy
+from ..restore.plan import LOADERS, PROGRAMS, missing_programs
+from ..restore.plan import RestoreSpec as Target
 from ..restore.target import Newest
 from ..server.session import Login, Session
 from ..server.state import Member
@@ -43,7 +43,7 @@ Logger = Callable[[str], None]
 
 
 @dataclasses.dataclass(frozen=True)
-class Patience:
+class Timeouts:
     """Timeouts in seconds. ``statement``: one statement; ``still``: no progress."""
 
     statement: float = 60.0
@@ -77,7 +77,7 @@ class Request:
     workers: int = 4
     program: str = ""
     limits: comparison.Limits = comparison.Limits()
-    timeouts: Patience = Patience()
+    timeouts: Timeouts = Timeouts()
 
 
 @dataclasses.dataclass(frozen=True)
@@ -109,7 +109,7 @@ def verify(request: Request, on_progress: Logger) -> Outcome:
 
 def _choose_backup(repository: Repository, request: Request) -> FullBackup:
     installed = frozenset(filter(programs.find, PROGRAMS))
-    able = frozenset(method for method in LOADERS if not lacking(method, installed))
+    able = frozenset(method for method in LOADERS if not missing_programs(method, installed))
     found = next_backup(reading.read(repository).fulls, able, request.backup)
     if found is None:
         raise HaError(
@@ -244,7 +244,7 @@ class _Run:
         self._phases.update(self._restored["phases"])
         self._since = time.monotonic()
         members = Members(request.members, request.login, connect_within=request.timeouts.statement)
-        copy = Instance(request.into).session(within=request.timeouts.statement)
+        copy = RestoredCopy(request.into).session(within=request.timeouts.statement)
         try:
             primary = self._primary(members)
             self._follow(copy, primary, members.session(primary.name))
@@ -267,8 +267,8 @@ class _Run:
 
     def _follow(self, copy: Session, primary: Member, primary_session: Session) -> None:
         request, within = self._request, self._request.timeouts.statement
-        follow.follow(copy, primary, request.replication, server_id=request.server_id, within=within)
-        self._reached = follow.catch_up(
+        follow.start_replication(copy, primary, request.replication, server_id=request.server_id, within=within)
+        self._reached = follow.wait_until_caught_up(
             copy, primary_session, within=within, stall_timeout=request.timeouts.still, on_progress=self._on_progress
         )
         self._end_phase("catching_up")
@@ -288,7 +288,7 @@ class _Run:
                 assertions=request.assertions,
                 limits=request.limits,
                 now=time.time(),
-                logins={COPY: Instance(request.into).login()},
+                logins={COPY: RestoredCopy(request.into).login()},
             ),
             say=self._on_progress,
         )
@@ -298,7 +298,7 @@ class _Run:
     def _tear_down(self) -> None:
         self._since = time.monotonic()
         try:
-            Instance(self._request.into).remove(within=self._request.timeouts.statement)
+            RestoredCopy(self._request.into).remove(within=self._request.timeouts.statement)
         except (HaError, OSError) as error:
             self._on_progress(f"cannot remove the copy in {self._request.into}: {error}")
         self._end_phase("tearing_down")

@@ -553,7 +553,7 @@ def test_single_table_is_restored_into_staging_table(pitr_cluster: Cluster) -> N
         s1.sql(f"UPDATE {where} SET customer = 2")
 
     # As if the live table had been dropped while the staging table exists.
-    its = names.Beside(ORDERS, described["definition"]["mark"])
+    its = names.StagingNames(ORDERS, described["definition"]["mark"])
     now = checksum(ORDERS)
     s1.sql(f"DROP TABLE app.`{its.before}`", f"RENAME TABLE {where} TO app.`{its.restored}`")
     export = {**rows, "state": "exported", "directory": "/srv/recovered/exports"}

@@ -18,7 +18,7 @@ import pymysql
 import pytest
 import scratch
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.facts import read_clone_facts
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.progress import STANDS_STILL
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.progress import STALL_AFTER
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login, Session
 from playing import run_module
 from waiting import eventually
@@ -298,7 +298,7 @@ def test_unsupervised_mysqld_is_waited_for(seeded: Seeded) -> None:
         ):
             time.sleep(0.3)
         # An operator would not start it before being prompted to.
-        time.sleep(STANDS_STILL + 2 * float(SLOW["progress_every"]))
+        time.sleep(STALL_AFTER + 2 * float(SLOW["progress_every"]))
         seeded.s4.start()
 
     with once_copying(seeded.s4, start_again):

@@ -12,15 +12,15 @@ import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone import directory as clone_directory
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone import directory_plan as clone_directory_plan
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.directory import (
-    look,
+    inspect_target,
     read_record,
     record_path,
     write_record,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.directory_plan import (
-    Join,
-    Make,
-    Place,
+    WaitForClone,
+    CreateClone,
+    TargetDirectory,
     Present,
     decide,
 )
@@ -37,17 +37,17 @@ FACTS = CloneFacts(
     variables={"max_allowed_packet": str(64 << 20), "datadir": "/d"}, plugins=frozenset({"clone"}), data=1
 )
 RECORD = {"format": 1, "state": "complete", "donor": "db3", "donor_uuid": UUID, "files": 4, "bytes": 100}
-FREE = Place(server_uuid=UUID, free=1 << 40)
-THERE = Place(server_uuid=UUID, exists=True, record=RECORD, files=4, bytes=100)
+FREE = TargetDirectory(server_uuid=UUID, free=1 << 40)
+THERE = TargetDirectory(server_uuid=UUID, exists=True, record=RECORD, files=4, bytes=100)
 PATH = "/srv/copy"
 
 
 def test_directory_clone_is_idempotent() -> None:
-    assert decide(DONOR, FACTS, PATH, FREE) == Make(1)
+    assert decide(DONOR, FACTS, PATH, FREE) == CreateClone(1)
     assert decide(DONOR, FACTS, PATH, THERE) == Present(RECORD)
 
 
-REFUSED: dict[str, tuple[dict[str, Any], Place, str]] = {
+REFUSED: dict[str, tuple[dict[str, Any], TargetDirectory, str]] = {
     "not_on_donors_host": ({}, dataclasses.replace(FREE, server_uuid="another"), PATH),
     "directory_not_absolute": ({}, FREE, "srv/copy"),
     "directory_in_datadir": ({}, dataclasses.replace(FREE, inside=True), PATH),
@@ -75,14 +75,14 @@ def test_each_refusal_reason_is_reported(code: str) -> None:
 
 def test_all_refusal_reasons_are_reported_together() -> None:
     facts = dataclasses.replace(FACTS, plugins=frozenset(), running=True, not_innodb=("a.b (CSV)",))
-    verdict = decide(DONOR, facts, "copy", Place(parent=False, inside=True))
+    verdict = decide(DONOR, facts, "copy", TargetDirectory(parent=False, inside=True))
     assert isinstance(verdict, Refusal) and len(verdict.codes) == 7
 
 
 def test_running_clone_is_waited_for_only_if_it_is_this_one() -> None:
     at_work = dataclasses.replace(FACTS, local_running=True)
     begun = dataclasses.replace(THERE, record=dict(RECORD, state="begun"))
-    assert decide(DONOR, at_work, PATH, begun) == Join()
+    assert decide(DONOR, at_work, PATH, begun) == WaitForClone()
     other = decide(DONOR, at_work, PATH, FREE)
     assert isinstance(other, Refusal) and other.codes == ("clone_in_progress",)
 
@@ -125,17 +125,17 @@ def test_target_directory_is_inspected(tmp_path: Path) -> None:
     data.mkdir()
     (data / "auto.cnf").write_text(f"[auto]\nserver-uuid={UUID.upper()}\n")
     copy = tmp_path / "copy"
-    empty = look(str(copy), str(data))
+    empty = inspect_target(str(copy), str(data))
     assert (empty.server_uuid, empty.parent, empty.exists, empty.inside) == (UUID, True, False, False)
     assert empty.free > 0
     copy.mkdir()
     (copy / "ibdata1").write_bytes(b"x" * 7)
     write_record(str(copy), RECORD)
-    seen = look(str(copy), str(data))
+    seen = inspect_target(str(copy), str(data))
     assert (seen.exists, seen.files, seen.bytes, seen.record) == (True, 1, 7, RECORD)
-    assert look(str(data / "sub"), str(data)).inside
-    assert look(str(tmp_path / "no" / "copy"), str(data)).parent is False
-    assert look(str(copy), str(tmp_path / "elsewhere")).server_uuid == ""
+    assert inspect_target(str(data / "sub"), str(data)).inside
+    assert inspect_target(str(tmp_path / "no" / "copy"), str(data)).parent is False
+    assert inspect_target(str(copy), str(tmp_path / "elsewhere")).server_uuid == ""
 
 
 def test_record_formats_agree() -> None:

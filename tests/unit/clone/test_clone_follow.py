@@ -10,12 +10,12 @@ from typing import Any
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone import copy as clone
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.copy import Begun, Statement, finish, follow
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.copy import PreparedClone, Statement, finish, follow
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.progress import Progress, Stage
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import ConnectFailed, StatementFailed
 
-BEGUN = Begun("db2", before="yesterday", held="00000001-0000-0000-0000-000000000000:1-5")
+BEGUN = PreparedClone("db2", before="yesterday", held="00000001-0000-0000-0000-000000000000:1-5")
 EARLIER = Progress("Completed", "yesterday", "10.0.0.2:3306")
 COPYING = Progress(
     "In Progress",
@@ -125,7 +125,7 @@ def test_failure_reports_the_data_state_and_restores_super_read_only(
     monkeypatch: pytest.MonkeyPatch, seen: Progress, dropped: bool
 ) -> None:
     recipient = ScriptedRecipient(monkeypatch, COPYING, seen)
-    begun = Begun("db2", "yesterday", settings={"clone_max_data_bandwidth": 0})
+    begun = PreparedClone("db2", "yesterday", settings={"clone_max_data_bandwidth": 0})
     with pytest.raises(HaError) as caught:
         recipient.follow(begun=begun)
     assert caught.value.code == "clone_failed" and seen.error in caught.value.message
@@ -136,7 +136,7 @@ def test_failure_reports_the_data_state_and_restores_super_read_only(
 def test_donor_is_not_made_read_only(monkeypatch: pytest.MonkeyPatch) -> None:
     recipient = ScriptedRecipient(monkeypatch, BROKEN)
     with pytest.raises(HaError):
-        recipient.follow(begun=Begun("db2", opened=False))
+        recipient.follow(begun=PreparedClone("db2", opened=False))
     assert recipient.session.done == []
 
 
@@ -183,22 +183,22 @@ def test_timed_out_clone_keeps_running(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_monitoring_can_be_paused_and_resumed(monkeypatch: pytest.MonkeyPatch) -> None:
     recipient = ScriptedRecipient(monkeypatch, COPYING)
-    left = recipient.follow(leave=lambda seen, seconds: seconds >= 5)
-    assert isinstance(left, Begun) and left.seen.lasted >= 5 and left.seen.still >= 0
-    again = Begun.of(json.loads(json.dumps(left.as_dict())))
+    left = recipient.follow(should_pause=lambda seen, seconds: seconds >= 5)
+    assert isinstance(left, PreparedClone) and left.seen.lasted >= 5 and left.seen.still >= 0
+    again = PreparedClone.of(json.loads(json.dumps(left.as_dict())))
     assert again == left
     recipient.says, recipient.session = [COPYING, DONE], Session()
     assert recipient.follow(begun=again) is recipient.session
 
 
-def in_turns(recipient: ScriptedRecipient, seconds: float = 5.0, **options: Any) -> list[Begun]:
+def in_turns(recipient: ScriptedRecipient, seconds: float = 5.0, **options: Any) -> list[PreparedClone]:
     """Monitor with one process after another, as the action plugin does, until the clone ends or an error is raised."""
     begun: Any = BEGUN
     turns = []
     for _turn in range(1000):
         recipient.session = Session()
-        begun = recipient.follow(begun=begun, leave=lambda seen, so_far: so_far >= seconds, **options)
-        if not isinstance(begun, Begun):
+        begun = recipient.follow(begun=begun, should_pause=lambda seen, so_far: so_far >= seconds, **options)
+        if not isinstance(begun, PreparedClone):
             return turns
         turns.append(begun)
     raise AssertionError("no end")

@@ -9,12 +9,12 @@ from typing import Any
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone import plan as clone_plan
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.plan import (
-    EQUAL,
+    MATCHING_VARIABLES,
     CloneFacts,
     Ready,
     Running,
     Unchanged,
-    Wanted,
+    CloneRequest,
     decide,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.progress import Progress, Stage
@@ -40,11 +40,11 @@ def gtids(last: int, number: int = 1, first: int = 1) -> GtidSet:
     return GtidSet.parse(f"{uuid(number)}:{first}-{last}")
 
 
-VARIABLES = dict.fromkeys(EQUAL, "same") | {"max_allowed_packet": str(64 << 20), "mysqlx_port": "33060"}
+VARIABLES = dict.fromkeys(MATCHING_VARIABLES, "same") | {"max_allowed_packet": str(64 << 20), "mysqlx_port": "33060"}
 FACTS = CloneFacts(
     variables=VARIABLES, plugins=frozenset({"clone", "InnoDB"}), data=1 << 30, user_tables=5, free=1 << 40
 )
-DB4 = Wanted("db4")
+DB4 = CloneRequest("db4")
 EMPTY_FACTS = dataclasses.replace(FACTS, data=0, user_tables=0)
 
 
@@ -104,7 +104,7 @@ class World:
         self.silent[name] = NoAnswer(name, "timed_out", f"{name} timed out")
         return self
 
-    def decide(self, wanted: Wanted = DB4) -> clone_plan.Verdict:
+    def decide(self, wanted: CloneRequest = DB4) -> clone_plan.Verdict:
         members = tuple(member(n) for n in range(1, 5))
         answers = {**self.states, **self.silent}
         return decide(wanted, Observation(members, answers), self.facts)
@@ -117,7 +117,7 @@ def codes(verdict: clone_plan.Verdict) -> set[str]:
 
 
 # --- the donor -------------------------------------------------------------------------------------------------------
-def donor(world: World, wanted: Wanted = DB4) -> str:
+def donor(world: World, wanted: CloneRequest = DB4) -> str:
     verdict = world.decide(wanted)
     assert isinstance(verdict, Ready), verdict
     return verdict.donor
@@ -128,7 +128,7 @@ def test_semi_sync_replica_is_the_donor_only_while_k_others_acknowledge() -> Non
     assert donor(World((2, 3), k=2)) == "db1", "k of k: a slow donor would slow every commit"
     assert donor(World((2,), k=1)) == "db1"
     world = World((2, 3), k=2)
-    assert codes(world.decide(Wanted("db4", "db2"))) == {"donor_is_last_acknowledger"}
+    assert codes(world.decide(CloneRequest("db4", "db2"))) == {"donor_is_last_acknowledger"}
 
 
 @pytest.mark.parametrize(
@@ -146,7 +146,7 @@ def test_donor_must_have_transactions_that_replication_would_skip(changes: dict[
         world.state(name, executed=gtids(100) | gtids(50, 4))
     assert donor(world) == "db2"
     assert donor(world.state("db2", **changes)) == "db3"
-    refused = world.decide(Wanted("db4", "db2"))
+    refused = world.decide(CloneRequest("db4", "db2"))
     assert codes(refused) == {"donor_incomplete"}
     assert isinstance(refused, Refusal) and said in refused.reasons[0].message
 
@@ -179,13 +179,13 @@ def test_spare_replica_is_preferred_to_the_primary() -> None:
 
 
 def test_requested_donor_is_used_or_refused_but_never_replaced() -> None:
-    assert donor(World(), Wanted("db4", "db3")) == "db3"
-    assert donor(World(), Wanted("db4", "db1")) == "db1"
+    assert donor(World(), CloneRequest("db4", "db3")) == "db3"
+    assert donor(World(), CloneRequest("db4", "db1")) == "db1"
     world = World().fact("db3", tls=False)
-    assert codes(world.decide(Wanted("db4", "db3"))) == {"donor_without_tls"}
-    assert codes(World().decide(Wanted("db4", "db4"))) == {"donor_is_recipient"}
-    assert codes(World().decide(Wanted("db4", "db9"))) == {"unknown_member"}
-    assert codes(World().gone("db3").decide(Wanted("db4", "db3"))) == {"member_does_not_answer"}
+    assert codes(world.decide(CloneRequest("db4", "db3"))) == {"donor_without_tls"}
+    assert codes(World().decide(CloneRequest("db4", "db4"))) == {"donor_is_recipient"}
+    assert codes(World().decide(CloneRequest("db4", "db9"))) == {"unknown_member"}
+    assert codes(World().gone("db3").decide(CloneRequest("db4", "db3"))) == {"member_does_not_answer"}
 
 
 def test_refusal_lists_every_candidate_donor() -> None:
@@ -243,15 +243,15 @@ AGAINST: dict[str, tuple[str, dict[str, Any], dict[str, Any]]] = {
 def test_each_refusal_reason_is_reported(code: str) -> None:
     name, state, facts = AGAINST[code]
     world = World().state(name, **state).fact(name, **facts)
-    assert codes(world.decide(Wanted("db4", "db1"))) == {code}
+    assert codes(world.decide(CloneRequest("db4", "db1"))) == {code}
 
 
 def test_plugin_installed_in_the_cloned_data_is_not_missing() -> None:
     world = World().fact("db1", plugins=FACTS.plugins | {"group_replication", "CONNECTION_CONTROL"})
     world.fact("db1", installed=frozenset({"group_replication"}))
-    assert codes(world.decide(Wanted("db4", "db1"))) == {"plugins_missing"}
+    assert codes(world.decide(CloneRequest("db4", "db1"))) == {"plugins_missing"}
     world.fact("db1", installed=frozenset({"group_replication", "connection_control"}))
-    assert isinstance(world.decide(Wanted("db4", "db1")), Ready)
+    assert isinstance(world.decide(CloneRequest("db4", "db1")), Ready)
 
 
 def test_all_refusal_reasons_are_reported_together() -> None:
@@ -264,25 +264,25 @@ def test_all_refusal_reasons_are_reported_together() -> None:
         world.state(name, **state)
     # These two exclude others: a plugin that is missing on both servers, and a failed clone that has tables.
     expected = set(AGAINST) - {"plugins_missing", "clone_incomplete"}
-    assert codes(world.decide(Wanted("db4", "db1"))) >= expected - {"clone_in_progress"}
-    assert len(codes(world.decide(Wanted("db4", "db1")))) >= 17
+    assert codes(world.decide(CloneRequest("db4", "db1"))) >= expected - {"clone_in_progress"}
+    assert len(codes(world.decide(CloneRequest("db4", "db1")))) >= 17
 
 
 def test_primary_and_registered_semi_sync_replica_are_never_overwritten() -> None:
     world = World().state("db3", applier=Applier("OFF", error_number=1062))
-    assert "member_registered" in codes(world.decide(Wanted("db3", expendable=True)))
-    assert "member_is_primary" in codes(World().decide(Wanted("db1", expendable=True)))
+    assert "member_registered" in codes(world.decide(CloneRequest("db3", expendable=True)))
+    assert "member_is_primary" in codes(World().decide(CloneRequest("db1", expendable=True)))
 
 
 def test_donor_with_errant_or_missing_purged_transactions_is_refused() -> None:
     world = World().state("db2", executed=gtids(100) | gtids(2, number=2))
-    assert codes(world.decide(Wanted("db4", "db2"))) == {"errant_transactions"}
+    assert codes(world.decide(CloneRequest("db4", "db2"))) == {"errant_transactions"}
     verdict = world.decide()
     assert isinstance(verdict, Ready) and verdict.donor == "db3"
     world = World().state("db1", purged=gtids(95)).state("db2", executed=gtids(90))
-    assert codes(world.decide(Wanted("db4", "db2"))) == {"purged_transactions_needed"}
+    assert codes(world.decide(CloneRequest("db4", "db2"))) == {"purged_transactions_needed"}
     world = World().state("db2", applier=Applier("OFF", error_number=1062))
-    assert codes(world.decide(Wanted("db4", "db2"))) == {"applier_broken"}
+    assert codes(world.decide(CloneRequest("db4", "db2"))) == {"applier_broken"}
 
 
 def test_disk_space_is_the_donors_data_plus_margin_minus_dropped_data() -> None:
@@ -301,7 +301,7 @@ def test_data_is_overwritten_only_if_expendable() -> None:
     verdict = world.decide()
     assert codes(verdict) == {"recipient_has_data"}
     assert isinstance(verdict, Refusal) and str(SURPLUS) in verdict.reasons[0].evidence["only_here"]
-    ready = world.decide(Wanted("db4", expendable=True))
+    ready = world.decide(CloneRequest("db4", expendable=True))
     assert isinstance(ready, Ready) and str(SURPLUS) in ready.wipes
     assert "expendable" in ready.sentence("db4")
 
@@ -336,8 +336,8 @@ def done(source: str) -> Progress:
     return Progress("Completed", "2026-11-27 10:00:00", source, executed=str(gtids(90)))
 
 
-@pytest.mark.parametrize("wanted", [Wanted("db4"), Wanted("db4", expendable=True), Wanted("db4", "db2")])
-def test_replicating_cloned_or_complete_recipient_is_unchanged(wanted: Wanted) -> None:
+@pytest.mark.parametrize("wanted", [CloneRequest("db4"), CloneRequest("db4", expendable=True), CloneRequest("db4", "db2")])
+def test_replicating_cloned_or_complete_recipient_is_unchanged(wanted: CloneRequest) -> None:
     row = World().states["db1"].term
     assert row is not None
     follows = World()
@@ -371,14 +371,14 @@ CHANGED = {
 
 @pytest.mark.parametrize("what", CHANGED)
 def test_recipient_needs_a_clone_when(what: str) -> None:
-    assert isinstance(CHANGED[what]().decide(Wanted("db4", "db2", expendable=True)), Ready)
+    assert isinstance(CHANGED[what]().decide(CloneRequest("db4", "db2", expendable=True)), Ready)
 
 
 def test_running_clone_is_waited_for_or_refused() -> None:
     running_clone = Progress("In Progress", "2026", "10.0.0.2:3306", thread=9)
     world = World().fact("db4", clone=running_clone, running=True)
-    assert world.decide() == Running("db2") == world.decide(Wanted("db4", "db2"))
-    assert codes(world.decide(Wanted("db4", "db3"))) == {"clone_in_progress"}
+    assert world.decide() == Running("db2") == world.decide(CloneRequest("db4", "db2"))
+    assert codes(world.decide(CloneRequest("db4", "db3"))) == {"clone_in_progress"}
     unknown_donor = dataclasses.replace(running_clone, source="10.9.9.9:3306")
     assert codes(world.fact("db4", clone=unknown_donor).decide()) == {"clone_in_progress"}
 

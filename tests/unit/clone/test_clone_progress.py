@@ -11,7 +11,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.progress i
     Meter,
     Progress,
     Stage,
-    away_line,
+    unreachable_line,
     duration,
     from_rows,
     line,
@@ -82,12 +82,12 @@ def test_stall_is_reported_without_a_remaining_time() -> None:
 
 
 def test_line_for_an_unreachable_recipient_gives_the_next_step() -> None:
-    assert "start mysqld on that host now" in away_line("db4", "db2", True, 3, True)
-    assert "start it now" not in away_line("db4", "db2", True, 3, False)
-    assert "start it now" in away_line("db4", "db2", True, 30, False)
-    assert "start it now" not in away_line("db4", "db2", False, 3, False)
-    assert "start it now" in away_line("db4", "db2", False, 30, False)
-    assert "the copy continues on the servers" in away_line("db4", "db2", False, 3, False)
+    assert "start mysqld on that host now" in unreachable_line("db4", "db2", True, 3, True)
+    assert "start it now" not in unreachable_line("db4", "db2", True, 3, False)
+    assert "start it now" in unreachable_line("db4", "db2", True, 30, False)
+    assert "start it now" not in unreachable_line("db4", "db2", False, 3, False)
+    assert "start it now" in unreachable_line("db4", "db2", False, 30, False)
+    assert "the copy continues on the servers" in unreachable_line("db4", "db2", False, 3, False)
 
 
 def test_rate_covers_only_the_last_seconds() -> None:

@@ -7,15 +7,15 @@ import dataclasses
 from typing import Any
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.foretold import Foretold
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.foretold import PredictedDonor
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.plan import (
-    EQUAL,
+    MATCHING_VARIABLES,
     CloneFacts,
     Ready,
     Running,
     Unchanged,
     Verdict,
-    Wanted,
+    CloneRequest,
     decide,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.progress import Progress
@@ -34,17 +34,17 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
 PRIMARY, NEW, DEAD = (f"0000000{n}-0000-0000-0000-000000000000" for n in (1, 4, 9))
 BACKUP = Member("the backup", "10.0.0.30", 3306, 3306, acknowledges=False)
 MEMBERS = (Member("db1", "10.0.0.1", server_uuid=PRIMARY), Member("db4", "10.0.0.4", server_uuid=NEW), BACKUP)
-WANTED = Wanted("db4", BACKUP.name, restored=True)
-SETTINGS = {name: "same" for name in EQUAL if not name.startswith("version_")}
+WANTED = CloneRequest("db4", BACKUP.name, restored=True)
+SETTINGS = {name: "same" for name in MATCHING_VARIABLES if not name.startswith("version_")}
 
 
 def gtids(last: int, of: str = PRIMARY) -> GtidSet:
     return GtidSet.parse(f"{of}:1-{last}")
 
 
-FORETOLD = Foretold("8.4.6", gtids(80), 1 << 30, SETTINGS)
+FORETOLD = PredictedDonor("8.4.6", gtids(80), 1 << 30, SETTINGS)
 OWN = CloneFacts(
-    variables=dict.fromkeys(EQUAL, "same") | {"max_allowed_packet": str(64 << 20)},
+    variables=dict.fromkeys(MATCHING_VARIABLES, "same") | {"max_allowed_packet": str(64 << 20)},
     plugins=frozenset({"clone", "InnoDB"}),
     free=1 << 40,
 )
@@ -57,7 +57,7 @@ def primary(**changes: Any) -> ServerState:
 
 
 def decided(
-    foretold: Foretold | None = FORETOLD, own: CloneFacts = OWN, first: ServerState | None = None, **state: Any
+    foretold: PredictedDonor | None = FORETOLD, own: CloneFacts = OWN, first: ServerState | None = None, **state: Any
 ) -> Verdict:
     new = ServerState("db4", NEW, 4, "8.4.6", EMPTY, read_only=True, super_read_only=True)
     silent = NoAnswer(BACKUP.name, "refused", "nothing listens there")
@@ -81,7 +81,7 @@ def codes(verdict: Verdict) -> tuple[str, ...]:
 def test_restored_backup_is_a_donor_without_a_replication_source() -> None:
     found = decided()
     assert isinstance(found, Ready) and found.donor == BACKUP.name and found.data == 1 << 30
-    assert Foretold.of(FORETOLD.as_dict()) == FORETOLD
+    assert PredictedDonor.of(FORETOLD.as_dict()) == FORETOLD
 
 
 AGAINST: dict[str, tuple[str, dict[str, Any]]] = {

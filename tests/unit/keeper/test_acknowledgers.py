@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import acknowledgers
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.acknowledgers import Circle, Reader, Witness
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.acknowledgers import QuorumState, LocalReader, ReplicaPoller
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import schema, spoken_heartbeat
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.dialect import Dialect
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import ConnectFailed, StatementFailed
@@ -58,7 +58,7 @@ class Server:
             names = ("sequence", "source_active", "no_tx", "wait_count", "timeout_ms", "clients", "wait_no_replica")
             said = dict.fromkeys(names, 1)
             return {**said, "server_uuid": ME, "term": values[0], "written_at": 5.5, "wait_point": "AFTER_SYNC"}
-        if sql == self.dialect.semi_sync_variable(acknowledgers.QUESTION):
+        if sql == self.dialect.semi_sync_variable(acknowledgers.REPLICA_QUERY):
             row = {"server_uuid": self.uuid, "clock": self.clock, "acknowledges": 1, "receiver": "ON"}
             more = dict.fromkeys(("heard_at", "queueing_since", "relay_bytes", "primary_uuid"))
             return {**row, **more, "source_uuid": ME, "term": 7, "revision": 9}
@@ -72,8 +72,8 @@ class Server:
 
 
 @pytest.fixture
-def quorum() -> Circle:
-    quorum = Circle(lambda: None)
+def quorum() -> QuorumState:
+    quorum = QuorumState(lambda: None)
     quorum.order(serving=True, asking=True, revision=9, sequence=44)
     return quorum
 
@@ -87,9 +87,9 @@ class Clock:
         return self.now
 
 
-def test_membership_record_is_read_once_and_semi_sync_state_every_time(quorum: Circle) -> None:
+def test_membership_record_is_read_once_and_semi_sync_state_every_time(quorum: QuorumState) -> None:
     server = Server()
-    reader = Reader(quorum, lambda: server, lambda _member: Server(OTHER), Clock())  # type: ignore
+    reader = LocalReader(quorum, lambda: server, lambda _member: Server(OTHER), Clock())  # type: ignore
     for _turn in range(3):
         reader.read(True)
     assert [sql for sql, _values in server.said].count(schema.SELECT_TERM) == 1
@@ -103,9 +103,9 @@ def test_membership_record_is_read_once_and_semi_sync_state_every_time(quorum: C
     assert quorum.own(), "the semi-sync state outlives the membership record"
 
 
-def test_only_registered_semi_sync_replicas_of_a_primary_are_polled(quorum: Circle) -> None:
+def test_only_registered_semi_sync_replicas_of_a_primary_are_polled(quorum: QuorumState) -> None:
     server = Server()
-    reader = Reader(quorum, lambda: server, lambda _member: Server(OTHER), Clock())  # type: ignore
+    reader = LocalReader(quorum, lambda: server, lambda _member: Server(OTHER), Clock())  # type: ignore
     reader.read(False)
     assert [m.name for m in quorum.members()] == ["db2"]
     quorum.order(serving=False, asking=False)
@@ -118,11 +118,11 @@ def heartbeats_sent(peer: Server) -> list[dict[str, Any]]:
     return [json.loads(values[0]) for sql, values in peer.said if sql == spoken_heartbeat.PUBLISH_SQL]
 
 
-def test_out_of_band_heartbeat_has_the_replica_time_from_before_the_state_was_read(quorum: Circle) -> None:
+def test_out_of_band_heartbeat_has_the_replica_time_from_before_the_state_was_read(quorum: QuorumState) -> None:
     """Stamped on arrival, a heartbeat that was delayed in transit would look fresh."""
     clock, server, peer = Clock(), Server(), Server(OTHER)
-    reader = Reader(quorum, lambda: server, lambda _member: peer, clock)  # type: ignore
-    poller = Witness(quorum, DB2, lambda _member: peer, clock)  # type: ignore
+    reader = LocalReader(quorum, lambda: server, lambda _member: peer, clock)  # type: ignore
+    poller = ReplicaPoller(quorum, DB2, lambda _member: peer, clock)  # type: ignore
     reader.read(True)
     poller.poll(True)
     assert heartbeats_sent(peer) == [], "its clock is not known yet"
@@ -138,11 +138,11 @@ def test_out_of_band_heartbeat_has_the_replica_time_from_before_the_state_was_re
     assert reported and reported.heartbeat.server_uuid == ME
 
 
-def test_out_of_band_heartbeat_is_resent_after_a_reconnect(quorum: Circle) -> None:
+def test_out_of_band_heartbeat_is_resent_after_a_reconnect(quorum: QuorumState) -> None:
     """The primary may be dead by then, and this is its only remaining semi-sync state."""
     clock, server, peers = Clock(), Server(), [Server(OTHER), Server(OTHER)]
-    reader = Reader(quorum, lambda: server, lambda _member: peers[0], clock)  # type: ignore
-    poller = Witness(quorum, DB2, lambda _member: next(p for p in peers if p.usable), clock)  # type: ignore
+    reader = LocalReader(quorum, lambda: server, lambda _member: peers[0], clock)  # type: ignore
+    poller = ReplicaPoller(quorum, DB2, lambda _member: next(p for p in peers if p.usable), clock)  # type: ignore
     for _turn in range(2):
         poller.poll(True)
         reader.read(True)
@@ -153,12 +153,12 @@ def test_out_of_band_heartbeat_is_resent_after_a_reconnect(quorum: Circle) -> No
 
 
 @pytest.mark.parametrize("plugins", ["source", "master"])
-def test_answers_confirm_the_lease_only_for_their_membership_record(quorum: Circle, plugins: str) -> None:
+def test_answers_confirm_the_lease_only_for_their_membership_record(quorum: QuorumState, plugins: str) -> None:
     """This includes servers with the old semi-sync plugins, which know only the old variable names."""
     clock, server, peer = Clock(), Server(plugins=plugins), Server(OTHER, plugins)
-    reader = Reader(quorum, lambda: server, lambda _member: peer, clock)  # type: ignore
+    reader = LocalReader(quorum, lambda: server, lambda _member: peer, clock)  # type: ignore
     reader.read(True)
-    Witness(quorum, DB2, lambda _member: peer, clock).poll(True)  # type: ignore
+    ReplicaPoller(quorum, DB2, lambda _member: peer, clock).poll(True)  # type: ignore
     found = quorum.confirmation(7, 9)
     assert found and found.by == ("db2",)
     assert quorum.confirmation(7, 10) is None
@@ -167,9 +167,9 @@ def test_answers_confirm_the_lease_only_for_their_membership_record(quorum: Circ
     assert quorum.confirmation(7, 9) is None
 
 
-def test_idle_replica_is_pinged_and_not_queried(quorum: Circle) -> None:
+def test_idle_replica_is_pinged_and_not_queried(quorum: QuorumState) -> None:
     peer = Server(OTHER)
-    poller = Witness(quorum, DB2, lambda _member: peer, Clock())  # type: ignore
+    poller = ReplicaPoller(quorum, DB2, lambda _member: peer, Clock())  # type: ignore
     poller.poll(False)
     assert [sql for sql, _values in peer.said] == ["DO 0"]
 
@@ -177,10 +177,10 @@ def test_idle_replica_is_pinged_and_not_queried(quorum: Circle) -> None:
 @pytest.mark.parametrize(
     "error", [ConnectFailed("timed_out", "timed out"), StatementFailed("deadline_exceeded", "timed out")]
 )
-def test_unreachable_replica_is_reported_and_confirms_nothing_new(quorum: Circle, error: Exception) -> None:
+def test_unreachable_replica_is_reported_and_confirms_nothing_new(quorum: QuorumState, error: Exception) -> None:
     peer = Server(OTHER)
     peer.fails = error
-    poller = Witness(quorum, DB2, lambda _member: peer, Clock())  # type: ignore
+    poller = ReplicaPoller(quorum, DB2, lambda _member: peer, Clock())  # type: ignore
     poller.poll(True)
     assert quorum.last_answers() == {"db2": "timed out"}
     peer.fails = None
@@ -188,12 +188,12 @@ def test_unreachable_replica_is_reported_and_confirms_nothing_new(quorum: Circle
     assert quorum.last_answers() == {"db2": "receiver ON"}
 
 
-def test_different_server_at_the_replica_address_is_not_trusted(quorum: Circle) -> None:
-    Witness(quorum, DB2, lambda _member: Server("dddd"), Clock()).poll(True)  # type: ignore
+def test_different_server_at_the_replica_address_is_not_trusted(quorum: QuorumState) -> None:
+    ReplicaPoller(quorum, DB2, lambda _member: Server("dddd"), Clock()).poll(True)  # type: ignore
     assert "a different server responds" in quorum.last_answers()["db2"]
 
 
-def test_hanging_replica_blocks_no_other_thread(quorum: Circle) -> None:
+def test_hanging_replica_blocks_no_other_thread(quorum: QuorumState) -> None:
     """The second replica is polled and its answer reaches the loop while the first connection is still pending."""
     hangs, answered = threading.Event(), threading.Event()
 
@@ -204,7 +204,7 @@ def test_hanging_replica_blocks_no_other_thread(quorum: Circle) -> None:
         return Server("cccc")
 
     quorum._wake = answered.set
-    witnesses = [Witness(quorum, m, connect, Clock()) for m in (DB2, Member("db3", "h3", server_uuid="cccc"))]
+    witnesses = [ReplicaPoller(quorum, m, connect, Clock()) for m in (DB2, Member("db3", "h3", server_uuid="cccc"))]
     for poller in witnesses:
         poller.start()
     assert answered.wait(20)

@@ -141,7 +141,7 @@ class FakeHost:
                 return ()
 
         monkeypatch.setattr(address, "run_ip", run_ip)
-        monkeypatch.setattr(neighbour, "Wire", Wire)
+        monkeypatch.setattr(neighbour, "NeighbourSocket", Wire)
         monkeypatch.setattr(neighbour, "interface_mac", lambda interface: "02:42:0a:00:00:0b")
 
     def ask(self, state: str, plain: str = "10.0.0.50", **options: Any) -> vip.Result:

@@ -17,23 +17,23 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.fence imp
     NOTHING,
     Decision,
     Facts,
-    Heard,
-    Stand,
+    PeerReport,
+    Tenure,
     decide,
 )
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.lease import Beat, Seen, Timing
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.lease import Beat, LocalStatus, Timing
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 TIMING = Timing()
 NOW = 1000.0
 ME, NEW, THIRD = "me", "new", "third"
-SEEN = Seen(NOW - 0.02, ME, True, term=7, revision=9, primary_uuid=ME, k=1)
+SEEN = LocalStatus(NOW - 0.02, ME, True, term=7, revision=9, primary_uuid=ME, k=1)
 YOUNG, OLD = Beat(NOW - 0.1, ME, 7, 3), Beat(NOW - 5.0, ME, 7, 3)
-LONG = Stand(NOW - 60.0, ME, 7)
-SAME = Heard("db2", NEW, NOW - 0.1, 7, 9, ME, "proven", "ON", ME)
-SAME3 = Heard("db3", THIRD, NOW - 0.1, 7, 9, ME, "proven", "ON", ME)
-NEWER = Heard("db2", NEW, NOW - 0.1, 8, 10, NEW, "proven", "OFF", ME)
+LONG = Tenure(NOW - 60.0, ME, 7)
+SAME = PeerReport("db2", NEW, NOW - 0.1, 7, 9, ME, "proven", "ON", ME)
+SAME3 = PeerReport("db3", THIRD, NOW - 0.1, 7, 9, ME, "proven", "ON", ME)
+NEWER = PeerReport("db2", NEW, NOW - 0.1, 8, 10, NEW, "proven", "OFF", ME)
 OFF2 = dataclasses.replace(SAME, receiver="OFF", off_since=NOW - 2.0)
 OFF3 = dataclasses.replace(SAME3, receiver="OFF", off_since=NOW - 2.0)
 BASE = Facts(lease.Facts(NOW, SEEN, OLD), LONG, frozenset({NEW, THIRD}), (SAME, SAME3))
@@ -47,7 +47,7 @@ def seen(**changes: object) -> Facts:
     return local(seen=dataclasses.replace(SEEN, **changes))
 
 
-def reported(*answers: Heard, facts: Facts = BASE) -> Facts:
+def reported(*answers: PeerReport, facts: Facts = BASE) -> Facts:
     return dataclasses.replace(facts, reported=answers)
 
 
@@ -80,11 +80,11 @@ TABLE = [
     ("a read-only server that hangs", seen(asked_at=NOW - 9.0, writable=False), NOTHING, "server_silent"),
     ("the lease expired", BASE, END_SESSIONS, "lease_expired"),
     ("no heartbeat for a whole lease", local(beat=None), END_SESSIONS, "no_lease"),
-    ("it answers again", dataclasses.replace(BASE, tenure=Stand(NOW - 1.4, ME, 7)), ASK_PEERS, "lease_expired"),
+    ("it answers again", dataclasses.replace(BASE, tenure=Tenure(NOW - 1.4, ME, 7)), ASK_PEERS, "lease_expired"),
     ("the keeper started", dataclasses.replace(local(beat=None), tenure=None), ASK_PEERS, "no_lease"),
     (
         "a tenure that starts in the future",
-        dataclasses.replace(BASE, tenure=Stand(NOW + 5, ME, 7)),
+        dataclasses.replace(BASE, tenure=Tenure(NOW + 5, ME, 7)),
         ASK_PEERS,
         "lease_expired",
     ),
@@ -139,7 +139,7 @@ TABLE = [
     ),
     ("the same record, naming another", reported(dataclasses.replace(NEWER, term=7, revision=9)), END_SESSIONS, None),
     ("an older record, naming another", reported(dataclasses.replace(NEWER, term=6, revision=8)), END_SESSIONS, None),
-    ("a peer without a membership record", reported(Heard("db2", NEW, NOW - 0.1)), END_SESSIONS, "lease_expired"),
+    ("a peer without a membership record", reported(PeerReport("db2", NEW, NOW - 0.1)), END_SESSIONS, "lease_expired"),
     (
         "semi-sync was switched off",
         local(beat=dataclasses.replace(YOUNG, source_active=False)),
@@ -176,7 +176,7 @@ def test_frozen_decision_names_the_stopped_receivers() -> None:
 
 def test_primary_tenure_is_tracked() -> None:
     started = fence.tenure(lease.Facts(NOW, SEEN, None), TIMING, None)
-    assert started == Stand(NOW, ME, 7)
+    assert started == Tenure(NOW, ME, 7)
     later = lease.Facts(NOW + 0.5, dataclasses.replace(SEEN, asked_at=NOW + 0.5), OLD)
     assert fence.tenure(later, TIMING, started) == started
     hung = lease.Facts(NOW + 3.0, SEEN, OLD)
@@ -213,7 +213,7 @@ def test_decision_is_rechecked_before_acting(action: str, changes: dict[str, obj
 uuids = st.sampled_from([ME, ME, ME, NEW])
 times = st.sampled_from([NOW, NOW - 0.1, NOW - 1.4, NOW - 1.6, NOW - 60, NOW + 1])
 all_seen = st.builds(
-    Seen,
+    LocalStatus,
     asked_at=times,
     server_uuid=uuids,
     writable=st.sampled_from([True, True, False]),
@@ -233,7 +233,7 @@ all_beats = st.builds(
 )
 all_heard = st.lists(
     st.builds(
-        Heard,
+        PeerReport,
         name=st.sampled_from(["db2", "db3"]),
         server_uuid=st.sampled_from([NEW, THIRD]),
         asked_at=times,
@@ -255,7 +255,7 @@ cases = st.builds(
         gone=st.sampled_from(["", "", "", "refused"]),
         stopping=st.sampled_from([False, False, False, True]),
     ),
-    tenure=st.one_of(st.none(), st.builds(Stand, times, st.just(ME), st.just(7))),
+    tenure=st.one_of(st.none(), st.builds(Tenure, times, st.just(ME), st.just(7))),
     acknowledgers=st.sampled_from([frozenset(), frozenset({NEW}), frozenset({NEW, THIRD})]),
     reported=all_heard,
 )

@@ -11,13 +11,13 @@ from typing import Any
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import fence, fencing
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.fence import Decision, Heard
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.fence import Decision, PeerReport
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.fencing import (
-    Asker,
+    PeerPoller,
     Fencer,
-    Orders,
+    FencingState,
     Peer,
-    Spared,
+    SparedAccounts,
     read_peer,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import (
@@ -39,7 +39,7 @@ MEMBERS = [
     {"name": "db3", "host": "h3", "port": 33062, "server_uuid": "cccc", "acknowledges": False},
 ]
 PEER = Member("db2", "h2", server_uuid=OTHER)
-SPARED = Spared(frozenset({"lossless_keeper", "lossless_admin"}), "lossless_repl_")
+SPARED = SparedAccounts(frozenset({"lossless_keeper", "lossless_admin"}), "lossless_repl_")
 
 
 class Server:
@@ -119,15 +119,15 @@ def failed(errno: int) -> StatementFailed:
 
 
 @pytest.fixture
-def fencing_state() -> Orders:
-    return Orders(lambda: None)
+def fencing_state() -> FencingState:
+    return FencingState(lambda: None)
 
 
-def fencer(fencing_state: Orders, server: Server) -> Fencer:
+def fencer(fencing_state: FencingState, server: Server) -> Fencer:
     return Fencer(fencing_state, lambda: server, lambda: 100.0, SPARED, deadline=0.5)
 
 
-def execute_decision(fencing_state: Orders, server: Server, order: Decision) -> Fencer:
+def execute_decision(fencing_state: FencingState, server: Server, order: Decision) -> Fencer:
     worker = fencer(fencing_state, server)
     fencing_state.order(order)
     worker.execute_decision(order)
@@ -148,18 +148,18 @@ def execute_decision(fencing_state: Orders, server: Server, order: Decision) -> 
 )
 def test_collection_accounts_are_spared(user: str, spared: bool) -> None:
     assert SPARED.spares(user) is spared
-    assert not Spared().spares("lossless_repl_3"), "an empty prefix must not match every account"
+    assert not SparedAccounts().spares("lossless_repl_3"), "an empty prefix must not match every account"
 
 
-def test_only_application_sessions_are_ended(fencing_state: Orders) -> None:
+def test_only_application_sessions_are_ended(fencing_state: FencingState) -> None:
     server = Server()
     server.sessions[14], server.sessions[15] = "lossless_admin", "lossless_repl_2"
     execute_decision(fencing_state, server, END)
     assert server.said == ["KILL CONNECTION 11", "KILL CONNECTION 12", "KILL CONNECTION 13"]
-    assert fencing_state.done() == fencing.Done(ended=3)
+    assert fencing_state.done() == fencing.FencingResult(ended=3)
 
 
-def test_blocked_commit_stays_in_the_process_list_and_is_counted_once(fencing_state: Orders) -> None:
+def test_blocked_commit_stays_in_the_process_list_and_is_counted_once(fencing_state: FencingState) -> None:
     server = Server()
     worker = execute_decision(fencing_state, server, END)
     server.sessions = {12: "app", 16: "app"}
@@ -168,15 +168,15 @@ def test_blocked_commit_stays_in_the_process_list_and_is_counted_once(fencing_st
     assert len(server.said) == 5, "it is killed again, because the ID may belong to another session"
 
 
-def test_unkillable_session_is_reported_and_closed_session_is_ignored(fencing_state: Orders) -> None:
+def test_unkillable_session_is_reported_and_closed_session_is_ignored(fencing_state: FencingState) -> None:
     server = Server()
     server.errors = {"KILL CONNECTION 11": failed(1094), "KILL CONNECTION 13": failed(1095)}
     execute_decision(fencing_state, server, END)
-    assert fencing_state.done() == fencing.Done(ended=1, refused=("report",))
+    assert fencing_state.done() == fencing.FencingResult(ended=1, refused=("report",))
     assert fencing_state.trouble() == ()
 
 
-def test_no_further_session_is_ended_once_the_lease_is_back(fencing_state: Orders) -> None:
+def test_no_further_session_is_ended_once_the_lease_is_back(fencing_state: FencingState) -> None:
     server = Server()
     server.after = lambda sql: fencing_state.order(NOTHING)
     execute_decision(fencing_state, server, END)
@@ -184,7 +184,7 @@ def test_no_further_session_is_ended_once_the_lease_is_back(fencing_state: Order
 
 
 @pytest.mark.parametrize("changes", [{"read_only": 1}, {"offline": 1}, {"revision": 10}, {"primary": OTHER}], ids=str)
-def test_server_whose_state_changed_is_not_fenced(fencing_state: Orders, changes: dict[str, Any]) -> None:
+def test_server_whose_state_changed_is_not_fenced(fencing_state: FencingState, changes: dict[str, Any]) -> None:
     server = Server()
     for name, value in changes.items():
         setattr(server, name, value)
@@ -192,7 +192,7 @@ def test_server_whose_state_changed_is_not_fenced(fencing_state: Orders, changes
     assert server.said == []
 
 
-def test_withdrawn_decision_is_not_executed(fencing_state: Orders) -> None:
+def test_withdrawn_decision_is_not_executed(fencing_state: FencingState) -> None:
     server = Server()
     worker = fencer(fencing_state, server)
     fencing_state.order(NOTHING)
@@ -202,7 +202,7 @@ def test_withdrawn_decision_is_not_executed(fencing_state: Orders) -> None:
 
 
 # --- the fence -------------------------------------------------------------------------------------------------------
-def test_fence_sets_offline_mode_before_super_read_only(fencing_state: Orders) -> None:
+def test_fence_sets_offline_mode_before_super_read_only(fencing_state: FencingState) -> None:
     server = Server()
     worker = execute_decision(fencing_state, server, FENCE)
     assert server.said == ["SET GLOBAL offline_mode = ON", "SET GLOBAL super_read_only = ON"]
@@ -211,7 +211,7 @@ def test_fence_sets_offline_mode_before_super_read_only(fencing_state: Orders) -
     assert fencing_state.done().waits == ""
 
 
-def test_super_read_only_blocked_by_a_commit_is_retried(fencing_state: Orders) -> None:
+def test_super_read_only_blocked_by_a_commit_is_retried(fencing_state: FencingState) -> None:
     server = Server()
     server.errors = {"super_read_only": failed(1205)}
     worker = execute_decision(fencing_state, server, FENCE)
@@ -224,14 +224,14 @@ def test_super_read_only_blocked_by_a_commit_is_retried(fencing_state: Orders) -
     assert fencing_state.trouble() == ()
 
 
-def test_fencer_never_opens_a_server_or_changes_semi_sync(fencing_state: Orders) -> None:
+def test_fencer_never_opens_a_server_or_changes_semi_sync(fencing_state: FencingState) -> None:
     server = Server()
     for order in (END, FENCE, ASK, END, NOTHING, FENCE):
         execute_decision(fencing_state, server, order)
     assert not [s for s in server.said if "OFF" in s or "semi_sync" in s]
 
 
-def test_fencing_error_is_reported_and_cleared_afterwards(fencing_state: Orders) -> None:
+def test_fencing_error_is_reported_and_cleared_afterwards(fencing_state: FencingState) -> None:
     server = Server()
     server.errors = {"offline_mode": StatementFailed("deadline_exceeded", "no answer within 0.5 s")}
     worker = execute_decision(fencing_state, server, FENCE)
@@ -241,7 +241,7 @@ def test_fencing_error_is_reported_and_cleared_afterwards(fencing_state: Orders)
     assert fencing_state.trouble() == ()
 
 
-def test_fencing_connection_is_opened_in_advance(fencing_state: Orders) -> None:
+def test_fencing_connection_is_opened_in_advance(fencing_state: FencingState) -> None:
     opened = []
     worker = Fencer(fencing_state, lambda: opened.append(1) or Server(), lambda: 0.0, SPARED, deadline=0.5)  # type: ignore
     worker.keep_alive()
@@ -254,7 +254,7 @@ def test_fencing_connection_is_opened_in_advance(fencing_state: Orders) -> None:
     assert [m.name for m in question[1]] == ["db2", "db3"], "all registered members except the local server"
 
 
-def test_server_without_the_ha_schema_has_no_peers(fencing_state: Orders) -> None:
+def test_server_without_the_ha_schema_has_no_peers(fencing_state: FencingState) -> None:
     server = Server()
     server.errors = {"term": failed(1146)}
     fencer(fencing_state, server).keep_alive()
@@ -263,7 +263,7 @@ def test_server_without_the_ha_schema_has_no_peers(fencing_state: Orders) -> Non
 
 @pytest.mark.parametrize("members", ["{", "[1]", '[{"name": "db2"}]'])
 def test_malformed_membership_record_stops_no_thread(
-    fencing_state: Orders, monkeypatch: pytest.MonkeyPatch, members: str
+    fencing_state: FencingState, monkeypatch: pytest.MonkeyPatch, members: str
 ) -> None:
     monkeypatch.setattr(json, "dumps", lambda _members: members)
     worker = execute_decision(fencing_state, Server(), ASK)
@@ -278,7 +278,7 @@ def test_malformed_membership_record_stops_no_thread(
 def test_peer_report_is_parsed() -> None:
     server = Server()
     server.uuid, server.primary, server.receiver = OTHER, OTHER, "CONNECTING"
-    assert read_peer(server, PEER, 5.0, within=0.5) == Heard("db2", OTHER, 5.0, 7, 9, OTHER, "proven", "CONNECTING", ME)
+    assert read_peer(server, PEER, 5.0, within=0.5) == PeerReport("db2", OTHER, 5.0, 7, 9, OTHER, "proven", "CONNECTING", ME)
     server.receiver = server.term = server.revision = server.primary = None
     found = read_peer(server, PEER, 5.0, within=0.5)
     assert (found.receiver, found.term, found.revision, found.primary_uuid) == ("OFF", 0, 0, "")
@@ -292,11 +292,11 @@ def test_different_server_at_the_peer_address_is_not_trusted() -> None:
     assert caught.value.code == "another_server"
 
 
-def said(receiver: str, at: float, **more: Any) -> Heard:
-    return Heard("db2", OTHER, at, receiver=receiver, **more)
+def said(receiver: str, at: float, **more: Any) -> PeerReport:
+    return PeerReport("db2", OTHER, at, receiver=receiver, **more)
 
 
-def test_receiver_stop_time_is_tracked(fencing_state: Orders) -> None:
+def test_receiver_stop_time_is_tracked(fencing_state: FencingState) -> None:
     fencing_state.order(ASK)
     for receiver, at, since in (
         ("OFF", 10.0, 10.0),
@@ -309,7 +309,7 @@ def test_receiver_stop_time_is_tracked(fencing_state: Orders) -> None:
         assert fencing_state.reported()[0].off_since == since
 
 
-def test_peer_reports_are_cleared_when_the_lease_returns_and_late_ones_dropped(fencing_state: Orders) -> None:
+def test_peer_reports_are_cleared_when_the_lease_returns_and_late_ones_dropped(fencing_state: FencingState) -> None:
     fencing_state.order(ASK)
     fencing_state.put_report(0, said("ON", 10.0))
     fencing_state.put_unreachable(0, "db3", "timed out")
@@ -327,15 +327,15 @@ def test_peer_reports_are_cleared_when_the_lease_returns_and_late_ones_dropped(f
 
 def test_only_a_changed_report_wakes_the_loop() -> None:
     woken = []
-    fencing_state = Orders(lambda: woken.append(1))
+    fencing_state = FencingState(lambda: woken.append(1))
     fencing_state.order(ASK)
     for answer in (said("ON", 1.0), said("ON", 2.0), said("OFF", 3.0), said("OFF", 4.0), said("OFF", 5.0, term=8)):
         fencing_state.put_report(0, answer)
     assert len(woken) == 3
 
 
-def asked(monkeypatch: pytest.MonkeyPatch, connect: Any) -> tuple[Orders, list[Any]]:
-    fencing_state, logins = Orders(lambda: None), []
+def asked(monkeypatch: pytest.MonkeyPatch, connect: Any) -> tuple[FencingState, list[Any]]:
+    fencing_state, logins = FencingState(lambda: None), []
 
     def opened(name: str, host: str, port: int, login: Login, *, within: float) -> Server:
         logins.append((name, host, port, login))
@@ -346,7 +346,7 @@ def asked(monkeypatch: pytest.MonkeyPatch, connect: Any) -> tuple[Orders, list[A
     fencer(fencing_state, Server()).execute_decision(ASK)
     question = fencing_state.wait_for_question(0.0)
     assert question is not None
-    asker = Asker(fencing_state, lambda: Login("lossless_keeper", CANARY, ca="/ca.pem"), lambda: 100.0, deadline=0.5)
+    asker = PeerPoller(fencing_state, lambda: Login("lossless_keeper", CANARY, ca="/ca.pem"), lambda: 100.0, deadline=0.5)
     asker.ask(*question)
     return fencing_state, logins
 
@@ -376,7 +376,7 @@ def test_hanging_peer_is_not_queried_twice_at_once(monkeypatch: pytest.MonkeyPat
         raise ConnectFailed("timed_out", "timed out")
 
     monkeypatch.setattr(fencing.Session, "connect", connect)
-    fencing_state = Orders(lambda: None)
+    fencing_state = FencingState(lambda: None)
     peer = Peer(PEER, lambda: Login("k"), lambda: 0.0, 0.5)
     first = threading.Thread(target=peer.ask, args=(fencing_state, 0))
     first.start()
@@ -388,7 +388,7 @@ def test_hanging_peer_is_not_queried_twice_at_once(monkeypatch: pytest.MonkeyPat
     assert attempts == [1]
 
 
-def test_fencer_has_work_while_an_action_or_a_record_read_is_pending(fencing_state: Orders) -> None:
+def test_fencer_has_work_while_an_action_or_a_record_read_is_pending(fencing_state: FencingState) -> None:
     assert fencing_state.wait_for_work(0.0) is None
     fencing_state.order(ASK)
     assert fencing_state.wait_for_work(0.0) == ASK, "its peers are not known yet"

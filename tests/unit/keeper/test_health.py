@@ -16,7 +16,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import (
     replica,
     status,
 )
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.heartbeat import Notes
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.heartbeat import LocalState
 
 NOW = 100.0
 GOOD = replica.Sample("me", "p", True, False, False, "", "ON", "p", "ON", 0, 7, 0.3, 60.0)
@@ -34,7 +34,7 @@ PRIMARY = {
 
 
 def monitor():
-    return replica.ReplicaMonitor(Notes(lambda: None), lambda: None, lambda: NOW)
+    return replica.ReplicaMonitor(LocalState(lambda: None), lambda: None, lambda: NOW)
 
 
 def of_replica(**changes):

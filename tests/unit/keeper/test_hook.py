@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import dns_hook, hook, preflight, self_check
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.heartbeat import Notes
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.heartbeat import LocalState
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.keeper_report import Problem, findings
 
 
@@ -114,7 +114,7 @@ def test_a_dns_update_requires_the_record_that_was_read_and_yields_to_a_newer_te
 
 def test_a_failing_self_check_is_reported_from_its_third_time_on_until_it_passes():
     results = ["refused"] * 3 + [""]
-    check = self_check.SelfCheck(Notes(lambda: None), lambda: None, lambda: 0.0, {"health": lambda: results.pop(0)})
+    check = self_check.SelfCheck(LocalState(lambda: None), lambda: None, lambda: 0.0, {"health": lambda: results.pop(0)})
     status = {"addresses": {}, "write_port": None, "hook": None}
     seen = []
     for _attempt in range(5):

@@ -15,7 +15,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.lease imp
     HOLD,
     NOTHING,
     PROBE,
-    PROBE_COUNTS_FOR,
+    PROBE_MAX_AGE,
     RELEASE,
     RENEW,
     TAKE,
@@ -25,22 +25,22 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.lease imp
     Decision,
     Facts,
     Probe,
-    Seen,
+    LocalStatus,
     Timing,
     decide,
 )
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.witness import Vouched
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.witness import Confirmation
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 TIMING = Timing()
 NOW = 1000.0
 ME, OTHER = "me", "other"
-SEEN = Seen(asked_at=NOW - 0.02, server_uuid=ME, writable=True, term=7, revision=9, primary_uuid=ME, k=1)
+SEEN = LocalStatus(asked_at=NOW - 0.02, server_uuid=ME, writable=True, term=7, revision=9, primary_uuid=ME, k=1)
 BEAT = Beat(sent_at=NOW - 0.1, server_uuid=ME, term=7, sequence=3)
 FACTS = Facts(now=NOW, seen=SEEN, beat=BEAT)
 CLEAN = Probe(started_at=NOW - 0.07)
-VOUCHED = Vouched(at=NOW - 0.05, server_uuid=ME, revision=9, by=("db2",))
+VOUCHED = Confirmation(at=NOW - 0.05, server_uuid=ME, revision=9, by=("db2",))
 LATE = dataclasses.replace(FACTS, beat=dataclasses.replace(BEAT, sent_at=NOW - 30), confirmation=VOUCHED)
 FREE, HELD = AddressState(probe=CLEAN), AddressState(held=True, renewed_from=BEAT.sent_at)
 
@@ -191,7 +191,7 @@ def test_candidate_probes_once_while_its_heartbeat_is_in_flight() -> None:
     ],
 )
 def test_semi_sync_replicas_are_polled_while_a_heartbeat_is_late(facts: Facts, asks: bool) -> None:
-    assert lease.ask_witnesses(facts, TIMING) is asks
+    assert lease.should_poll_replicas(facts, TIMING) is asks
 
 
 @pytest.mark.parametrize(
@@ -243,7 +243,7 @@ times = st.one_of(
 uuids = st.sampled_from([ME, OTHER])
 macs = st.sampled_from(["", "02:00:00:00:00:01"])
 all_seen = st.builds(
-    Seen,
+    LocalStatus,
     asked_at=times,
     server_uuid=uuids,
     writable=st.booleans(),
@@ -261,7 +261,7 @@ all_beats = st.builds(
     wait_count=st.integers(0, 2),
 )
 all_vouched = st.one_of(
-    st.none(), st.builds(Vouched, at=times, server_uuid=uuids, revision=st.sampled_from([0, 1, 1, 1, 2]))
+    st.none(), st.builds(Confirmation, at=times, server_uuid=uuids, revision=st.sampled_from([0, 1, 1, 1, 2]))
 )
 all_facts = st.builds(
     Facts,
@@ -276,7 +276,7 @@ all_facts = st.builds(
 nearly = st.builds(
     lambda s, b, stopping, gone, confirmation: Facts(NOW, s, b, gone, stopping, confirmation),
     st.builds(
-        lambda at, uuid, writable, term, primary, k: Seen(at, uuid, writable, term, 1, primary, k),
+        lambda at, uuid, writable, term, primary, k: LocalStatus(at, uuid, writable, term, 1, primary, k),
         st.one_of(st.just(NOW), times),
         st.sampled_from([ME, ME, ME, OTHER]),
         st.sampled_from([True, True, True, False]),
@@ -334,7 +334,7 @@ def violated(facts: Facts, address: AddressState, decision: Decision) -> str:
         probe = address.probe
         if address.held or probe is None or probe.other_mac:
             return "taken without a probe, or from another host"
-        if not TIMING.probe_wait - 1e-9 <= now - probe.started_at <= TIMING.probe_wait + PROBE_COUNTS_FOR:
+        if not TIMING.probe_wait - 1e-9 <= now - probe.started_at <= TIMING.probe_wait + PROBE_MAX_AGE:
             return "taken on a probe that is not over, or too old"
         if not 0 <= now - b.sent_at <= TIMING.doubt_after:
             return "taken on a lease that is overdue, or on a replica confirmation"

@@ -10,14 +10,14 @@ from typing import Any
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.acknowledgers import ASK_EVERY, Circle
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.acknowledgers import POLL_EVERY, QuorumState
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.address import Vip
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.fence import Heard
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.fencing import Orders
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.heartbeat import Notes
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.lease import Beat, Seen, Timing
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.loop import Loop, World
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.witness import Answer, Own
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.fence import PeerReport
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.fencing import FencingState
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.heartbeat import LocalState
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.lease import Beat, LocalStatus, Timing
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.loop import Loop, Environment
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.witness import Answer, LocalSemiSync
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Heartbeat, Member, TermRow
 from hypothesis import given, settings
 from hypothesis import strategies as st
@@ -48,8 +48,8 @@ class Host:
         self.status: dict[str, Any] = {}
         self.broken = ""
         self.freeze_in_call = 0.0
-        self.local_state = Notes(lambda: None)
-        world = World(
+        self.local_state = LocalState(lambda: None)
+        world = Environment(
             clock=lambda: self.now,
             wall=lambda: self.now + 1e9,
             kernel=self,
@@ -58,8 +58,8 @@ class Host:
             log=lambda priority, text: self.journal.append(text),
         )
         self.offline = False
-        self.fencing_state = Orders(lambda: None)
-        self.quorum = Circle(lambda: None)
+        self.fencing_state = FencingState(lambda: None)
+        self.quorum = QuorumState(lambda: None)
         self.follows, self.semi_sync, self.asked_at, self.vouched_at = False, True, -math.inf, -math.inf
         self.loop = Loop([VIP], Timing(), self.local_state, world, self.fencing_state, self.quorum)
 
@@ -106,7 +106,7 @@ class Host:
         if self.answers:
             writable = self.writable and not self.offline
             self.local_state.put_seen(
-                Seen(self.now, ME, writable, self.term, self.term, self.primary, 1, offline=self.offline)
+                LocalStatus(self.now, ME, writable, self.term, self.term, self.primary, 1, offline=self.offline)
             )
         ordered = self.local_state.wait_for_order(0.0)
         due = self.now >= self.beat_at + 0.5
@@ -118,7 +118,7 @@ class Host:
     def ask(self) -> None:
         """Simulate the threads that poll the semi-sync replicas."""
         _serving, asking = self.quorum.wait((False, False), math.inf)
-        if not asking or self.now < self.asked_at + ASK_EVERY:
+        if not asking or self.now < self.asked_at + POLL_EVERY:
             return
         self.asked_at = self.now
         if self.answers:
@@ -126,7 +126,7 @@ class Host:
             if self.quorum.row() is None:
                 self.quorum.put_row(ME, row)
             said = Heartbeat(ME, self.term, 0, self.now, self.semi_sync, 0, 1, "AFTER_SYNC", 2**32, 1, True)
-            self.quorum.put_own(Own(self.now, said))
+            self.quorum.put_own(LocalSemiSync(self.now, said))
         if self.follows:
             self.quorum.put_answer(Answer("db2", "2", self.now, "ON", ME, True, self.now, self.now))
             self.vouched_at = self.now
@@ -360,7 +360,7 @@ def until(host: Host, action: str, within: float = 5.0) -> float:
     return host.now - started
 
 
-def hear(host: Host, answer: Heard) -> None:
+def hear(host: Host, answer: PeerReport) -> None:
     question = host.fencing_state.wait_for_question(0.0)
     assert question is not None
     host.fencing_state.put_report(question[0], answer)
@@ -399,7 +399,7 @@ def test_resumed_primary_polls_its_peers_and_is_fenced_on_a_newer_term(host: Hos
     host.answers, host.acknowledges = True, False
     host.run(0.2)
     assert host.status["fence"]["action"] == "ask_peers"
-    hear(host, Heard("db2", "2", host.now, 2, 2, OTHER))
+    hear(host, PeerReport("db2", "2", host.now, 2, 2, OTHER))
     assert until(host, "fence") < 0.1
     assert not host.status["fence"]["fenced"]
     host.offline = True
@@ -416,7 +416,7 @@ def test_contradictory_lease_is_logged_once_as_an_error(host: Host) -> None:
     host.run(1.0)
     host.acknowledges = False
     until(host, "end_sessions")
-    hear(host, Heard("db2", "2", host.now, 2, 2, OTHER))
+    hear(host, PeerReport("db2", "2", host.now, 2, 2, OTHER))
     host.acknowledges = True
     host.now += 1e-3
     host.observe()

@@ -117,6 +117,6 @@ def test_filter_accepts_only_tcp_to_this_address(address: frames.Address, client
 
 
 def test_address_is_local_if_it_can_be_bound() -> None:
-    assert resets.is_here(ipaddress.ip_address("127.0.0.1"))
-    assert not resets.is_here(ipaddress.ip_address("192.0.2.1"))
-    assert not resets.is_here(ipaddress.ip_address("2001:db8::1"))
+    assert resets.is_local(ipaddress.ip_address("127.0.0.1"))
+    assert not resets.is_local(ipaddress.ip_address("192.0.2.1"))
+    assert not resets.is_local(ipaddress.ip_address("2001:db8::1"))

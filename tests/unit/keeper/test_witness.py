@@ -10,13 +10,13 @@ from typing import Any
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import witness
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.witness import (
-    PATIENCE,
+    QUEUEING_TIMEOUT,
     Answer,
-    Own,
-    Row,
-    after,
+    LocalSemiSync,
+    Membership,
+    track_relay_growth,
     confirmation,
-    moment,
+    confirmed_at,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Heartbeat
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.durability import freeze_required
@@ -26,8 +26,8 @@ from hypothesis import strategies as st
 ME, OTHER = "me", "other"
 NOW, THERE = 1000.0, 5_000_000.0
 SAID = Heartbeat(ME, 7, 3, 9e8, True, 0, 1, "AFTER_SYNC", 4294967295, 2, True)
-OWN = Own(NOW, SAID)
-ROW = Row(ME, 7, 9, 1, frozenset({"a", "b"}))
+OWN = LocalSemiSync(NOW, SAID)
+ROW = Membership(ME, 7, 9, 1, frozenset({"a", "b"}))
 A = Answer("db2", "a", NOW, "ON", ME, True, THERE, THERE - 0.25, term=7, revision=9, primary_uuid=ME)
 
 
@@ -47,8 +47,8 @@ MOMENTS = [
     ("a large transaction is coming in", {"heard_at": THERE - 60, "queueing_since": THERE - 59}, NOW),
     (
         "it has been queueing for too long",
-        {"heard_at": THERE - 2 * PATIENCE, "queueing_since": THERE - 2 * PATIENCE},
-        NOW - 2 * PATIENCE,
+        {"heard_at": THERE - 2 * QUEUEING_TIMEOUT, "queueing_since": THERE - 2 * QUEUEING_TIMEOUT},
+        NOW - 2 * QUEUEING_TIMEOUT,
     ),
     (
         "queueing for long, and the relay log grows",
@@ -60,20 +60,20 @@ MOMENTS = [
 
 @pytest.mark.parametrize(("changes", "at"), [row[1:] for row in MOMENTS], ids=[row[0] for row in MOMENTS])
 def test_time_confirmed_by_a_replica_answer(changes: dict[str, Any], at: float | None) -> None:
-    assert moment(answer(**changes), OWN) == (None if at is None else pytest.approx(at))
+    assert confirmed_at(answer(**changes), OWN) == (None if at is None else pytest.approx(at))
 
 
 def test_replica_that_is_being_sent_an_event_counts_as_connected() -> None:
     """A source reads a whole 1 GB event before it sends the first byte."""
     unreachable = answer(heard_at=THERE - 5)
-    assert moment(unreachable, dataclasses.replace(OWN, sending=frozenset({"a"}))) == NOW
-    assert moment(unreachable, dataclasses.replace(OWN, sending=frozenset({"b"}))) == NOW - 5
+    assert confirmed_at(unreachable, dataclasses.replace(OWN, sending=frozenset({"a"}))) == NOW
+    assert confirmed_at(unreachable, dataclasses.replace(OWN, sending=frozenset({"b"}))) == NOW - 5
 
 
 def test_last_relay_log_growth_is_tracked() -> None:
     seen = None
     for at, written, grown_at in ((1.0, 5, 1.0), (2.0, 9, 1.0), (3.0, 9, 1.0), (4.0, 9, 1.0), (5.0, 10, 4.0)):
-        seen = after(seen, answer(asked_at=at, relay_bytes=written))
+        seen = track_relay_growth(seen, answer(asked_at=at, relay_bytes=written))
         assert seen.grown_at == grown_at
 
 
@@ -82,9 +82,9 @@ NOTHING = [
     ("only an unregistered server answered", ROW, OWN, (answer(server_uuid="c"),)),
     ("one is too few", dataclasses.replace(ROW, k=2), OWN, (A,)),
     ("the local server was not queried", ROW, None, (A,)),
-    ("another server answered here", ROW, Own(NOW, dataclasses.replace(SAID, server_uuid=OTHER)), (A,)),
-    ("semi-sync was switched off", ROW, Own(NOW, dataclasses.replace(SAID, source_active=False)), (A,)),
-    ("it waits for fewer", ROW, Own(NOW, dataclasses.replace(SAID, wait_count=0)), (A,)),
+    ("another server answered here", ROW, LocalSemiSync(NOW, dataclasses.replace(SAID, server_uuid=OTHER)), (A,)),
+    ("semi-sync was switched off", ROW, LocalSemiSync(NOW, dataclasses.replace(SAID, source_active=False)), (A,)),
+    ("it waits for fewer", ROW, LocalSemiSync(NOW, dataclasses.replace(SAID, wait_count=0)), (A,)),
     (
         "one of them knows that another was promoted",
         ROW,
@@ -95,14 +95,14 @@ NOTHING = [
 
 
 @pytest.mark.parametrize(("row", "own", "answers"), [row[1:] for row in NOTHING], ids=[row[0] for row in NOTHING])
-def test_insufficient_answers_confirm_nothing(row: Row, own: Own | None, answers: tuple[Answer, ...]) -> None:
+def test_insufficient_answers_confirm_nothing(row: Membership, own: LocalSemiSync | None, answers: tuple[Answer, ...]) -> None:
     assert confirmation(row, own, answers) is None
 
 
 def test_confirmation_uses_the_kth_most_recent_answer_and_the_local_state() -> None:
     answers = (A, answer(name="db3", server_uuid="b", asked_at=NOW - 0.5))
     one = confirmation(ROW, OWN, answers)
-    two = confirmation(dataclasses.replace(ROW, k=2), Own(NOW, dataclasses.replace(SAID, wait_count=2)), answers)
+    two = confirmation(dataclasses.replace(ROW, k=2), LocalSemiSync(NOW, dataclasses.replace(SAID, wait_count=2)), answers)
     assert one and two
     assert (one.at, one.by) == (NOW - 0.25, ("db2",))
     assert (two.at, two.by) == (NOW - 0.75, ("db2", "db3"))
@@ -124,8 +124,8 @@ def test_no_later_time_is_confirmed_once_a_promotion_stopped_enough_receivers(n:
     replicate from the new primary. With one fewer stopped, the others do confirm, so the bound is tight.
     """
     names = [str(number) for number in range(n)]
-    row = Row(ME, 7, 9, k, frozenset(names))
-    own = Own(NOW, dataclasses.replace(SAID, wait_count=k))
+    row = Membership(ME, 7, 9, k, frozenset(names))
+    own = LocalSemiSync(NOW, dataclasses.replace(SAID, wait_count=k))
     required = freeze_required(n, k)
     for changes in ({"receiver": "OFF"}, {"source_uuid": OTHER}):
         for size in (required - 1, required):
@@ -152,10 +152,10 @@ def test_no_answer_confirms_a_time_after_the_promotion(
         for u, at in zip(names, asked, strict=False)
     ]
     complete = sorted(frozen_at.values())[freeze_required(n, k) - 1]
-    row = Row(ME, 7, 9, k, frozenset(names))
-    found = confirmation(row, Own(99.0, dataclasses.replace(SAID, wait_count=k)), answers)
+    row = Membership(ME, 7, 9, k, frozenset(names))
+    found = confirmation(row, LocalSemiSync(99.0, dataclasses.replace(SAID, wait_count=k)), answers)
     assert found is None or found.at <= complete
 
 
 def test_queueing_timeout_covers_the_largest_event() -> None:
-    assert witness.PATIENCE >= 2**30 / 2e6
+    assert witness.QUEUEING_TIMEOUT >= 2**30 / 2e6

@@ -8,8 +8,8 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.copy import Begun, Cloned
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.foretold import Foretold
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.copy import PreparedClone, CloneResult
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.foretold import PredictedDonor
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.plan import CloneFacts, Ready, Running, Unchanged
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.progress import Progress
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
@@ -28,7 +28,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
 
 MEMBERS = (Member("db1", "h1"), Member("db2", "h2"), Member("db4", "h4"))
 READY = Ready("db2", "", 1 << 30, ("a warning",), {"db3": "no TLS"})
-BEGUN = Begun("db2", "yesterday", "")
+BEGUN = PreparedClone("db2", "yesterday", "")
 SESSION = SimpleNamespace(close=lambda: None)
 
 
@@ -56,12 +56,12 @@ class Stage:
         monkeypatch.setattr(seed._Seeding, "_connect", lambda _self: SESSION)
         monkeypatch.setattr(seed.clone_plan, "decide", lambda *_given: self.decide())
         monkeypatch.setattr(seed, "prepare", lambda *_given, **_options: self.noted("prepare", BEGUN))
-        monkeypatch.setattr(seed, "close_wreck", lambda *_given, **_options: self.noted("close"))
+        monkeypatch.setattr(seed, "protect_failed_recipient", lambda *_given, **_options: self.noted("close"))
         monkeypatch.setattr(
             seed, "from_donor", lambda *_given, **_options: SimpleNamespace(start=lambda: self.noted("start"))
         )
         monkeypatch.setattr(seed, "follow", self.follow)
-        cloned = Cloned(SESSION, "db2", GtidSet.parse(""), "b.7", 4, 10, 12)  # type: ignore[arg-type]
+        cloned = CloneResult(SESSION, "db2", GtidSet.parse(""), "b.7", 4, 10, 12)  # type: ignore[arg-type]
         monkeypatch.setattr(seed, "finish", lambda *_given, **_options: self.noted("finish", cloned))
         monkeypatch.setattr(seed, "read_progress", lambda *_given, **_options: Progress("Completed"))
         monkeypatch.setattr(seed, "converge", self.converge)
@@ -94,7 +94,7 @@ class Stage:
         self.log.append("decide")
         return self.verdicts[0] if len(self.verdicts) == 1 else self.verdicts.pop(0)
 
-    def follow(self, name: str, begun: Begun, connect: Any, *, leave: Any, say: Any, **_options: Any) -> Any:
+    def follow(self, name: str, begun: PreparedClone, connect: Any, *, should_pause: Any, say: Any, **_options: Any) -> Any:
         self.log.append("follow")
         say("a line", Progress("In Progress", "today"))
         ended = self.ends[0] if len(self.ends) == 1 else self.ends.pop(0)
@@ -158,7 +158,7 @@ def test_run_returns_during_the_copy_and_the_next_continues(monkeypatch: pytest.
     result = report.as_result()
     assert not result["finished"] and result["progress"]["line"] == "a line"
     stage = Stage(monkeypatch, READY)
-    done = stage.run(under_way=Begun.of(result["under_way"]), pause_after=5.0)
+    done = stage.run(under_way=PreparedClone.of(result["under_way"]), pause_after=5.0)
     assert stage.log == ["follow", "finish"] and done.under_way is None and done.changed
 
 
@@ -183,7 +183,7 @@ def test_restored_backup_is_predicted_only_in_check_mode(monkeypatch: pytest.Mon
     seen: list[tuple[Any, ...]] = []
     monkeypatch.setattr(seed.clone_plan, "decide", lambda *given: seen.append(given) or stage.decide())
     backup = Member("the backup", "h9", 3306)
-    foretold = Foretold("8.4.6", GtidSet.parse("00000001-0000-0000-0000-000000000000:1-9"), 7)
+    foretold = PredictedDonor("8.4.6", GtidSet.parse("00000001-0000-0000-0000-000000000000:1-9"), 7)
     for check in (True, False):
         stage.run(check_only=check, restored=backup, foretold=foretold)
     (planned, foreseen, facts), *done = seen

@@ -83,7 +83,7 @@ def test_server_with_a_failed_clone_may_be_cloned_though_not_empty(monkeypatch: 
             """Return no session: none is used."""
 
     cloned: list[str] = []
-    monkeypatch.setattr(effects, "close_wreck", lambda *_given, **_options: cloned.append("closed"))
+    monkeypatch.setattr(effects, "protect_failed_recipient", lambda *_given, **_options: cloned.append("closed"))
     monkeypatch.setattr(effects, "clone", lambda *_given, **_options: cloned.append("cloned"))
     executor: Any = effects.StepExecutor(Pool(), DESIRED, effects.ExecutionOptions())  # type: ignore[arg-type]
     monkeypatch.setattr(executor, "_require_same_server", lambda *_given: None)

@@ -11,14 +11,14 @@ import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.part import received
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import run
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.instance import Instance
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.plan import Wanted
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.instance import RestoredCopy
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.plan import RestoreSpec
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.target import Moment
 
 USES: dict[str, Callable[[str], object]] = {
-    "restore": lambda into: Instance(into).begin(),
-    "absent": lambda into: run.removed(into, check_only=False, within=1.0),
-    "absent in check mode": lambda into: run.removed(into, check_only=True, within=1.0),
+    "restore": lambda into: RestoredCopy(into).begin(),
+    "absent": lambda into: run.remove_copy(into, check_only=False, within=1.0),
+    "absent in check mode": lambda into: run.remove_copy(into, check_only=True, within=1.0),
 }
 
 
@@ -30,7 +30,7 @@ def test_foreign_directory_is_refused_and_left_unchanged(
     (tmp_path / "data").mkdir()
     for name in ("login.cnf", "restored.json", "data/ibdata1"):
         (tmp_path / name).write_text("precious")
-    monkeypatch.setattr(Instance, "stop", lambda *_given, **_named: pytest.fail("its server was stopped"))
+    monkeypatch.setattr(RestoredCopy, "stop", lambda *_given, **_named: pytest.fail("its server was stopped"))
     with pytest.raises(HaError) as caught:
         USES[use](str(tmp_path))
     assert caught.value.code == "restore_place_taken"
@@ -40,7 +40,7 @@ def test_foreign_directory_is_refused_and_left_unchanged(
 
 def test_interrupted_restore_is_cleared_and_removed(tmp_path: Path) -> None:
     place = tmp_path / "copies" / "copy"
-    copy = Instance(str(place))
+    copy = RestoredCopy(str(place))
     assert not copy.remove(within=1.0)
     for _time in range(2):
         copy.begin()
@@ -48,8 +48,8 @@ def test_interrupted_restore_is_cleared_and_removed(tmp_path: Path) -> None:
         assert [path.name for path in place.iterdir()] == [".lossless-restored-copy"]
         (place / "data").mkdir()
         (place / "data" / "ibdata1").write_text("half")
-    assert run.removed(str(place), check_only=True, within=1.0)
-    assert run.removed(str(place), check_only=False, within=1.0)
+    assert run.remove_copy(str(place), check_only=True, within=1.0)
+    assert run.remove_copy(str(place), check_only=False, within=1.0)
     assert list(place.parent.iterdir()) == []
 
 
@@ -61,7 +61,7 @@ def test_request_for_another_target_does_not_get_the_running_restore(
 
     monkeypatch.setattr(run, "restore", made)
     first, other = (
-        run.Request(str(tmp_path / "r"), str(tmp_path / "copy"), Wanted(Moment(at), ""))
+        run.Request(str(tmp_path / "r"), str(tmp_path / "copy"), RestoreSpec(Moment(at), ""))
         for at in (1_000_000, 2_000_000)
     )
     seen = run.report(first, check_only=False, pause_after=30.0)
@@ -82,7 +82,7 @@ def test_current_binlog_is_found_after_it_was_closed(tmp_path: Path, ending: str
 
 def test_disk_space_of_an_interrupted_restore_counts_as_free(tmp_path: Path) -> None:
     """Otherwise a restore could not be retried on a disk with space for only one copy."""
-    copy = Instance(str(tmp_path / "copy"))
+    copy = RestoredCopy(str(tmp_path / "copy"))
     copy.begin()
     assert copy.size == 0
     (tmp_path / "copy" / "data").mkdir()
@@ -97,14 +97,14 @@ def test_removing_a_copy_stops_its_running_restore(tmp_path: Path, monkeypatch: 
     place = tmp_path / "copy"
 
     def endless(request: run.Request, _on_progress: object) -> dict[str, Any]:
-        Instance(request.into).begin()
+        RestoredCopy(request.into).begin()
         (place / "data").mkdir()
         while True:
             (place / "data" / "more").touch()
 
     monkeypatch.setattr(run, "restore", endless)
-    spec = run.Request(str(tmp_path / "r"), str(place), Wanted(Moment(1), ""))
+    spec = run.Request(str(tmp_path / "r"), str(place), RestoreSpec(Moment(1), ""))
     seen = run.report(spec, check_only=False, pause_after=0.5)
     assert not seen.values["finished"] and (place / "data" / "more").exists()
-    assert run.removed(str(place), check_only=False, within=10.0)
+    assert run.remove_copy(str(place), check_only=False, within=10.0)
     assert list(tmp_path.iterdir()) == []

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import lend, run
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.instance import Instance
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.instance import RestoredCopy
 
 TOLD = {"backup": "night-clone", "donor": {"version": "8.4.6", "gtid_executed": "", "bytes": 7, "settings": {}}}
 ABOUT = {"backup": "night-clone", "moment": "now", "gtid_executed": "u:1-9", "options": ["--x=1"]}
@@ -24,33 +24,33 @@ def request_(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> lend.Request:
         run.Report(True, {"finished": False, "progress": {"line": "half"}, "under_way": {"run": "7"}}),
         run.Report(True, {"finished": True, "progress": {"line": ""}, "restored": ABOUT}),
     ]
-    monkeypatch.setattr(lend, "_foretold", lambda _request: TOLD)
-    monkeypatch.setattr(run, "report", lambda spec, **_options: (Instance(spec.into).begin(), parts.pop(0))[1])
-    monkeypatch.setattr(lend, "_lend", lambda *_given: None)
+    monkeypatch.setattr(lend, "_predict", lambda _request: TOLD)
+    monkeypatch.setattr(run, "report", lambda spec, **_options: (RestoredCopy(spec.into).begin(), parts.pop(0))[1])
+    monkeypatch.setattr(lend, "_serve_as_donor", lambda *_given: None)
     return lend.Request(str(tmp_path / "repository"), str(tmp_path / "donor"), 3306, "cert", "key", "ca")
 
 
 def build_donor(request: lend.Request, monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
     half = lend.report(request, check_only=False, pause_after=5.0)
-    monkeypatch.setattr(lend, "_foretold", lambda _request: pytest.fail("a newer backup may be there by now"))
+    monkeypatch.setattr(lend, "_predict", lambda _request: pytest.fail("a newer backup may be there by now"))
     return dict(lend.report(request, check_only=False, pause_after=5.0, under_way=half.values["under_way"]).values)
 
 
 def test_resumed_restore_keeps_its_original_backup(request_: lend.Request, monkeypatch: pytest.MonkeyPatch) -> None:
     found = build_donor(request_, monkeypatch)
     assert found["finished"] and found["backup"] == "night-clone" and found["donor"]["gtid_executed"] == "u:1-9"
-    assert json.loads(Path(request_.into, lend.LENT).read_text())["donor"] == found["donor"]
+    assert json.loads(Path(request_.into, lend.DONOR_MARKER).read_text())["donor"] == found["donor"]
 
 
 def test_running_donor_is_kept_and_stopped_donor_is_rebuilt(
     request_: lend.Request, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     found = build_donor(request_, monkeypatch)
-    monkeypatch.setattr(Instance, "pid", 4711)
+    monkeypatch.setattr(RestoredCopy, "pid", 4711)
     again = lend.report(request_, check_only=False)
     assert not again.changed and again.values["donor"] == found["donor"]
-    monkeypatch.setattr(Instance, "pid", 0)
-    monkeypatch.setattr(lend, "_foretold", lambda _request: pytest.fail("it is rebuilt"))
+    monkeypatch.setattr(RestoredCopy, "pid", 0)
+    monkeypatch.setattr(lend, "_predict", lambda _request: pytest.fail("it is rebuilt"))
     with pytest.raises(pytest.fail.Exception, match="rebuilt"):
         lend.report(request_, check_only=False)
     assert not Path(request_.into).exists()
@@ -60,5 +60,5 @@ def test_port_in_use_is_detected_before_the_restore() -> None:
     with socket.create_server(("127.0.0.1", 0)) as other:
         port = other.getsockname()[1]
         with pytest.raises(HaError) as caught:
-            lend._port_is_free(port)
+            lend._check_port_free(port)
     assert caught.value.code == "port_taken" and caught.value.evidence["port"] == port

@@ -9,12 +9,12 @@ import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.manifest import File, Table
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import clients, dump, run
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.load import Backup
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.load import BackupFiles
 
 
 @pytest.mark.parametrize("there", [b"rowz", b"row", None])
 def test_file_that_does_not_match_the_manifest_is_reported(tmp_path, there):
-    backup, path = Backup(str(tmp_path), None, 2, lambda _line: None), tmp_path / "dump.sql.zst"
+    backup, path = BackupFiles(str(tmp_path), None, 2, lambda _line: None), tmp_path / "dump.sql.zst"
     files = [File(path.name, 4, hashlib.sha256(b"rows").hexdigest())]
     path.write_bytes(b"rows")
     backup.check(files)
@@ -43,12 +43,12 @@ def test_failed_client_reports_its_stderr():
 
 def test_loaded_tables_are_verified_against_the_manifest():
     was = [Table("shop", "orders", 2, "ab")]
-    assert not dump.inexact(was, was)
-    rounded = dump.inexact(was, [Table("shop", "orders", 2, "cd")])
+    assert not dump.find_inexact_tables(was, was)
+    rounded = dump.find_inexact_tables(was, [Table("shop", "orders", 2, "cd")])
     assert run.Report(True, {"restored": {"inexact": rounded}}).warnings[0].startswith("shop.orders: ")
     for now in ([], [Table("shop", "orders", 1, "cd")]):
         with pytest.raises(HaError, match=r"shop\.orders"):
-            dump.inexact(was, now)
+            dump.find_inexact_tables(was, now)
 
 
 def test_dump_gets_the_time_zones_of_the_host_if_available(tmp_path, monkeypatch):
@@ -56,8 +56,8 @@ def test_dump_gets_the_time_zones_of_the_host_if_available(tmp_path, monkeypatch
     loaded = tmp_path / "loaded"
     client = ["sh", "-c", f"cat >{loaded}"]
     monkeypatch.setattr(dump, "ZONES", str(tmp_path / "none"))
-    dump._time_zones(client)
+    dump._load_time_zones(client)
     assert not loaded.exists()
     monkeypatch.setattr(dump, "ZONES", str(tmp_path))
-    dump._time_zones(client)
+    dump._load_time_zones(client)
     assert loaded.read_text() == f"{tmp_path}\n"

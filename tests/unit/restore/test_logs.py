@@ -12,17 +12,17 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.heads imp
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY, union
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import moment, search
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.cut import Cut
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.cut import TruncationFinder
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.target import (
     Before,
-    Course,
+    TargetTracker,
     Moment,
     Newest,
     Target,
     Through,
     committed_at,
-    gtids,
-    one_gtid,
+    expand_gtids,
+    parse_single_gtid,
 )
 from ansible_collections.lossless.mysql_ha.tests.unit.binlog import samples
 
@@ -35,7 +35,7 @@ def pieces(data: bytes, size: int) -> Iterator[bytes]:
 
 
 def cut(data: bytes, target: Target, size: int) -> int:
-    found = Cut(Course(target, lambda _gtid: False).includes)
+    found = TruncationFinder(TargetTracker(target, lambda _gtid: False).includes)
     for piece in pieces(data, size):
         if not found.feed(piece):
             break
@@ -69,8 +69,8 @@ def test_corrupt_timestamp_does_not_reach_the_target() -> None:
     data = bytearray(samples.content("plain"))
     last = samples.whole(bytes(data))[-1]
     data[last.start + 19 + 42 + 6] ^= 0x20
-    course = Course(Moment(last.original_commit_timestamp), lambda _gtid: False)
-    found = Cut(course.includes)
+    course = TargetTracker(Moment(last.original_commit_timestamp), lambda _gtid: False)
+    found = TruncationFinder(course.includes)
     found.feed(bytes(data))
     assert found.keep_bytes == last.start and not course.reached
 
@@ -129,19 +129,19 @@ def test_invalid_timestamp_is_refused(text: str) -> None:
 
 
 def test_table_names_are_parsed_with_and_without_backticks() -> None:
-    assert search.table_of("shop.orders") == search.table_of("`shop`.`orders`") == ("shop", "orders")
-    assert search.table_of("my-shop.2024_orders") == ("my-shop", "2024_orders")
+    assert search.parse_table_name("shop.orders") == search.parse_table_name("`shop`.`orders`") == ("shop", "orders")
+    assert search.parse_table_name("my-shop.2024_orders") == ("my-shop", "2024_orders")
     for text in ("orders", "shop.", ".orders", "`a`.`b` x"):
         with pytest.raises(HaError):
-            search.table_of(text)
+            search.parse_table_name(text)
 
 
 def test_gtid_sets_are_expanded_to_single_gtids() -> None:
     uuid = samples.UUID
-    assert [each.number for each in gtids([f"{uuid}:5-7", f"{uuid}:6:9"])] == [5, 6, 7, 9]
-    assert union(each.as_set() for each in gtids([])) == EMPTY
+    assert [each.number for each in expand_gtids([f"{uuid}:5-7", f"{uuid}:6:9"])] == [5, 6, 7, 9]
+    assert union(each.as_set() for each in expand_gtids([])) == EMPTY
     for text in (f"{uuid}:1-2", "", f"{uuid}:1-20000"):
         with pytest.raises(HaError):
-            one_gtid(text)
+            parse_single_gtid(text)
     with pytest.raises(HaError):
-        gtids([f"{uuid}:1-20000"])
+        expand_gtids([f"{uuid}:1-20000"])

@@ -26,11 +26,11 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.table.de
     KEY,
     Facts,
     KeyPart,
-    Past,
+    TableSnapshot,
     Trigger,
     body_of,
     differences,
-    doubtful_labels,
+    garbled_labels,
     parse,
     with_labels,
 )
@@ -58,7 +58,7 @@ ORDERS = """CREATE TABLE `orders` (
 /*!50100 PARTITION BY RANGE (`id`)
 (PARTITION p0 VALUES LESS THAN (10) ENGINE = InnoDB) */"""
 MARK = names.mark("orders", "2026-12-23 11:59:58 UTC", "a:1-5")
-BESIDE = names.Beside("orders", MARK)
+BESIDE = names.StagingNames("orders", MARK)
 ID, TEXT = ColumnFacts("id", "int", "int"), ColumnFacts("t", "varchar", "varchar(9)", "utf8mb4", "utf8mb4_bin", True)
 NARROW = "CREATE TABLE `{}` (\n  `id` int NOT NULL,\n  `t` varchar(9){},\n  PRIMARY KEY (`id`)\n) ENGINE=InnoDB"
 
@@ -85,11 +85,11 @@ def test_staging_name_has_the_time_and_distinguishes_two_restores() -> None:
 @given(st.text(min_size=1, max_size=64), st.text(min_size=1, max_size=64), st.text(max_size=9))
 def test_staging_names_fit_the_length_limit_and_are_unique(table: str, another: str, held: str) -> None:
     mark = names.mark(table, "2026-12-23 11:59:58 UTC", held)
-    staging = names.Beside(table, mark)
+    staging = names.StagingNames(table, mark)
     every = (staging.arriving, staging.restored, staging.before)
     # The server adds _ibfk_12 to them.
-    assert len({*every}) == 3 and all(len(name) <= names.LONGEST - 8 for name in every)
-    assert len(staging.unique_name(another)) <= names.LONGEST
+    assert len({*every}) == 3 and all(len(name) <= names.MAX_IDENTIFIER_LENGTH - 8 for name in every)
+    assert len(staging.unique_name(another)) <= names.MAX_IDENTIFIER_LENGTH
     assert names.marks(table, [*every, table], names.RESTORED) == [mark]
     if table != another:
         assert names.marks(another, every, names.RESTORED) in ([], [mark])  # one in 65536 of those that begin alike
@@ -98,7 +98,7 @@ def test_staging_names_fit_the_length_limit_and_are_unique(table: str, another: 
 def test_staging_tables_of_similar_table_names_are_distinguished() -> None:
     long = "customer_order_items_of_2025"
     other = "customer_order_items_of_2026"
-    there = names.Beside(long, names.mark(long, "2026-12-23 11:59:58 UTC", "")).restored
+    there = names.StagingNames(long, names.mark(long, "2026-12-23 11:59:58 UTC", "")).restored
     assert names.marks(long, [there], names.RESTORED) and not names.marks(other, [there], names.RESTORED)
 
 
@@ -137,8 +137,8 @@ def test_definition_differences_are_reported() -> None:
 
 def test_definition_survives_serialization() -> None:
     trigger = Trigger("t", "BEFORE", "INSERT", "SET NEW.t = 'a%s'", "me@%", "ANSI", "utf8mb4", "utf8mb4_bin")
-    snapshot = Past("shop", "orders", ORDERS, (trigger,), "InnoDB", 9, MARK, "then")
-    assert Past.from_dict(json.loads(json.dumps(dataclasses.asdict(snapshot)))) == snapshot
+    snapshot = TableSnapshot("shop", "orders", ORDERS, (trigger,), "InnoDB", 9, MARK, "then")
+    assert TableSnapshot.from_dict(json.loads(json.dumps(dataclasses.asdict(snapshot)))) == snapshot
     created = trigger.create(TableName("shop", BESIDE.restored), "own")
     assert created.startswith("CREATE DEFINER=`me`@`%` TRIGGER `shop`.`own` BEFORE INSERT ON `shop`.`orders__restored_")
 
@@ -152,25 +152,25 @@ def test_trigger_body_is_kept_verbatim() -> None:
 
 def test_garbled_enum_values_are_restored() -> None:
     (column,) = parse("shop", "t", "CREATE TABLE `t` (`a``?` enum('it''s,)','?','x\\\\') COMMENT '?')").parts
-    assert doubtful_labels(column) == [1]
+    assert garbled_labels(column) == [1]
     assert with_labels(column, {1: "😀'\\"}) == "`a``?` enum('it''s,)','😀''\\\\','x\\\\') COMMENT '?'"
-    assert not any(map(doubtful_labels, parse("shop", "orders", ORDERS).parts))
+    assert not any(map(garbled_labels, parse("shop", "orders", ORDERS).parts))
 
 
 # --- reasons to refuse -----------------------------------------------------------------------------------------------
 def test_swap_is_refused_for_each_reason() -> None:
     restored = facts(BESIDE.restored)
-    assert policy.against_swap(facts(), restored, {}) == policy.against_swap(None, restored, {}) == ()
+    assert policy.swap_refusals(facts(), restored, {}) == policy.swap_refusals(None, restored, {}) == ()
     parent = TableName("shop", "customers")
-    assert codes(policy.against_swap(None, restored, {parent: 3})) == ["recover_rows_orphaned"]
+    assert codes(policy.swap_refusals(None, restored, {parent: 3})) == ["recover_rows_orphaned"]
     live = facts(more=" NOT NULL", children=(TableName("shop", "items"),))
     every = ["recover_definition_changed", "recover_table_referenced", "recover_rows_orphaned"]
-    assert codes(policy.against_swap(live, restored, {parent: 1})) == every
+    assert codes(policy.swap_refusals(live, restored, {parent: 1})) == every
 
 
 def test_merge_is_refused_for_each_reason() -> None:
     def against(live: Facts | None, restored: Facts, fire: bool = False) -> list[str]:
-        return codes(policy.against_merge(live, restored, {}, fire_triggers=fire))
+        return codes(policy.merge_refusals(live, restored, {}, fire_triggers=fire))
 
     restored = facts(BESIDE.restored)
     assert against(facts(), restored) == []
@@ -196,16 +196,16 @@ def test_merge_is_refused_for_each_reason() -> None:
 )
 def test_merge_is_refused_if_a_new_column_requires_a_value(column: str, refused: bool) -> None:
     live = facts(more=f",\n  `new` {column}")
-    assert bool(policy.misfits(live, facts(BESIDE.restored))) == refused
+    assert bool(policy.incompatible_columns(live, facts(BESIDE.restored))) == refused
 
 
 def test_dropped_triggers_and_foreign_keys_are_reported() -> None:
     key = ",\n  CONSTRAINT `up` FOREIGN KEY (`id`) REFERENCES `other` (`id`)"
     trigger = Trigger("t", "AFTER", "INSERT", "SET @a = 1", "a@b", "", "", "")
-    snapshot = Past("shop", "orders", NARROW.format("orders", key), (trigger,), "InnoDB", 9, MARK, "then")
-    assert policy.gone_since(facts(), snapshot) == ("trigger t", "foreign key up")
+    snapshot = TableSnapshot("shop", "orders", NARROW.format("orders", key), (trigger,), "InnoDB", 9, MARK, "then")
+    assert policy.dropped_objects(facts(), snapshot) == ("trigger t", "foreign key up")
     renamed = facts(more=key.replace("up", "up_1"), triggers=(dataclasses.replace(trigger, name="t_1"),))
-    assert not policy.gone_since(renamed, snapshot)
+    assert not policy.dropped_objects(renamed, snapshot)
 
 
 @pytest.mark.parametrize(("answers", "inserted"), [([None, 1, None, 2, 1], 4), ([None, 1, None, 0], 1)])
@@ -213,7 +213,7 @@ def test_merge_repeats_passes_for_rows_that_precede_their_parents(
     monkeypatch: pytest.MonkeyPatch, answers: list[int | None], inserted: int
 ) -> None:
     """None stands for a statement that fails on a row without its parent."""
-    left, primary, checkpoint = list(answers), mock.Mock(), part.Merged()
+    left, primary, checkpoint = list(answers), mock.Mock(), part.MergeCheckpoint()
 
     def execute(sql: str, *_values: object, within: float) -> None:
         if sql.startswith("INSERT"):
@@ -231,17 +231,17 @@ def test_merge_repeats_passes_for_rows_that_precede_their_parents(
 def test_discard_reports_a_restored_table_from_another_point_in_time() -> None:
     request = mock.MagicMock(table=TableName("shop", "orders"), check_only=False)
     request.primary().__enter__().restored.return_value = [BESIDE.restored]
-    (output,) = run.absent(request).values["summary"]
+    (output,) = run.drop_restored_table(request).values["summary"]
     assert output.startswith(f"shop.{BESIDE.restored} is from a different point in time")
 
 
 def test_possibly_garbled_expression_is_reported() -> None:
-    (output,) = tell.garbled(facts(more=",\n  `g` varchar(9) DEFAULT (concat(_utf8mb4'????'))").definition)
-    assert "check g:" in output and not tell.garbled(facts().definition)
+    (output,) = tell.format_garbled(facts(more=",\n  `g` varchar(9) DEFAULT (concat(_utf8mb4'????'))").definition)
+    assert "check g:" in output and not tell.format_garbled(facts().definition)
 
 
 def test_merge_summary_names_child_tables_that_may_lack_rows() -> None:
-    assert "shop.items" in tell.merged(TableName("shop", "orders"), 3, 0, (TableName("shop", "items"),))[-1]
+    assert "shop.items" in tell.format_merge(TableName("shop", "orders"), 3, 0, (TableName("shop", "items"),))[-1]
 
 
 # --- rows as text ----------------------------------------------------------------------------------------------------
@@ -251,27 +251,27 @@ def test_generated_columns_are_not_written() -> None:
 
 
 def test_inlined_values_are_escaped() -> None:
-    output = statements.bound(("a > %s AND b = _latin1 X%s AND c = %s AND d LIKE '%%'", (1, "27", "it's \\")))
+    output = statements.inline_values(("a > %s AND b = _latin1 X%s AND c = %s AND d LIKE '%%'", (1, "27", "it's \\")))
     assert output == "a > 1 AND b = _latin1 X'27' AND c = 'it\\'s \\\\' AND d LIKE '%'"
-    assert statements.bound(("%s", (b"'",))) == "X'27'" and statements.bound(("%s", (0.1,))) == "0.1e0"
-    assert statements.bound(("a % b", ())) == "a % b"
+    assert statements.inline_values(("%s", (b"'",))) == "X'27'" and statements.inline_values(("%s", (0.1,))) == "0.1e0"
+    assert statements.inline_values(("a % b", ())) == "a % b"
 
 
 @given(st.lists(st.one_of(st.integers(), st.binary(), st.text(), st.floats(allow_nan=False)), max_size=3))
 def test_checkpoint_survives_json_serialization(key: list[object]) -> None:
-    checkpoint = part.Compared(after=tuple(key) or None, rows=3, examples={"different": ["id 7"]})
-    assert part.taken_up(part.Compared, json.loads(json.dumps(part.kept(checkpoint)))) == checkpoint
+    checkpoint = part.CompareCheckpoint(after=tuple(key) or None, rows=3, examples={"different": ["id 7"]})
+    assert part.load_checkpoint(part.CompareCheckpoint, json.loads(json.dumps(part.dump_checkpoint(checkpoint)))) == checkpoint
 
 
 # --- the summary -----------------------------------------------------------------------------------------------------
 def test_summary_shows_differences_and_next_steps() -> None:
     named = TableName("shop", "orders")
-    checkpoint = part.Compared(restored=10, live=8, only_restored=3, only_live=1, different=2)
+    checkpoint = part.CompareCheckpoint(restored=10, live=8, only_restored=3, only_live=1, different=2)
     checkpoint.examples = {part.ONLY_RESTORED: ["id 1", "id 2", "id 3"], part.DIFFERENT: ["id 7"]}
-    output = tell.compared(named, BESIDE, "2026-12-23 11:59:58 UTC", checkpoint, live=True)
+    output = tell.format_comparison(named, BESIDE, "2026-12-23 11:59:58 UTC", checkpoint, live=True)
     assert [line.split(maxsplit=1)[0] for line in output[1:]] == ["3", "1", "2", "5"]
     assert output[1].endswith("id 1; id 2; id 3") and output[3].endswith("id 7 ...")
-    reason = policy.against_merge(None, facts(), {}, fire_triggers=False)
+    reason = policy.merge_refusals(None, facts(), {}, fire_triggers=False)
     steps = "\n".join(tell.next_steps(named, BESIDE, checkpoint, {"merge": reason}, live=True))
     assert "-e mysql_ha_restore_table=shop.orders" in steps and "-e mysql_ha_recover_action=swap" in steps
     assert "action=merge" not in steps and "Cannot merge: " in steps

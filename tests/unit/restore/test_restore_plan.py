@@ -10,19 +10,19 @@ import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.contents import Contents
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.manifest import MYDUMPER, MYSQLDUMP
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.refusal import Refusal
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.plan import Here, Restore, Wanted, decide
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.request import target_of
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.plan import HostFacts, RestorePlan, RestoreSpec, decide
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.request import parse_target
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.run import Report
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.target import (
     Before,
     Moment,
     Newest,
     Through,
-    one_gtid,
+    parse_single_gtid,
 )
 from ansible_collections.lossless.mysql_ha.tests.unit.backup.world import World, schedule
 
-HERE = Here("8.4.2", frozenset({"mysql", "myloader"}), 1 << 40)
+HERE = HostFacts("8.4.2", frozenset({"mysql", "myloader"}), 1 << 40)
 
 
 @pytest.fixture(scope="module")
@@ -30,14 +30,14 @@ def world() -> World:
     return schedule()
 
 
-def planned(world: World, target: Any, here: Here = HERE, contents: Contents | None = None, **more: Any) -> Restore:
-    found = decide(contents or world.contents, Wanted(target, **more), here)
-    assert isinstance(found, Restore), found
+def planned(world: World, target: Any, here: HostFacts = HERE, contents: Contents | None = None, **more: Any) -> RestorePlan:
+    found = decide(contents or world.contents, RestoreSpec(target, **more), here)
+    assert isinstance(found, RestorePlan), found
     return found
 
 
-def refused(world: World, target: Any, here: Here = HERE, contents: Contents | None = None, **more: Any) -> Refusal:
-    found = decide(contents or world.contents, Wanted(target, **more), here)
+def refused(world: World, target: Any, here: HostFacts = HERE, contents: Contents | None = None, **more: Any) -> Refusal:
+    found = decide(contents or world.contents, RestoreSpec(target, **more), here)
     assert isinstance(found, Refusal), found
     return found
 
@@ -58,11 +58,11 @@ def test_newest_backup_before_the_target_is_chosen(world: World) -> None:
 
 def test_gtid_target_is_planned(world: World) -> None:
     late = world.history[-30]
-    name = one_gtid(str(late.gtid))
+    name = parse_single_gtid(str(late.gtid))
     for target in (Through(name), Before(name)):
         found = planned(world, target)
         assert not late.gtid <= found.full.gtids and found.full.finished_at < late.at
-    gone = one_gtid("99999999-0000-0000-0000-000000000001:1")
+    gone = parse_single_gtid("99999999-0000-0000-0000-000000000001:1")
     assert refused(world, Through(gone)).codes == ("restore_unreachable",)
 
 
@@ -75,7 +75,7 @@ def test_time_in_a_binlog_gap_is_refused_with_the_nearest_times(world: World) ->
     for nearest in (before, after):
         planned(world, moment(nearest))
     for offered in reason.message.partition("nearest restorable time is ")[2].split(" and "):
-        planned(world, target_of(offered, None, None))
+        planned(world, parse_target(offered, None, None))
 
 
 def test_latest_restore_that_ends_at_a_gap_is_flagged(world: World) -> None:
@@ -95,7 +95,7 @@ def test_times_outside_the_pitr_window_are_refused(world: World) -> None:
     assert refused(world, moment(1.0)).reasons[0].evidence["before"] is None
 
 
-AGAINST: dict[str, tuple[Here, str]] = {
+AGAINST: dict[str, tuple[HostFacts, str]] = {
     "no mysqld on the host": (dataclasses.replace(HERE, mysqld=""), "backup_program_missing"),
     "too new to upgrade it": (dataclasses.replace(HERE, mysqld="10.0.0"), "versions_differ"),
     "older than the source": (dataclasses.replace(HERE, mysqld="8.4.1"), "versions_differ"),
@@ -147,7 +147,7 @@ def test_physical_backup_is_restored_by_the_next_series_at_most(world: World) ->
 
 def test_skipping_a_transaction_requires_an_older_backup(world: World) -> None:
     older, newest = (full.manifest for full in world.contents.fulls[-2:])
-    assert decide(world.contents, Wanted(Newest()), HERE, newest.gtids - older.gtids).full == older
+    assert decide(world.contents, RestoreSpec(Newest()), HERE, newest.gtids - older.gtids).full == older
 
 
 def test_disk_space_covers_binlogs_up_to_the_target_and_dump_indexes(world: World) -> None:

@@ -12,7 +12,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.coverage 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.retention import Plan, Policy, plan
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.events import GtidEvent
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.files import membership
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.target import Course, Moment, one_gtid
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.target import TargetTracker, Moment, parse_single_gtid
 from ansible_collections.lossless.mysql_ha.tests.unit.backup import test_coverage
 from ansible_collections.lossless.mysql_ha.tests.unit.backup.world import Backup, Commit, World
 from hypothesis import given, settings
@@ -21,11 +21,11 @@ from hypothesis import strategies as st
 
 def restored(world: World, backup: Backup, second: float) -> set[Commit]:
     held, has = set(backup.commits), backup.full.manifest.gtids
-    course = Course(Moment(int(second * 1e6)), membership(has))
+    course = TargetTracker(Moment(int(second * 1e6)), membership(has))
     for passage in ArchivedBinlog(world.contents).path(backup.full):
         file = next((file.commits for file in world.files if file.entry == passage.entry), world.open)
         for commit in file:
-            event = GtidEvent(one_gtid(str(commit.gtid)), original_commit_timestamp=int(commit.at * 1e6))
+            event = GtidEvent(parse_single_gtid(str(commit.gtid)), original_commit_timestamp=int(commit.at * 1e6))
             if commit.gtid <= passage.without or not course.includes(event):
                 break
             if not commit.gtid <= has:

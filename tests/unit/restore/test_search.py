@@ -28,7 +28,7 @@ def did(kind, table, rows):
 def found(tmp_path, data, **more):
     path = tmp_path / "binlog.000001"
     path.write_bytes(data)
-    sought = search.Sought(search.table_of("bank.orders"), **more)
+    sought = search.SearchCriteria(search.parse_table_name("bank.orders"), **more)
     return search.search([search.File(str(path), len(data))], sought, None)
 
 
@@ -64,7 +64,7 @@ def test_drop_is_not_hidden_by_many_other_statements(tmp_path):
 
 
 def test_row_count_above_the_limit_is_a_lower_bound(tmp_path, monkeypatch):
-    monkeypatch.setattr(changed_rows, "MOST_ROWS", 1000)
+    monkeypatch.setattr(changed_rows, "MAX_COUNTED_ROWS", 1000)
     log = filesmith.Log()
     log.transaction(*did(Kind.DELETE_ROWS, "orders", 1000) * 3)
     assert "DELETE of more than 1000 rows" in found(tmp_path, log.data)[0].as_result()["line"]
@@ -80,12 +80,12 @@ def test_transaction_still_being_received_is_ignored(tmp_path):
 @pytest.mark.parametrize("name", ["plain", "compressed"])
 def test_rows_in_real_binlogs_are_counted_with_any_chunk_size(name, size):
     data, heads, every = samples.content(name), TransactionScanner(), 0
-    log = changed_rows.Log(data[at : at + size] for at in range(0, len(data), size))
+    log = changed_rows.TransactionReader(data[at : at + size] for at in range(0, len(data), size))
     with BinlogFile.open(str(samples.FIXTURES / f"{name}.binlog")) as file:
         for head in heads.read([data]):
             items = changes(file, head.offset, head.offset + head.length)
             wanted = Counter(each.operation for each in items if isinstance(each, Change))
-            counted = changed_rows.changed(log.transaction(head.offset, head.length, heads.form), None, count=True)
+            counted = changed_rows.summarize_changes(log.transaction(head.offset, head.length, heads.form), None, count=True)
             assert {operation: each.rows for operation, each in counted.items()} == wanted
             every += sum(wanted.values())
     assert every

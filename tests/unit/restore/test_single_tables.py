@@ -12,8 +12,8 @@ import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.manifest import CLONE, MYDUMPER, File
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.statement_names import TableName
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import run, single_tables
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.load import Backup
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.plan import Wanted
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.load import BackupFiles
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.plan import RestoreSpec
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.target import Moment
 
 ORDERS, ITEMS = TableName("shop", "orders"), TableName("shop", "order_items")
@@ -29,14 +29,14 @@ def dump(method: str = MYDUMPER) -> Any:
 
 
 def test_only_the_files_of_the_requested_table_are_selected() -> None:
-    found = {file.path[5:] for file in single_tables.files_of(dump(), [ORDERS])}
+    found = {file.path[5:] for file in single_tables.files_for_tables(dump(), [ORDERS])}
     assert found == {*NAMES[:7]}
 
 
 def test_backup_without_per_table_files_is_restored_in_full() -> None:
-    assert single_tables.files_of(dump(CLONE), [ORDERS]) == ()
-    assert single_tables.files_of(dump(), []) == ()
-    assert single_tables.files_of(dump(), [ORDERS, ITEMS]) == ()
+    assert single_tables.files_for_tables(dump(CLONE), [ORDERS]) == ()
+    assert single_tables.files_for_tables(dump(), []) == ()
+    assert single_tables.files_for_tables(dump(), [ORDERS, ITEMS]) == ()
 
 
 @pytest.mark.parametrize(
@@ -47,16 +47,16 @@ def test_table_with_a_foreign_key_requires_a_full_restore(tmp_path: Path, defini
     (tmp_path / "dump" / "shop.orders-schema.sql").write_text(definition)
     digest = hashlib.sha256(definition.encode()).hexdigest()
     files = [File("dump/shop.orders-schema.sql", len(definition), digest), File("dump/shop.orders.sql", 9, "")]
-    assert single_tables.depend(Backup(str(tmp_path), None, 1, print), files) == ("FOREIGN" in definition)
+    assert single_tables.have_foreign_keys(BackupFiles(str(tmp_path), None, 1, print), files) == ("FOREIGN" in definition)
 
 
 def test_partial_copy_does_not_satisfy_a_request_for_a_full_copy() -> None:
     def wants(*tables: TableName) -> run.Request:
-        return run.Request("/r", "/copy", Wanted(Moment(1)), tables=tables)
+        return run.Request("/r", "/copy", RestoreSpec(Moment(1)), tables=tables)
 
     whole: dict[str, Any] = {"asked": wants().asked}
     part = {**whole, "tables": ["shop.orders"]}
-    assert run._serves(whole, wants()) and run._serves(whole, wants(ORDERS))
-    assert run._serves(part, wants(ORDERS))
-    assert not run._serves(part, wants()) and not run._serves(part, wants(ORDERS, ITEMS))
-    assert "(only shop.orders)" in run._taken(wants(), {**part, "cluster": "c"}).message
+    assert run._satisfies(whole, wants()) and run._satisfies(whole, wants(ORDERS))
+    assert run._satisfies(part, wants(ORDERS))
+    assert not run._satisfies(part, wants()) and not run._satisfies(part, wants(ORDERS, ITEMS))
+    assert "(only shop.orders)" in run._directory_in_use_error(wants(), {**part, "cluster": "c"}).message

@@ -13,7 +13,7 @@ import shutil
 import subprocess
 from typing import Union
 
-from ...clone.copy import Begun, CloneLogin, finish, follow, from_donor, prepare
+from ...clone.copy import PreparedClone, CloneLogin, finish, follow, from_donor, prepare
 from ...clone.facts import read_clone_facts
 from ...clone.progress import Progress
 from ...errors import HaError, defect
@@ -84,7 +84,7 @@ def _clone(job: BackupJob, source: Session, server: ScratchMysqld) -> None:
         job.report_progress("starting a server on the copy" if server.starts > 1 or seen.handed_over else line)
 
     try:
-        done: Union[Session, Begun] = follow(
+        done: Union[Session, PreparedClone] = follow(
             "the copy",
             begun,
             connect,
@@ -105,7 +105,7 @@ def _clone(job: BackupJob, source: Session, server: ScratchMysqld) -> None:
             next_step="Use the method mydumper or mysqldump, or move the table: ALTER TABLE with TABLESPACE ="
             " innodb_system, then with TABLESPACE = innodb_file_per_table. Drop a general tablespace afterwards.",
         ) from error
-    if isinstance(done, Begun):
+    if isinstance(done, PreparedClone):
         raise defect("following the clone returned before the clone had finished")
     cloned = finish(done, begun, within=within)
     gtids = GtidSet.parse(str(done.one("SELECT @@GLOBAL.gtid_executed AS gtids", within=within)["gtids"]))

@@ -10,7 +10,7 @@ from __future__ import annotations
 import dataclasses
 from typing import Any, Iterator, Mapping, Optional, Sequence, Union
 
-from ...clone.plan import LISTED, MARGIN, PACKET, SPARE, CloneFacts, incomplete
+from ...clone.plan import LISTED, MARGIN, MIN_PACKET, SPARE, CloneFacts, permanently_missing
 from ...clone.progress import size
 from ...refusal import Reason, Refusal
 from ...server.dialect import Dialect, version_tuple
@@ -337,7 +337,7 @@ class _Checks:
                 member=name,
                 gtids=str(errant_gtids),
             )
-        lacks = incomplete(state, self.primary) if self.primary is not None and not why else ""
+        lacks = permanently_missing(state, self.primary) if self.primary is not None and not why else ""
         if lacks:
             yield _reason("source_incomplete", f"{name}: {lacks}", "Choose another source.", member=name)
 
@@ -370,11 +370,11 @@ class _Checks:
                 "Run the server role on that host, which creates the certificates.",
                 member=name,
             )
-        packet = int(facts.variables.get("max_allowed_packet") or PACKET)
-        if packet < PACKET:
+        packet = int(facts.variables.get("max_allowed_packet") or MIN_PACKET)
+        if packet < MIN_PACKET:
             yield _reason(
                 "max_allowed_packet_small",
-                f"{name}: max_allowed_packet is {packet}, and CLONE needs {PACKET}",
+                f"{name}: max_allowed_packet is {packet}, and CLONE needs {MIN_PACKET}",
                 "Set it to at least 2M on that server, also in its configuration file.",
                 member=name,
             )

@@ -14,7 +14,7 @@ from ...server import schema
 from ...server.accounts import random_password
 from ...server.session import Login, Session, StatementFailed, identifier
 from . import names
-from .definition import named_as
+from .definition import quote_table
 
 _ACKNOWLEDGED_WITHIN = 5.0
 _ROW_IS_LOCKED, _NO_SUCH_SESSION = 1205, 1094
@@ -25,7 +25,7 @@ _LEFT_BEHIND = (
 )
 
 
-def acknowledged(login: Login, term: int, *, within: float) -> bool:
+def commit_is_acknowledged(login: Login, term: int, *, within: float) -> bool:
     """Return whether a commit is acknowledged now. Uses its own session, because a blocked session cannot be reused."""
     session = Session.connect("this server", "localhost", 0, login, within=within)
     try:
@@ -50,11 +50,11 @@ def create_account(session: Session, table: TableName, into: TableName, host: st
     # Percent signs must be doubled in a statement with bound values.
     sql = f"CREATE USER {account.replace('%', '%%')} IDENTIFIED BY %s {options}"
     session.execute(sql, (password or random_password(),), within=within, secret=True)
-    session.execute(f"GRANT SELECT, INSERT ON {named_as(into)} TO {account}", within=within)
+    session.execute(f"GRANT SELECT, INSERT ON {quote_table(into)} TO {account}", within=within)
     return user
 
 
-def ended(session: Session, login: Login, table: TableName, term: int, *, within: float) -> bool:
+def drop_accounts(session: Session, login: Login, table: TableName, term: int, *, within: float) -> bool:
     """Drop this table's account, and expired accounts that interrupted runs left for other tables.
 
     :returns: whether there were any.
@@ -64,7 +64,7 @@ def ended(session: Session, login: Login, table: TableName, term: int, *, within
     leftover = session.query(_LEFT_BEHIND, (len(prefix), prefix, names.account(*table)), within=within)
     if not leftover:
         return False
-    if not acknowledged(login, term, within=within):
+    if not commit_is_acknowledged(login, term, within=within):
         raise HaError(
             "recover_unacknowledged",
             "cannot drop the temporary account: too few semi-sync replicas acknowledge commits; the next run drops it",

@@ -13,8 +13,8 @@ from ...rows import barrier
 from ...server import schema
 from ...server.session import Login, Session, StatementFailed
 from . import account, facts, names
-from .definition import Facts, Past, identifier, named_as
-from .names import Beside
+from .definition import Facts, TableSnapshot, identifier, quote_table
+from .names import StagingNames
 
 _SPACE_FACTOR = 2.5
 """Disk space needed, as a multiple of the table's size in the copy: rows go to both the table and the binlog."""
@@ -101,17 +101,17 @@ class Primary:
         """
         found = self.facts(name)
         if found is None:
-            raise nothing_there(self.table)
+            raise no_restored_table_error(self.table)
         return found
 
     def names(self) -> list[str]:
         """Return the names of all tables that share the prefix of this table's staging tables."""
-        prefix = self.table.table[: names.KEPT]
+        prefix = self.table.table[: names.PREFIX_LENGTH]
         rows = self.session.query(_TABLES, (self.table.schema, len(prefix), prefix), within=self.within)
         return [str(row["name"]) for row in rows]
 
     # --- during the transfer -----------------------------------------------------------------------------------------
-    def create_staging_table(self, snapshot: Past, host: str, password: str) -> str:
+    def create_staging_table(self, snapshot: TableSnapshot, host: str, password: str) -> str:
         """Create the empty staging table and the account that writes to it.
 
         :returns: the user name; empty if the table is already complete or was swapped in.
@@ -130,7 +130,7 @@ class Primary:
         into = TableName(self.table.schema, staging.arriving)
         return account.create_account(self.session, self.table, into, host, password, within=self.within)
 
-    def _precheck(self, snapshot: Past) -> None:
+    def _precheck(self, snapshot: TableSnapshot) -> None:
         if snapshot.engine != "InnoDB":
             raise HaError(
                 "recover_engine",
@@ -155,7 +155,7 @@ class Primary:
                 next_step="Free disk space on the primary and the replicas, or export the table.",
             )
 
-    def complete(self, snapshot: Past, rows: int) -> bool:
+    def complete(self, snapshot: TableSnapshot, rows: int) -> bool:
         """Verify the row count, rename the staging table to its ``__restored_`` name and drop the account.
 
         :returns: whether it was renamed by this call.
@@ -166,7 +166,7 @@ class Primary:
             return False
         arriving = TableName(self.table.schema, staging.arriving)
         count = (
-            f"SELECT /*+ MAX_EXECUTION_TIME({_COUNT_TIMEOUT * 1000}) */ COUNT(*) AS number FROM {named_as(arriving)}"
+            f"SELECT /*+ MAX_EXECUTION_TIME({_COUNT_TIMEOUT * 1000}) */ COUNT(*) AS number FROM {quote_table(arriving)}"
         )
         number = int(self.session.one(count, within=float(_COUNT_TIMEOUT))["number"])
         if number != rows:
@@ -175,18 +175,18 @@ class Primary:
                 f"the staging table has {number} rows, but {rows} were sent",
                 next_step="Run it again; the transfer starts over.",
             )
-        self.execute(f"RENAME TABLE {named_as(arriving)} TO {named_as(TableName(self.table.schema, staging.restored))}")
-        account.ended(self.session, self.login, self.table, self.term, within=self.within)
+        self.execute(f"RENAME TABLE {quote_table(arriving)} TO {quote_table(TableName(self.table.schema, staging.restored))}")
+        account.drop_accounts(self.session, self.login, self.table, self.term, within=self.within)
         return True
 
     def abort(self) -> bool:
         """Drop incomplete staging tables and the temporary account. Return whether there was anything to drop."""
         left = self._of_kind(names.ARRIVING)
         self._drop(left)
-        return account.ended(self.session, self.login, self.table, self.term, within=self.within) or bool(left)
+        return account.drop_accounts(self.session, self.login, self.table, self.term, within=self.within) or bool(left)
 
     # --- after the transfer ------------------------------------------------------------------------------------------
-    def find_restore(self, snapshot: Optional[Past]) -> Beside:
+    def find_restore(self, snapshot: Optional[TableSnapshot]) -> StagingNames:
         """Return the table names of the restore that matches the copy or, without a copy, of the only restore.
 
         :raises HaError: ``recover_nothing_there``; ``recover_several``.
@@ -197,7 +197,7 @@ class Primary:
         kinds = (names.RESTORED, names.BEFORE)
         marks = sorted({mark for kind in kinds for mark in names.marks(self.table.table, self.names(), kind)})
         if not marks:
-            raise nothing_there(self.table)
+            raise no_restored_table_error(self.table)
         if len(marks) > 1:
             raise HaError(
                 "recover_several",
@@ -205,9 +205,9 @@ class Primary:
                 evidence={"restores": marks},
                 next_step="Give the target of that restore (mysql_ha_restore_before or mysql_ha_restore_until).",
             )
-        return Beside(self.table.table, marks[0])
+        return StagingNames(self.table.table, marks[0])
 
-    def discard(self, snapshot: Optional[Past]) -> bool:
+    def discard(self, snapshot: Optional[TableSnapshot]) -> bool:
         """Drop the restored table, and return whether it existed. A former live table kept by a swap is not dropped."""
         left = [self.find_restore(snapshot).restored] if snapshot is not None else self._of_kind(names.RESTORED)
         existing = self.names()
@@ -220,15 +220,15 @@ class Primary:
 
     def _of_kind(self, kind: str) -> list[str]:
         marks = names.marks(self.table.table, self.names(), kind)
-        restores = (Beside(self.table.table, mark) for mark in marks)
+        restores = (StagingNames(self.table.table, mark) for mark in marks)
         return [each.arriving if kind == names.ARRIVING else each.restored for each in restores]
 
     def _drop(self, tables: Sequence[str]) -> None:
         for name in tables:
-            self.execute(f"DROP TABLE IF EXISTS {named_as(TableName(self.table.schema, name))}")
+            self.execute(f"DROP TABLE IF EXISTS {quote_table(TableName(self.table.schema, name))}")
 
 
-def nothing_there(table: TableName) -> HaError:
+def no_restored_table_error(table: TableName) -> HaError:
     return HaError(
         "recover_nothing_there",
         f"there is no restored table for {table.schema}.{table.table} on the primary",

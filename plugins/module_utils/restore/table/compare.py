@@ -18,8 +18,8 @@ from ...rows.lookup import Bound, Range, quoted, within
 from ...server.session import Session
 from . import policy
 from .definition import Facts
-from .pages import said, source
-from .part import DIFFERENT, ONLY_LIVE, ONLY_RESTORED, Compared
+from .pages import with_values, table_sql
+from .part import DIFFERENT, ONLY_LIVE, ONLY_RESTORED, CompareCheckpoint
 
 LISTED = 5
 MOST_WITHOUT_KEY = 1_000_000
@@ -47,13 +47,13 @@ class Comparison:
         self._statement = statement
         self._clock = clock
 
-    def resume(self, checkpoint: Compared, paused: Callable[[], bool]) -> None:
+    def resume(self, checkpoint: CompareCheckpoint, paused: Callable[[], bool]) -> None:
         """Compare until finished or until ``paused`` returns true."""
         live, restored = self._live, self._restored
         if live is None:
             checkpoint.restored, checkpoint.by_rows, checkpoint.done = self._count_rows(restored), False, True
             return
-        columns = policy.shared(live.layout, restored.layout)
+        columns = policy.shared_columns(live.layout, restored.layout)
         if not policy.same_key(live.layout, restored.layout):
             self._compare_without_key(live, checkpoint, columns)
             checkpoint.done = True
@@ -70,13 +70,13 @@ class Comparison:
                 return
 
     def _query_one(self, sql: str, values: Sequence[Any] = ()) -> dict[str, Any]:
-        return self._session.one(*said(sql, values), within=self._statement)
+        return self._session.one(*with_values(sql, values), within=self._statement)
 
     def _count_rows(self, facts: Facts) -> int:
-        return int(self._query_one(f"SELECT COUNT(*) AS number FROM {source(facts.named)}")["number"])
+        return int(self._query_one(f"SELECT COUNT(*) AS number FROM {table_sql(facts.named)}")["number"])
 
     # --- with a key --------------------------------------------------------------------------------------------------
-    def _compare_range(self, one: Facts, other: Facts, columns: Sequence[str], checkpoint: Compared, rows: int) -> int:
+    def _compare_range(self, one: Facts, other: Facts, columns: Sequence[str], checkpoint: CompareCheckpoint, rows: int) -> int:
         """Compare the next key range of one table with the other table. Return the number of rows read."""
         table = Table(one.named, one.layout)
         row = self._session.one(*table.boundary(Range(checkpoint.after, None), rows), within=self._statement)
@@ -109,7 +109,7 @@ class Comparison:
 
     def _add_examples(
         self,
-        checkpoint: Compared,
+        checkpoint: CompareCheckpoint,
         kind: str,
         number: int,
         joined: str,
@@ -122,13 +122,13 @@ class Comparison:
             return
         shown = ", ".join(f"ours.n{position} AS n{position}" for position in range(len(table.key)))
         rows = self._session.query(
-            *said(f"SELECT {shown} {joined} WHERE {condition} LIMIT {slots}", values), within=self._statement
+            *with_values(f"SELECT {shown} {joined} WHERE {condition} LIMIT {slots}", values), within=self._statement
         )
         keys = [", ".join(f"{name} {value}" for name, value in table.key_text(row).items()) for row in rows]
         checkpoint.examples.setdefault(kind, []).extend(keys)
 
     # --- without a key -----------------------------------------------------------------------------------------------
-    def _compare_without_key(self, live: Facts, checkpoint: Compared, columns: Sequence[str]) -> None:
+    def _compare_without_key(self, live: Facts, checkpoint: CompareCheckpoint, columns: Sequence[str]) -> None:
         """Compare the tables as multisets, since identical rows cannot be told apart without a key."""
         checkpoint.restored, checkpoint.live = self._count_rows(self._restored), self._count_rows(live)
         if max(checkpoint.restored, checkpoint.live) > MOST_WITHOUT_KEY or len(columns) < len(
@@ -141,8 +141,8 @@ class Comparison:
             "SELECT CAST(IFNULL(SUM(GREATEST(then_there - now_there, 0)), 0) AS UNSIGNED) AS only_restored,"
             " CAST(IFNULL(SUM(GREATEST(now_there - then_there, 0)), 0) AS UNSIGNED) AS only_live FROM"
             " (SELECT SUM(one) AS then_there, SUM(other) AS now_there FROM"
-            f" (SELECT {row} AS content, 1 AS one, 0 AS other FROM {source(self._restored.named)}"
-            f" UNION ALL SELECT {row}, 0, 1 FROM {source(live.named)}) AS every GROUP BY content) AS counted"
+            f" (SELECT {row} AS content, 1 AS one, 0 AS other FROM {table_sql(self._restored.named)}"
+            f" UNION ALL SELECT {row}, 0, 1 FROM {table_sql(live.named)}) AS every GROUP BY content) AS counted"
         )
         checkpoint.only_restored, checkpoint.only_live = int(found["only_restored"]), int(found["only_live"])
 
@@ -153,8 +153,8 @@ def _joined(one: Facts, other: Facts, columns: Sequence[str], condition: str) ->
     shown = ", ".join(canonical.shown_columns(one.layout.key_columns, "n"))
     same = " AND ".join(f"theirs.j{position} = ours.j{position}" for position in range(len(key)))
     return (
-        f"FROM (SELECT {_columns(one.layout, columns)}, {shown} FROM {source(one.named)} WHERE {condition}) AS ours"
-        f" LEFT JOIN (SELECT {_columns(other.layout, columns)} FROM {source(other.named)}) AS theirs ON {same}"
+        f"FROM (SELECT {_columns(one.layout, columns)}, {shown} FROM {table_sql(one.named)} WHERE {condition}) AS ours"
+        f" LEFT JOIN (SELECT {_columns(other.layout, columns)} FROM {table_sql(other.named)}) AS theirs ON {same}"
     )
 
 

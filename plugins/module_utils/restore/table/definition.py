@@ -11,7 +11,7 @@ from ...binlog.statement_names import TableName, part_at, tokens_of
 from ...rows.definitions import as_now
 from ...rows.layout import Layout
 from ...rows.lookup import quoted
-from .names import Beside
+from .names import StagingNames
 
 _PIECE = re.compile(
     r"`[^`]*(?:``[^`]*)*`|'[^'\\]*(?:(?:\\.|'')[^'\\]*)*'|\"[^\"\\]*(?:(?:\\.|\"\")[^\"\\]*)*\"|[(),]|[^`'\"(),]+",
@@ -32,7 +32,7 @@ def identifier(name: str) -> str:
     return quoted(name).replace("%%", "%")
 
 
-def named_as(named: TableName) -> str:
+def quote_table(named: TableName) -> str:
     """Return the quoted table name. Without a schema it refers to the default database."""
     return ".".join(identifier(name) for name in named if name)
 
@@ -82,8 +82,8 @@ class Trigger:
         """Return the CREATE TRIGGER statement for the given table and trigger name."""
         user, _at, host = self.definer.rpartition("@")
         definer_account = f"{identifier(user)}@{identifier(host)}"
-        trigger_name = named_as(TableName(named.schema, name))
-        where = f"{self.timing} {self.event} ON {named_as(named)}"
+        trigger_name = quote_table(TableName(named.schema, name))
+        where = f"{self.timing} {self.event} ON {quote_table(named)}"
         return f"CREATE DEFINER={definer_account} TRIGGER {trigger_name} {where} FOR EACH ROW {self.body}"
 
 
@@ -113,7 +113,7 @@ class Definition:
         """Return whether the server generated this constraint name, and so changes it when the table is renamed."""
         return name.startswith(self.named.table) and bool(_GENERATED.fullmatch(name[len(self.named.table) :]))
 
-    def create(self, staging: Beside, name: str, *, encrypted: bool) -> str:
+    def create(self, staging: StagingNames, name: str, *, encrypted: bool) -> str:
         """Return CREATE TABLE for the same table under another name in its schema.
 
         Foreign keys are omitted, because they would block changes to the parent tables.
@@ -130,7 +130,7 @@ class Definition:
         tail = self.tail
         if encrypted and not self.encrypted:
             tail = f"ENCRYPTION='Y' {tail}"
-        return f"CREATE TABLE {named_as(TableName(self.named.schema, name))} ({', '.join(lines)}) {tail}"
+        return f"CREATE TABLE {quote_table(TableName(self.named.schema, name))} ({', '.join(lines)}) {tail}"
 
 
 def parse(schema: str, table: str, text: str) -> Definition:
@@ -163,7 +163,7 @@ def body_of(trigger: str) -> str:
     return trigger[head.end() :]
 
 
-def doubtful_labels(column: Part) -> list[int]:
+def garbled_labels(column: Part) -> list[int]:
     """Return the 0-based positions of ENUM or SET values that may be garbled: a 4-byte character is shown as ``?``."""
     found = _LABELS.match(column.text)
     return [position for position, label in enumerate(_LABEL.findall(found[1])) if "?" in label] if found else []
@@ -247,7 +247,7 @@ class Facts:
 
 
 @dataclasses.dataclass(frozen=True)
-class Past:
+class TableSnapshot:
     """A table's definition in the restored copy, passed to the primary's host. The fields are JSON keys.
 
     ``text``: the output of SHOW CREATE TABLE. ``mark``: the name suffix, see ``names.py``. ``moment``: the restore
@@ -268,15 +268,15 @@ class Past:
         return TableName(self.schema, self.table)
 
     @property
-    def staging(self) -> Beside:
-        return Beside(self.table, self.mark)
+    def staging(self) -> StagingNames:
+        return StagingNames(self.table, self.mark)
 
     @property
     def definition(self) -> Definition:
         return parse(self.schema, self.table, self.text)
 
     @classmethod
-    def from_dict(cls, given: Mapping[str, Any]) -> Past:
+    def from_dict(cls, given: Mapping[str, Any]) -> TableSnapshot:
         """Build an instance from the output of ``dataclasses.asdict``.
 
         :raises KeyError, TypeError: the input has another form.

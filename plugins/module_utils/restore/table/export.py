@@ -16,9 +16,9 @@ from ...consistency.queries import Table
 from ...errors import HaError
 from ...server.session import Session
 from . import statements
-from .definition import Past, identifier
-from .pages import BOUNDS, Bounds, Texts
-from .part import Written
+from .definition import TableSnapshot, identifier
+from .pages import PAGE_LIMITS, PageLimits, RowReader
+from .part import ExportCheckpoint
 
 _HEAD = """-- {table} as it was at {moment}
 SET NAMES utf8mb4;
@@ -29,7 +29,7 @@ USE {schema};
 """
 
 
-def path_of(directory: str, snapshot: Past) -> str:
+def path_of(directory: str, snapshot: TableSnapshot) -> str:
     """Return the path of the export file, which stays in ``directory`` whatever characters the names contain."""
     name = re.sub(r"[^\w.-]", "_", f"{snapshot.schema}.{snapshot.staging.restored}", flags=re.ASCII).lstrip(".-")
     return os.path.join(directory, f"{name}.sql")
@@ -38,20 +38,20 @@ def path_of(directory: str, snapshot: Past) -> str:
 def export(
     copy: Session,
     table: Table,
-    snapshot: Past,
+    snapshot: TableSnapshot,
     directory: str,
-    checkpoint: Written,
+    checkpoint: ExportCheckpoint,
     *,
     paused: Callable[[], bool],
     statement: float,
-    bounds: Bounds = BOUNDS,
+    bounds: PageLimits = PAGE_LIMITS,
 ) -> None:
     """Write rows until finished or until ``paused`` returns true. A table without a key is written without pausing.
 
     :raises HaError: ``restore_place_unusable``; ``recover_row_too_large``.
     """
     path = path_of(directory, snapshot)
-    texts = Texts(copy, table, bounds, statement=statement)
+    texts = RowReader(copy, table, bounds, statement=statement)
     into = TableName("", snapshot.staging.restored)
     try:
         os.makedirs(directory, mode=0o700, exist_ok=True)
@@ -85,7 +85,7 @@ def export(
     checkpoint.done = True
 
 
-def _head(snapshot: Past) -> str:
+def _head(snapshot: TableSnapshot) -> str:
     create = snapshot.definition.create(snapshot.staging, snapshot.staging.restored, encrypted=False)
     # A line break in a name must not end the SQL comment.
     table = re.sub(r"\s", " ", f"{snapshot.schema}.{snapshot.table}")

@@ -13,12 +13,12 @@ from .definition import (
     COLUMN,
     Facts,
     Part,
-    Past,
+    TableSnapshot,
     Trigger,
     body_of,
-    doubtful_labels,
+    garbled_labels,
     identifier,
-    named_as,
+    quote_table,
     parse,
     with_labels,
 )
@@ -63,35 +63,35 @@ def read(session: Session, named: TableName, *, within: float) -> Optional[Facts
 
 
 def _show_create(session: Session, named: TableName, within: float) -> str:
-    return str(session.one(f"SHOW CREATE TABLE {named_as(named)}", within=within)["Create Table"])
+    return str(session.one(f"SHOW CREATE TABLE {quote_table(named)}", within=within)["Create Table"])
 
 
 def _trigger(session: Session, schema: str, row: Mapping[str, Any], within: float) -> Trigger:
     """Read a trigger with SHOW CREATE TRIGGER. The body in information_schema loses escapes and some characters."""
-    shown = session.one(f"SHOW CREATE TRIGGER {named_as(TableName(schema, str(row['name'])))}", within=within)
+    shown = session.one(f"SHOW CREATE TRIGGER {quote_table(TableName(schema, str(row['name'])))}", within=within)
     text = shown["SQL Original Statement"]
     known = {**row, "body": body_of(text.decode() if isinstance(text, bytes) else str(text))}
     return Trigger(**{field.name: str(known[field.name]) for field in dataclasses.fields(Trigger)})
 
 
-def snapshot(session: Session, facts: Facts, mark: str, moment: str, *, within: float) -> Past:
+def read_snapshot(session: Session, facts: Facts, mark: str, moment: str, *, within: float) -> TableSnapshot:
     """Return the definition that another host needs to recreate the table."""
     text = _show_create(session, facts.named, within)
     for part in facts.definition.parts:
-        if part.kind == COLUMN and doubtful_labels(part):
+        if part.kind == COLUMN and garbled_labels(part):
             text = text.replace(part.text, with_labels(part, _labels(session, facts, part, within)), 1)
-    return Past(*facts.named, text, facts.triggers, facts.engine, facts.size, mark, moment)
+    return TableSnapshot(*facts.named, text, facts.triggers, facts.engine, facts.size, mark, moment)
 
 
 def _labels(session: Session, facts: Facts, column: Part, within: float) -> dict[int, str]:
     """Return the ENUM or SET values that SHOW CREATE TABLE garbles, by storing them in a column of the same type."""
     temporary, is_set = (
-        named_as(TableName(facts.named.schema, _LABELS)),
+        quote_table(TableName(facts.named.schema, _LABELS)),
         facts.layout.column(column.name).data_type == "set",
     )
-    like = f"SELECT {identifier(column.name)} AS label FROM {named_as(facts.named)} LIMIT 0"
+    like = f"SELECT {identifier(column.name)} AS label FROM {quote_table(facts.named)} LIMIT 0"
     session.execute(f"CREATE TEMPORARY TABLE {temporary} {like}", within=within)
-    positions = {1 << each if is_set else each + 1: each for each in doubtful_labels(column)}
+    positions = {1 << each if is_set else each + 1: each for each in garbled_labels(column)}
     session.execute(f"INSERT INTO {temporary} VALUES {', '.join(f'({number})' for number in positions)}", within=within)
     rows = session.query(
         f"SELECT CAST(label AS UNSIGNED) AS number, CONVERT(label USING utf8mb4) AS label FROM {temporary}",

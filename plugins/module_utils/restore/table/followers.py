@@ -14,7 +14,7 @@ from ...server.state import LOGIN_FAILED, Member
 _RETRY_INTERVAL = 0.2
 
 
-class Followers:
+class ReplicaThrottle:
     """Waits in ``keep_up`` until every replica has applied the primary's gtid_executed.
 
     A replica that takes longer than ``catch_up_timeout`` seconds is not waited for again: it may be a delayed replica.

@@ -13,9 +13,9 @@ from ...server.session import StatementFailed
 from . import policy
 from .beside import Primary
 from .definition import Facts, ForeignKey, KeyPart
-from .pages import BOUNDS, Bounds, next_page, said, source
-from .part import Merged
-from .send import WRITES
+from .pages import PAGE_LIMITS, PageLimits, next_page, with_values, table_sql
+from .part import MergeCheckpoint
+from .send import WRITE_SETTINGS
 
 _TRIES = 5
 _RETRYABLE = frozenset({1062, 1205, 1213})
@@ -32,7 +32,7 @@ class Merge:
         live: Facts,
         restored: Facts,
         *,
-        bounds: Bounds = BOUNDS,
+        bounds: PageLimits = PAGE_LIMITS,
         clock: Callable[[], float] = time.monotonic,
         sleep: Callable[[float], None] = time.sleep,
     ) -> None:
@@ -42,16 +42,16 @@ class Merge:
         self._bounds = bounds
         self._clock = clock
         self._sleep = sleep
-        same = policy.shared(live.layout, restored.layout)
+        same = policy.shared_columns(live.layout, restored.layout)
         columns = ", ".join(quoted(each.name) for each in literals.written(live.layout) if each.name in same)
         ours = quoted(restored.named.table)
         free = " AND ".join(
-            f"NOT EXISTS (SELECT 1 FROM {source(live.named)} AS taken WHERE {_same(key, ours)})"
+            f"NOT EXISTS (SELECT 1 FROM {table_sql(live.named)} AS taken WHERE {_same(key, ours)})"
             for key in live.definition.unique
             if {part.column for part in key} <= {column.name for column in restored.layout.columns}
         )
         self._insert = (
-            f"INSERT INTO {source(live.named)} ({columns}) SELECT {columns} FROM {source(restored.named)} WHERE {free}"
+            f"INSERT INTO {table_sql(live.named)} ({columns}) SELECT {columns} FROM {table_sql(restored.named)} WHERE {free}"
         )
         self._parents = " AND ".join(
             _has_parent(key, ours)
@@ -59,10 +59,10 @@ class Merge:
             if key.parent == live.named and {*key.columns, *key.parent_columns} <= set(same)
         )
 
-    def resume(self, checkpoint: Merged, paused: Callable[[], bool]) -> None:
+    def resume(self, checkpoint: MergeCheckpoint, paused: Callable[[], bool]) -> None:
         """Merge until finished or until ``paused`` returns true."""
-        settings = ", ".join(f"SESSION {name} = %s" for name in WRITES)
-        self._session.execute(f"SET {settings}", tuple(WRITES.values()), within=self._within)
+        settings = ", ".join(f"SESSION {name} = %s" for name in WRITE_SETTINGS)
+        self._session.execute(f"SET {settings}", tuple(WRITE_SETTINGS.values()), within=self._within)
         while not checkpoint.done:
             page = next_page(self._session, self._table, checkpoint.after, self._bounds, statement=self._within)
             condition, values = within(self._table.layout, page.range)
@@ -78,7 +78,7 @@ class Merge:
             if paused():
                 return
 
-    def _insert_batch(self, sql: str, values: Sequence[object], checkpoint: Merged) -> int:
+    def _insert_batch(self, sql: str, values: Sequence[object], checkpoint: MergeCheckpoint) -> int:
         """Insert one batch. In a self-referencing table, a row that precedes its parent waits for the next pass."""
         try:
             return self._insert_with_retry(sql, values)
@@ -91,7 +91,7 @@ class Merge:
     def _insert_with_retry(self, sql: str, values: Sequence[object]) -> int:
         for left in reversed(range(_TRIES)):
             try:
-                self._session.execute(*said(sql, values), within=self._within)
+                self._session.execute(*with_values(sql, values), within=self._within)
                 return max(int(self._session.one("SELECT ROW_COUNT() AS number", within=self._within)["number"]), 0)
             except StatementFailed as error:
                 if error.errno not in _RETRYABLE or not left:
@@ -107,7 +107,7 @@ def _has_parent(key: ForeignKey, ours: str) -> str:
         return " AND ".join(f"{table}.{quoted(there)} = {ours}.{quoted(here)}" for here, there in pairs)
 
     none = " OR ".join(f"{ours}.{quoted(name)} IS NULL" for name in key.columns)
-    return f"({none} OR ({is_in(ours)}) OR EXISTS (SELECT 1 FROM {source(key.parent)} AS above WHERE {is_in('above')}))"
+    return f"({none} OR ({is_in(ours)}) OR EXISTS (SELECT 1 FROM {table_sql(key.parent)} AS above WHERE {is_in('above')}))"
 
 
 def _same(key: Sequence[KeyPart], ours: str) -> str:

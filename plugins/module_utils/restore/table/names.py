@@ -18,17 +18,17 @@ import re
 from typing import Iterable
 
 ARRIVING, RESTORED, BEFORE = "__arriving_", "__restored_", "__before_"
-LONGEST = 64
+MAX_IDENTIFIER_LENGTH = 64
 _LONGEST_TABLE = 56
 """The server derives names such as ``..._ibfk_12`` from the table name, and they are also limited to 64 characters."""
 _MARK = re.compile(r"\d{8}_\d{6}_([0-9a-f]{4})[0-9a-f]{4}")
 _MARK_LENGTH = 24
-KEPT = _LONGEST_TABLE - _MARK_LENGTH - len(RESTORED)
+PREFIX_LENGTH = _LONGEST_TABLE - _MARK_LENGTH - len(RESTORED)
 """Number of leading characters of the table name that are kept in these names."""
 
 
 @dataclasses.dataclass(frozen=True)
-class Beside:
+class StagingNames:
     """The table names used by one restore of one table."""
 
     table: str
@@ -36,19 +36,19 @@ class Beside:
 
     @property
     def arriving(self) -> str:
-        return f"{self.table[:KEPT]}{ARRIVING}{self.mark}"
+        return f"{self.table[:PREFIX_LENGTH]}{ARRIVING}{self.mark}"
 
     @property
     def restored(self) -> str:
-        return f"{self.table[:KEPT]}{RESTORED}{self.mark}"
+        return f"{self.table[:PREFIX_LENGTH]}{RESTORED}{self.mark}"
 
     @property
     def before(self) -> str:
-        return f"{self.table[:KEPT]}{BEFORE}{self.mark}"
+        return f"{self.table[:PREFIX_LENGTH]}{BEFORE}{self.mark}"
 
     def unique_name(self, name: str) -> str:
         """Return a name for a trigger or constraint that does not collide with its counterpart on the live table."""
-        return f"{name[: LONGEST - 9]}_{_digest(name, self.mark)}{_digest(self.mark)}"
+        return f"{name[: MAX_IDENTIFIER_LENGTH - 9]}_{_digest(name, self.mark)}{_digest(self.mark)}"
 
 
 def mark(table: str, moment: str, transactions: str) -> str:
@@ -67,7 +67,7 @@ def _digest(*parts: str) -> str:
 
 def marks(table: str, names: Iterable[str], kind: str) -> list[str]:
     """Return the suffixes of this table's restores that have a table of this kind, newest last."""
-    prefix = f"{table[:KEPT]}{kind}"
+    prefix = f"{table[:PREFIX_LENGTH]}{kind}"
     found = (_MARK.fullmatch(name, len(prefix)) for name in names if name.startswith(prefix))
     return sorted(each[0] for each in found if each and each[1] == _digest(table))
 

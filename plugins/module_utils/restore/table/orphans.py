@@ -10,7 +10,7 @@ from ...consistency.queries import Table
 from ...rows.lookup import Bound, Range, quoted, within
 from .beside import Primary
 from .definition import Facts, ForeignKey
-from .pages import said, source
+from .pages import with_values, table_sql
 
 _BATCH_ROWS = 50_000
 
@@ -47,8 +47,8 @@ def _in_ranges(
             row = primary.session.one(*table.boundary(Range(after, None), _BATCH_ROWS), within=primary.within)
             upto = table.key_of(row) if row else None
         condition, values = within(restored.layout, Range(after, upto))
-        sql = f"SELECT COUNT(*) AS number FROM {source(restored.named)} WHERE {' AND '.join([condition, *conditions])}"
-        numbers.append(int(primary.session.one(*said(sql, values), within=primary.within)["number"]))
+        sql = f"SELECT COUNT(*) AS number FROM {table_sql(restored.named)} WHERE {' AND '.join([condition, *conditions])}"
+        numbers.append(int(primary.session.one(*with_values(sql, values), within=primary.within)["number"]))
         if upto is None:
             return numbers
         after = upto
@@ -61,4 +61,4 @@ def _qualified_column(restored: Facts, column: str) -> str:
 def _missing(restored: Facts, other: TableName, pairs: Sequence[tuple[str, str]]) -> str:
     """Return an SQL condition: the other table has no matching row. ``pairs``: (restored column, other column)."""
     same = " AND ".join(f"other.{quoted(there)} = {_qualified_column(restored, here)}" for here, there in pairs)
-    return f"NOT EXISTS (SELECT 1 FROM {source(other)} AS other WHERE {same})"
+    return f"NOT EXISTS (SELECT 1 FROM {table_sql(other)} AS other WHERE {same})"

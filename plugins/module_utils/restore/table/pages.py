@@ -30,32 +30,32 @@ class Page:
 
 
 @dataclasses.dataclass(frozen=True)
-class Bounds:
+class PageLimits:
     """Size limits of a page. A single row may exceed them."""
 
     rows: int = 5_000
     bytes: int = 1 << 20
 
 
-BOUNDS = Bounds()
+PAGE_LIMITS = PageLimits()
 
 
-def said(sql: str, values: Sequence[Any]) -> Statement:
+def with_values(sql: str, values: Sequence[Any]) -> Statement:
     """Return a statement with its values. Percent signs stay doubled only if there are bound values."""
     return (sql, tuple(values)) if values else (sql.replace("%%", "%"), ())
 
 
-def source(named: TableName) -> str:
+def table_sql(named: TableName) -> str:
     """Return the quoted table name, for a statement with bound values."""
     return f"{quoted(named.schema)}.{quoted(named.table)}"
 
 
-def order(table: Table) -> str:
+def order_by_key(table: Table) -> str:
     """Return the ORDER BY list for the table's key, qualified because a column may share a name with an alias."""
     return ", ".join(f"{quoted(table.named.table)}.{quoted(column.name)}" for column in table.key)
 
 
-def next_page(session: Session, table: Table, after: Bound, bounds: Bounds, *, statement: float) -> Page:
+def next_page(session: Session, table: Table, after: Bound, bounds: PageLimits, *, statement: float) -> Page:
     """Return the page after a key. The last page has no upper bound."""
     begin = Range(after, None)
     condition, values = _within(table, begin)
@@ -63,10 +63,10 @@ def next_page(session: Session, table: Table, after: Bound, bounds: Bounds, *, s
     sql = (
         f"SELECT COUNT(*) AS number, IFNULL(SUM(total <= {bounds.bytes}), 0) AS fit FROM"
         f" (SELECT SUM(size) OVER (ROWS UNBOUNDED PRECEDING) AS total FROM (SELECT {size} AS size"
-        f" FROM {source(table.named)} WHERE {condition} ORDER BY {order(table)}"
+        f" FROM {table_sql(table.named)} WHERE {condition} ORDER BY {order_by_key(table)}"
         f" LIMIT {bounds.rows}) AS part) AS counted"
     )
-    found = session.one(*said(sql, values), within=statement)
+    found = session.one(*with_values(sql, values), within=statement)
     number, fit = int(found["number"]), max(int(found["fit"]), 1)
     if fit >= number and number < bounds.rows:
         return Page(begin, number)
@@ -83,13 +83,13 @@ def _within(table: Table, range_: Range) -> Statement:
         ) from error
 
 
-class Texts:
+class RowReader:
     """Reads a table's rows as SQL literals (``literals.row``) from a server that is not being written to.
 
     The rows of a table without a usable key are first numbered in a temporary table.
     """
 
-    def __init__(self, session: Session, table: Table, bounds: Bounds, *, statement: float) -> None:
+    def __init__(self, session: Session, table: Table, bounds: PageLimits, *, statement: float) -> None:
         self._session = session
         self._table = table
         self._bounds = bounds
@@ -108,14 +108,14 @@ class Texts:
         while True:
             page = next_page(self._session, self._table, after, self._bounds, statement=self._statement)
             condition, values = _within(self._table, page.range)
-            sql = f"SELECT {self._row} FROM {source(self._table.named)} WHERE {condition} ORDER BY {order(self._table)}"
-            yield page, self._texts(said(sql, values))
+            sql = f"SELECT {self._row} FROM {table_sql(self._table.named)} WHERE {condition} ORDER BY {order_by_key(self._table)}"
+            yield page, self._texts(with_values(sql, values))
             if page.range.upto is None:
                 return
             after = page.range.upto
 
     def _texts(self, statement: Statement) -> list[str]:
-        sql = statements.bound(statement)
+        sql = statements.inline_values(statement)
         try:
             found = self._session.query_exact(sql, within=self._statement, most=self._bounds.rows)
         except StatementFailed as error:
@@ -141,7 +141,7 @@ class Texts:
         self._session.execute(f"DROP TEMPORARY TABLE IF EXISTS {temporary}", within=self._statement)
         self._session.execute(
             f"CREATE TEMPORARY TABLE {temporary} (number BIGINT UNSIGNED AUTO_INCREMENT PRIMARY KEY, shown LONGBLOB)"
-            f" SELECT {self._row.replace('%%', '%')} AS shown FROM {source(self._table.named).replace('%%', '%')}",
+            f" SELECT {self._row.replace('%%', '%')} AS shown FROM {table_sql(self._table.named).replace('%%', '%')}",
             within=_TABLE_SCAN_TIMEOUT,
         )
         after = 0

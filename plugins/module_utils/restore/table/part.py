@@ -14,7 +14,7 @@ from ...rows.lookup import Bound
 
 
 @dataclasses.dataclass
-class Way:
+class Checkpoint:
     """Base checkpoint. ``after``: the key after which to resume; ``done``: the task has finished."""
 
     after: Bound = None
@@ -23,7 +23,7 @@ class Way:
 
 
 @dataclasses.dataclass
-class Sent(Way):
+class SendCheckpoint(Checkpoint):
     """Checkpoint of a transfer. ``size``: bytes of statements sent."""
 
     size: int = 0
@@ -34,7 +34,7 @@ class Sent(Way):
 
 
 @dataclasses.dataclass
-class Written(Way):
+class ExportCheckpoint(Checkpoint):
     """Checkpoint of an export. ``size``: bytes written to the file."""
 
     size: int = 0
@@ -45,7 +45,7 @@ class Written(Way):
 
 
 @dataclasses.dataclass
-class Merged(Way):
+class MergeCheckpoint(Checkpoint):
     """Checkpoint of a merge.
 
     ``rows``: rows examined. ``inserted``: rows that were missing. ``waiting``: this pass deferred rows until their
@@ -65,7 +65,7 @@ ONLY_RESTORED, ONLY_LIVE, DIFFERENT = "only_restored", "only_live", "different"
 
 
 @dataclasses.dataclass
-class Compared(Way):
+class CompareCheckpoint(Checkpoint):
     """Checkpoint and result of a comparison.
 
     ``restored``, ``live``: row counts. ``examples``: a few keys for each kind of difference. ``by_rows``: the rows
@@ -91,17 +91,17 @@ class Compared(Way):
         return self.restored - self.only_restored - self.different
 
 
-W = TypeVar("W", bound=Way)
+W = TypeVar("W", bound=Checkpoint)
 
 
-def kept(checkpoint: Way) -> dict[str, Any]:
+def dump_checkpoint(checkpoint: Checkpoint) -> dict[str, Any]:
     data = dataclasses.asdict(checkpoint)
     if checkpoint.after is not None:
         data["after"] = [{"hex": value.hex()} if isinstance(value, bytes) else value for value in checkpoint.after]
     return data
 
 
-def taken_up(kind: type[W], data: Optional[Mapping[str, Any]]) -> W:
+def load_checkpoint(kind: type[W], data: Optional[Mapping[str, Any]]) -> W:
     if not data:
         return kind()
     known = {field.name: data[field.name] for field in dataclasses.fields(kind)}

@@ -8,22 +8,22 @@ from typing import Iterator, Mapping, Optional
 from ...binlog.statement_names import TableName, tokens_of
 from ...refusal import Reason
 from ...rows.layout import Layout
-from .definition import COLUMN, Facts, Past, differences, named_as
+from .definition import COLUMN, Facts, TableSnapshot, differences, quote_table
 
 SWAP, MERGE = "swap", "merge"
 _MAX_LISTED = 8
 
 
-def against_swap(live: Optional[Facts], restored: Facts, orphans: Mapping[TableName, int]) -> tuple[Reason, ...]:
+def swap_refusals(live: Optional[Facts], restored: Facts, orphans: Mapping[TableName, int]) -> tuple[Reason, ...]:
     """Return the reasons to refuse a swap.
 
     :param live: None if the live table was dropped.
     :param orphans: for each parent table, the number of restored rows whose parent row no longer exists.
     """
-    return tuple(_against_swap(live, restored, orphans))
+    return tuple(_swap_refusals(live, restored, orphans))
 
 
-def _against_swap(live: Optional[Facts], restored: Facts, orphans: Mapping[TableName, int]) -> Iterator[Reason]:
+def _swap_refusals(live: Optional[Facts], restored: Facts, orphans: Mapping[TableName, int]) -> Iterator[Reason]:
     if live is not None:
         other = differences(live.definition, restored.definition)
         if other:
@@ -31,7 +31,7 @@ def _against_swap(live: Optional[Facts], restored: Facts, orphans: Mapping[Table
                 "recover_definition_changed",
                 f"{_name(live.named)} was altered after the restore point: {'; '.join(other[:_MAX_LISTED])}",
                 {"differences": list(other)},
-                f"Use ALTER TABLE {named_as(restored.named)} to make the definitions match and swap again, or merge.",
+                f"Use ALTER TABLE {quote_table(restored.named)} to make the definitions match and swap again, or merge.",
             )
         if live.children:
             children = ", ".join(map(_name, live.children))
@@ -44,14 +44,14 @@ def _against_swap(live: Optional[Facts], restored: Facts, orphans: Mapping[Table
     yield from _orphans(restored, orphans)
 
 
-def against_merge(
+def merge_refusals(
     live: Optional[Facts], restored: Facts, orphans: Mapping[TableName, int], *, fire_triggers: bool
 ) -> tuple[Reason, ...]:
     """Return the reasons to refuse a merge. ``fire_triggers``: the operator allows INSERT triggers to fire."""
-    return tuple(_against_merge(live, restored, orphans, fire_triggers))
+    return tuple(_merge_refusals(live, restored, orphans, fire_triggers))
 
 
-def _against_merge(
+def _merge_refusals(
     live: Optional[Facts], restored: Facts, orphans: Mapping[TableName, int], fire_triggers: bool
 ) -> Iterator[Reason]:
     if live is None:
@@ -66,13 +66,13 @@ def _against_merge(
             {"live": list(live.layout.key), "restored": list(restored.layout.key)},
             "Swap or export instead.",
         )
-    wrong = misfits(live, restored)
+    wrong = incompatible_columns(live, restored)
     if wrong:
         yield Reason(
             "recover_definition_changed",
             f"the restored rows no longer fit {_name(live.named)} in the columns {', '.join(wrong[:_MAX_LISTED])}",
             {"columns": list(wrong)},
-            f"Use ALTER TABLE {named_as(restored.named)} to make the columns match, then merge again.",
+            f"Use ALTER TABLE {quote_table(restored.named)} to make the columns match, then merge again.",
         )
     fired = [trigger.name for trigger in live.triggers if trigger.event == "INSERT"]
     if fired and not fire_triggers:
@@ -92,11 +92,11 @@ def _orphans(restored: Facts, orphans: Mapping[TableName, int]) -> Iterator[Reas
                 "recover_rows_orphaned",
                 f"{number} rows reference rows that no longer exist in {_name(parent)}",
                 {"parent": _name(parent), "rows": number},
-                f"Recover {_name(parent)} first, or DELETE these rows from {named_as(restored.named)}.",
+                f"Recover {_name(parent)} first, or DELETE these rows from {quote_table(restored.named)}.",
             )
 
 
-def gone_since(live: Facts, snapshot: Past) -> tuple[str, ...]:
+def dropped_objects(live: Facts, snapshot: TableSnapshot) -> tuple[str, ...]:
     """Return the triggers and foreign keys of the restore point that the live table lacks, as after DROP and CREATE.
 
     A swap or a merge keeps only those of the live table.
@@ -119,15 +119,15 @@ def same_key(live: Layout, restored: Layout) -> bool:
     return bool(live.key) and live.key == restored.key and live.key_columns == restored.key_columns
 
 
-def shared(live: Layout, restored: Layout) -> tuple[str, ...]:
+def shared_columns(live: Layout, restored: Layout) -> tuple[str, ...]:
     """Return the names of the columns that are identical in both tables."""
     theirs = {column.name: column for column in live.columns}
     return tuple(column.name for column in restored.columns if theirs.get(column.name) == column)
 
 
-def misfits(live: Facts, restored: Facts) -> tuple[str, ...]:
+def incompatible_columns(live: Facts, restored: Facts) -> tuple[str, ...]:
     """Return the restored columns that the live table cannot take, and new live columns that require a value."""
-    same = shared(live.layout, restored.layout)
+    same = shared_columns(live.layout, restored.layout)
     unmatched = [column.name for column in restored.layout.columns if not column.generated and column.name not in same]
     old = {column.name for column in restored.layout.columns}
     needed = [part.name for part in live.definition.parts if part.kind == COLUMN and _needs_value(part.text)]

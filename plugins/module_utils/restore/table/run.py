@@ -16,17 +16,17 @@ from ...refusal import Refusal
 from ...rows import barrier
 from ...server.session import Login, Session
 from ...server.state import Member
-from ..instance import Instance
+from ..instance import RestoredCopy
 from . import facts, names, orphans, policy, tell
 from .beside import Primary
 from .compare import Comparison
-from .definition import Facts, Past
+from .definition import Facts, TableSnapshot
 from .export import export, path_of
-from .followers import Followers
+from .followers import ReplicaThrottle
 from .merge import Merge
-from .names import Beside
-from .part import Compared, Merged, Sent, Way, Written, kept, taken_up
-from .send import WRITES, send
+from .names import StagingNames
+from .part import CompareCheckpoint, MergeCheckpoint, SendCheckpoint, Checkpoint, ExportCheckpoint, dump_checkpoint, load_checkpoint
+from .send import WRITE_SETTINGS, send
 from .swap import Swap
 
 
@@ -58,10 +58,10 @@ class Pausing:
         return bool(self.under_way and self.under_way.get("changed"))
 
 
-def _paused(checkpoint: Way, line: str, changed: bool, **more: Any) -> Report:
+def _paused(checkpoint: Checkpoint, line: str, changed: bool, **more: Any) -> Report:
     return Report(
         changed,
-        {"finished": False, "progress": {"line": line}, "under_way": {**kept(checkpoint), "changed": changed, **more}},
+        {"finished": False, "progress": {"line": line}, "under_way": {**dump_checkpoint(checkpoint), "changed": changed, **more}},
     )
 
 
@@ -85,7 +85,7 @@ class _Copy:
     """A session on the restored copy, which is started if necessary. Use it as a context manager."""
 
     def __init__(self, request: CopyRequest, metadata: Mapping[str, Any]) -> None:
-        instance = Instance(request.directory)
+        instance = RestoredCopy(request.directory)
         instance.start(program_of("mysqld", request.program).path, metadata["options"], within=request.start)
         self.session = instance.session(within=request.statement)
         try:
@@ -101,7 +101,7 @@ class _Copy:
             self.facts: Facts = found
             contents_id = f"{metadata['gtid_executed']} without {metadata['left_out']}"
             mark = names.mark(request.table.table, str(metadata["moment"]), contents_id)
-            self.snapshot = facts.snapshot(self.session, found, mark, str(metadata["moment"]), within=request.statement)
+            self.snapshot = facts.read_snapshot(self.session, found, mark, str(metadata["moment"]), within=request.statement)
         except HaError:
             self.session.close()
             raise
@@ -118,7 +118,7 @@ class _Copy:
 
 
 def _open_copy(request: CopyRequest) -> _Copy:
-    metadata = Instance(request.directory).metadata()
+    metadata = RestoredCopy(request.directory).metadata()
     if not metadata:
         raise HaError(
             "recover_copy_gone",
@@ -129,15 +129,15 @@ def _open_copy(request: CopyRequest) -> _Copy:
     return _Copy(request, metadata)
 
 
-def described(request: CopyRequest) -> Report:
+def describe_table(request: CopyRequest) -> Report:
     """Return the table's definition in the restored copy; empty if there is no copy."""
-    if not Instance(request.directory).metadata():
+    if not RestoredCopy(request.directory).metadata():
         return _finished(False, definition={})
     with _open_copy(request) as copy:
         return _finished(False, definition=dataclasses.asdict(copy.snapshot))
 
 
-def sent(
+def send_rows(
     request: CopyRequest,
     primary: str,
     members: Sequence[Mapping[str, Any]],
@@ -162,14 +162,14 @@ def sent(
             next_step="Set the option primary to a name from the option servers.",
         )
     primary_member, others = by_name.pop(primary), list(by_name.values())
-    paused, checkpoint = pausing.begin(), taken_up(Sent, pausing.under_way)
+    paused, checkpoint = pausing.begin(), load_checkpoint(SendCheckpoint, pausing.under_way)
     with _open_copy(request) as copy:
         primary_session = Session.connect(
             primary_member.name, primary_member.host, primary_member.replication_port, login, within=request.statement
         )
-        followers = Followers(others, login, catch_up_timeout=catch_up_timeout, statement=request.statement)
+        followers = ReplicaThrottle(others, login, catch_up_timeout=catch_up_timeout, statement=request.statement)
         try:
-            barrier.prepare(primary_session, statement=request.statement, settings=WRITES)
+            barrier.prepare(primary_session, statement=request.statement, settings=WRITE_SETTINGS)
             into = TableName(request.table.schema, copy.snapshot.staging.arriving)
             send(
                 copy.session,
@@ -189,9 +189,9 @@ def sent(
     return _finished(True, checkpoint.line, rows=checkpoint.rows, not_waited_for=followers.left_out)
 
 
-def exported(request: CopyRequest, directory: str, pausing: Pausing, *, check_only: bool) -> Report:
+def export_table(request: CopyRequest, directory: str, pausing: Pausing, *, check_only: bool) -> Report:
     """Export the table to an SQL file."""
-    paused, checkpoint = pausing.begin(), taken_up(Written, pausing.under_way)
+    paused, checkpoint = pausing.begin(), load_checkpoint(ExportCheckpoint, pausing.under_way)
     with _open_copy(request) as copy:
         path = path_of(directory, copy.snapshot)
         if check_only or (not pausing.under_way and os.path.exists(path)):
@@ -206,12 +206,12 @@ def exported(request: CopyRequest, directory: str, pausing: Pausing, *, check_on
 
 # --- on the primary --------------------------------------------------------------------------------------------------
 @dataclasses.dataclass(frozen=True)
-class BesideRequest:
+class StagingRequest:
     """A request for the primary. ``snapshot``: the table's definition in the copy; None if the copy is gone."""
 
     login: Login
     table: TableName
-    snapshot: Optional[Past] = None
+    snapshot: Optional[TableSnapshot] = None
     statement: float = 60.0
     check_only: bool = False
     fire_triggers: bool = False
@@ -219,7 +219,7 @@ class BesideRequest:
     def primary(self) -> Primary:
         return Primary(self.login, self.table, within=self.statement)
 
-    def require_snapshot(self) -> Past:
+    def require_snapshot(self) -> TableSnapshot:
         if self.snapshot is None:
             raise HaError(
                 "recover_copy_gone",
@@ -230,7 +230,7 @@ class BesideRequest:
         return self.snapshot
 
 
-def past_of(definition: Optional[Mapping[str, Any]]) -> Optional[Past]:
+def parse_snapshot(definition: Optional[Mapping[str, Any]]) -> Optional[TableSnapshot]:
     """Parse the module option ``definition``.
 
     :raises HaError: ``recover_definition_unreadable``.
@@ -238,7 +238,7 @@ def past_of(definition: Optional[Mapping[str, Any]]) -> Optional[Past]:
     if not definition:
         return None
     try:
-        return Past.from_dict(definition)
+        return TableSnapshot.from_dict(definition)
     except (KeyError, TypeError, ValueError) as error:
         raise HaError(
             "recover_definition_unreadable",
@@ -247,7 +247,7 @@ def past_of(definition: Optional[Mapping[str, Any]]) -> Optional[Past]:
         ) from error
 
 
-def expected(request: BesideRequest, host: str, password: str) -> Report:
+def create_staging(request: StagingRequest, host: str, password: str) -> Report:
     """Create the empty staging table and the account that sends the rows."""
     snapshot = request.require_snapshot()
     with request.primary() as primary:
@@ -258,7 +258,7 @@ def expected(request: BesideRequest, host: str, password: str) -> Report:
     return _finished(bool(user), account=user)
 
 
-def given_up(request: BesideRequest) -> Report:
+def abort_transfer(request: StagingRequest) -> Report:
     """Drop an incomplete staging table and its account. If this server is no longer the primary, the next run does."""
     try:
         with request.primary() as primary:
@@ -269,9 +269,9 @@ def given_up(request: BesideRequest) -> Report:
         return _finished(False)
 
 
-def present(request: BesideRequest, rows: int, pausing: Pausing) -> Report:
+def complete_and_compare(request: StagingRequest, rows: int, pausing: Pausing) -> Report:
     """Complete the staging table, compare it with the live table and list the possible actions."""
-    paused, checkpoint, changed = pausing.begin(), taken_up(Compared, pausing.under_way), pausing.changed()
+    paused, checkpoint, changed = pausing.begin(), load_checkpoint(CompareCheckpoint, pausing.under_way), pausing.changed()
     with request.primary() as primary:
         if request.snapshot is not None and not pausing.under_way and not request.check_only:
             changed = primary.complete(request.snapshot, rows)
@@ -281,7 +281,7 @@ def present(request: BesideRequest, rows: int, pausing: Pausing) -> Report:
         return _compare(request, primary, staging, checkpoint, paused, changed)
 
 
-def _swap_status(primary: Primary, staging: Beside, check_only: bool) -> list[str]:
+def _swap_status(primary: Primary, staging: StagingNames, check_only: bool) -> list[str]:
     name = f"{primary.table.schema}.{primary.table.table}"
     if check_only and staging.before not in primary.names():
         return [f"{name} would be restored on the primary as {primary.table.schema}.{staging.restored} and compared"]
@@ -289,10 +289,10 @@ def _swap_status(primary: Primary, staging: Beside, check_only: bool) -> list[st
 
 
 def _compare(
-    request: BesideRequest,
+    request: StagingRequest,
     primary: Primary,
-    staging: Beside,
-    checkpoint: Compared,
+    staging: StagingNames,
+    checkpoint: CompareCheckpoint,
     paused: Callable[[], bool],
     changed: bool,
     *,
@@ -308,8 +308,8 @@ def _compare(
     )
     orphan_counts = orphans.count(primary, restored, keys)
     against = {
-        policy.SWAP: policy.against_swap(live, restored, orphan_counts),
-        policy.MERGE: policy.against_merge(
+        policy.SWAP: policy.swap_refusals(live, restored, orphan_counts),
+        policy.MERGE: policy.merge_refusals(
             live, restored, _merge_orphans(primary, live, restored), fire_triggers=False
         ),
     }
@@ -317,12 +317,12 @@ def _compare(
     lines = (
         []
         if merged is None
-        else tell.merged(request.table, merged, checkpoint.only_restored, live.children if live else ())
+        else tell.format_merge(request.table, merged, checkpoint.only_restored, live.children if live else ())
     )
-    lines += tell.compared(request.table, staging, moment, checkpoint, live=live is not None)
-    lines += tell.garbled(restored.definition)
+    lines += tell.format_comparison(request.table, staging, moment, checkpoint, live=live is not None)
+    lines += tell.format_garbled(restored.definition)
     if live is not None and request.snapshot is not None:
-        lines += tell.gone_since(policy.gone_since(live, request.snapshot))
+        lines += tell.format_dropped_objects(policy.dropped_objects(live, request.snapshot))
     numbers = {
         name: getattr(checkpoint, name) for name in ("restored", "live", "only_restored", "only_live", "different")
     }
@@ -342,56 +342,56 @@ def _merge_orphans(primary: Primary, live: Optional[Facts], restored: Facts) -> 
     return orphans.count(primary, restored, live.definition.foreign_keys, lacking_in=live)
 
 
-def swapped(request: BesideRequest) -> Report:
+def swap_tables(request: StagingRequest) -> Report:
     """Make the restored table the live table."""
     with request.primary() as primary:
         staging = primary.find_restore(request.snapshot)
         swap = Swap(primary, staging, request.snapshot)
         changed = swap.run(dry=request.check_only)
         aside = staging.before in primary.names()
-        others = [] if changed else tell.still_beside(request.table, primary.restored())
+        others = [] if changed else tell.format_other_restores(request.table, primary.restored())
     if others and not aside:
         return _finished(False, summary=["Nothing was swapped.", *others])
-    lines = tell.swapped(request.table, staging, swap.renamed, changed=changed, aside=aside)
+    lines = tell.format_swap(request.table, staging, swap.renamed, changed=changed, aside=aside)
     return _finished(changed, summary=[*lines, *others])
 
 
-def merged(request: BesideRequest, pausing: Pausing) -> Report:
+def merge_rows(request: StagingRequest, pausing: Pausing) -> Report:
     """Insert every missing row that the live table can take, then compare the tables again."""
     paused, saved = pausing.begin(), pausing.under_way or {}
     with request.primary() as primary:
         staging = primary.find_restore(request.snapshot)
         live, restored = primary.facts(request.table.table), primary.require_facts(staging.restored)
         if "merged" in saved:
-            number, found = int(saved["merged"]), taken_up(Compared, saved)
+            number, found = int(saved["merged"]), load_checkpoint(CompareCheckpoint, saved)
         else:
             if not saved:
                 lacking = _merge_orphans(primary, live, restored)
-                against = policy.against_merge(live, restored, lacking, fire_triggers=request.fire_triggers)
+                against = policy.merge_refusals(live, restored, lacking, fire_triggers=request.fire_triggers)
                 if against:
                     raise Refusal(against).as_error()
             if live is None:
                 raise AssertionError("a merge without a live table is refused above")
             if request.check_only:
-                missing = Compared()
+                missing = CompareCheckpoint()
                 Comparison(primary.session, live, restored, statement=request.statement).resume(missing, lambda: False)
                 return _finished(
                     missing.only_restored > 0, summary=[f"{missing.only_restored} rows would be inserted."]
                 )
-            checkpoint = taken_up(Merged, saved)
+            checkpoint = load_checkpoint(MergeCheckpoint, saved)
             Merge(primary, live, restored).resume(checkpoint, paused)
             if not checkpoint.done:
                 return _paused(checkpoint, checkpoint.line, checkpoint.inserted > 0)
-            number, found = checkpoint.inserted, Compared()
+            number, found = checkpoint.inserted, CompareCheckpoint()
         return _compare(request, primary, staging, found, paused, number > 0, merged=number)
 
 
-def absent(request: BesideRequest) -> Report:
+def drop_restored_table(request: StagingRequest) -> Report:
     """Drop the restored table. The live table, and a previous table kept by a swap, are not dropped."""
     with request.primary() as primary:
         if request.check_only:
             return _finished(bool(names.marks(request.table.table, primary.names(), names.RESTORED)), summary=[])
         changed = primary.discard(request.snapshot)
         name = f"{request.table.schema}.{request.table.table}"
-        others = tell.still_beside(request.table, primary.restored())
+        others = tell.format_other_restores(request.table, primary.restored())
         return _finished(changed, summary=others or [f"There is no restored table for {name} on the primary."])

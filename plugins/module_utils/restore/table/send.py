@@ -16,13 +16,13 @@ from ...errors import HaError
 from ...rows.lookup import Range, Statement
 from ...server.session import Session, StatementFailed
 from . import statements
-from .followers import Followers
-from .pages import BOUNDS, Bounds, Texts
-from .part import Sent
+from .followers import ReplicaThrottle
+from .pages import PAGE_LIMITS, PageLimits, RowReader
+from .part import SendCheckpoint
 
 KEEP_UP_EVERY = 16 << 20
 """Bytes sent between two waits for the replicas."""
-WRITES: Mapping[str, str] = {"sql_mode": "ALLOW_INVALID_DATES,NO_AUTO_VALUE_ON_ZERO"}
+WRITE_SETTINGS: Mapping[str, str] = {"sql_mode": "ALLOW_INVALID_DATES,NO_AUTO_VALUE_ON_ZERO"}
 """Session settings that write each row unchanged, however unusual. Checksums detect any value the server alters."""
 _READ_ONLY, _TOO_LARGE = 1290, 1153
 
@@ -32,12 +32,12 @@ def send(
     table: Table,
     primary: Session,
     into: TableName,
-    followers: Followers,
-    checkpoint: Sent,
+    followers: ReplicaThrottle,
+    checkpoint: SendCheckpoint,
     *,
     paused: Callable[[], bool],
     statement: float,
-    bounds: Bounds = BOUNDS,
+    bounds: PageLimits = PAGE_LIMITS,
 ) -> None:
     """Send rows until finished or until ``paused`` returns true. A table without a key is sent without pausing.
 
@@ -46,7 +46,7 @@ def send(
     staging = Table(into, table.layout)
     if layout(primary, into, within=statement) != table.layout:
         raise _inexact(f"the definition of {staging} does not match the restored table")
-    texts = Texts(copy, table, bounds, statement=statement)
+    texts = RowReader(copy, table, bounds, statement=statement)
     packet = int(primary.one("SELECT @@SESSION.max_allowed_packet AS bytes", within=statement)["bytes"])
     since = 0
     try:

@@ -9,16 +9,16 @@ from typing import Any, Iterable, Sequence
 from ...binlog.statement_names import TableName
 from ...rows.layout import ColumnFacts
 from ...rows.lookup import Statement
-from .definition import identifier, named_as
+from .definition import identifier, quote_table
 
 
 def insert(named: TableName, columns: Sequence[ColumnFacts], rows: Iterable[str]) -> str:
     """Return one INSERT statement for rows formatted by ``literals.row``."""
     names = ", ".join(identifier(column.name) for column in columns)
-    return f"INSERT INTO {named_as(named)} ({names}) VALUES\n" + ",\n".join(rows)
+    return f"INSERT INTO {quote_table(named)} ({names}) VALUES\n" + ",\n".join(rows)
 
 
-def bound(statement: Statement) -> str:
+def inline_values(statement: Statement) -> str:
     """Return the statement with its values inlined, for callers that cannot bind parameters."""
     sql, values = statement
     return sql % tuple(map(_literal, values)) if values else sql

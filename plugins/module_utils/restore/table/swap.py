@@ -14,9 +14,9 @@ from ...binlog.statement_names import TableName
 from ...errors import HaError
 from ...refusal import Refusal
 from . import orphans, policy
-from .beside import Primary, nothing_there
-from .definition import CHECK, Definition, Facts, ForeignKey, Past, identifier, named_as
-from .names import Beside
+from .beside import Primary, no_restored_table_error
+from .definition import CHECK, Definition, Facts, ForeignKey, TableSnapshot, identifier, quote_table
+from .names import StagingNames
 
 _COUNTER = re.compile(r"AUTO_INCREMENT=(\d+)")
 
@@ -24,7 +24,7 @@ _COUNTER = re.compile(r"AUTO_INCREMENT=(\d+)")
 class Swap:
     """One swap. After ``run``, ``renamed`` lists the triggers and constraints that have new names."""
 
-    def __init__(self, primary: Primary, staging: Beside, snapshot: Optional[Past]) -> None:
+    def __init__(self, primary: Primary, staging: StagingNames, snapshot: Optional[TableSnapshot]) -> None:
         self._primary = primary
         self._staging = staging
         self._snapshot = snapshot
@@ -43,13 +43,13 @@ class Swap:
         live = self._primary.facts(self._primary.table.table)
         if self._staging.restored not in existing:
             if live is None:
-                raise nothing_there(self._primary.table)
+                raise no_restored_table_error(self._primary.table)
             if self._staging.before in existing and not dry:
                 self._release_previous_table()
             return False
         restored = self._primary.require_facts(self._staging.restored)
         keys = self._foreign_keys(live)
-        against = policy.against_swap(live, restored, orphans.count(self._primary, restored, keys))
+        against = policy.swap_refusals(live, restored, orphans.count(self._primary, restored, keys))
         if against:
             raise Refusal(against).as_error()
         if not dry:
@@ -75,7 +75,7 @@ class Swap:
         try:
             late = orphans.count(self._primary, restored, keys)
             if any(late.values()):
-                raise Refusal(policy.against_swap(None, restored, late)).as_error()
+                raise Refusal(policy.swap_refusals(None, restored, late)).as_error()
             self._exchange(live)
         except HaError:
             # Left on the staging table, the foreign keys would block changes to the parent tables.
@@ -113,7 +113,7 @@ class Swap:
     def _copy_triggers(self, live: Optional[Facts], restored: Facts) -> None:
         primary = self._primary
         for trigger in restored.triggers:
-            primary.execute(f"DROP TRIGGER IF EXISTS {named_as(self._named(trigger.name))}")
+            primary.execute(f"DROP TRIGGER IF EXISTS {quote_table(self._named(trigger.name))}")
         triggers_to_create = (
             live.triggers if live is not None else self._snapshot.triggers if self._snapshot is not None else ()
         )
@@ -144,25 +144,25 @@ class Swap:
             parent = restored if key.parent == self._primary.table else key.parent
             columns, others = (", ".join(map(identifier, each)) for each in (key.columns, key.parent_columns))
             added.append(
-                f"ADD {name}FOREIGN KEY ({columns}) REFERENCES {named_as(parent)} ({others}) {key.rest}".strip()
+                f"ADD {name}FOREIGN KEY ({columns}) REFERENCES {quote_table(parent)} ({others}) {key.rest}".strip()
             )
         # With foreign_key_checks on, ALTER TABLE would copy the table, here and on every replica.
         self._primary.execute("SET SESSION foreign_key_checks = 0")
-        self._primary.execute(f"ALTER TABLE {named_as(restored)} {', '.join(added)}")
+        self._primary.execute(f"ALTER TABLE {quote_table(restored)} {', '.join(added)}")
         self._primary.execute("SET SESSION foreign_key_checks = 1")
 
     def _drop_foreign_keys(self, table: Facts) -> None:
         dropped = ", ".join(f"DROP FOREIGN KEY {identifier(key.name)}" for key in table.definition.foreign_keys)
         if dropped:
-            self._primary.execute(f"ALTER TABLE {named_as(table.named)} {dropped}")
+            self._primary.execute(f"ALTER TABLE {quote_table(table.named)} {dropped}")
 
     # --- the rename --------------------------------------------------------------------------------------------------
     def _exchange(self, live: Optional[Facts]) -> None:
-        restored, now = named_as(self._named(self._staging.restored)), named_as(self._primary.table)
+        restored, now = quote_table(self._named(self._staging.restored)), quote_table(self._primary.table)
         if live is None:
             self._primary.execute(f"RENAME TABLE {restored} TO {now}")
             return
-        before = named_as(self._named(self._staging.before))
+        before = quote_table(self._named(self._staging.before))
         self._primary.execute(f"LOCK TABLES {now} WRITE, {restored} WRITE")
         try:
             # Do not reuse AUTO_INCREMENT values that were assigned after the restore point.

@@ -8,15 +8,15 @@ from typing import Mapping, Sequence
 
 from ...binlog.statement_names import TableName
 from ...refusal import Reason
-from .definition import Definition, named_as
-from .names import Beside
-from .part import DIFFERENT, ONLY_LIVE, ONLY_RESTORED, Compared
+from .definition import Definition, quote_table
+from .names import StagingNames
+from .part import DIFFERENT, ONLY_LIVE, ONLY_RESTORED, CompareCheckpoint
 from .policy import MERGE, SWAP
 
 _WIDTH = 9
 
 
-def compared(named: TableName, staging: Beside, moment: str, found: Compared, *, live: bool) -> list[str]:
+def format_comparison(named: TableName, staging: StagingNames, moment: str, found: CompareCheckpoint, *, live: bool) -> list[str]:
     """Summarize the comparison."""
     name = f"{named.schema}.{named.table}"
     lines = [
@@ -47,7 +47,7 @@ def _examples(number: int, examples: Sequence[str]) -> str:
 
 
 def next_steps(
-    named: TableName, staging: Beside, found: Compared, against: Mapping[str, Sequence[Reason]], *, live: bool
+    named: TableName, staging: StagingNames, found: CompareCheckpoint, against: Mapping[str, Sequence[Reason]], *, live: bool
 ) -> list[str]:
     """List the available actions. ``against``: for each action, the reasons why it would be refused now."""
     offers = {
@@ -69,7 +69,7 @@ def next_steps(
     return lines
 
 
-def gone_since(what: Sequence[str]) -> list[str]:
+def format_dropped_objects(what: Sequence[str]) -> list[str]:
     """Warn about triggers and foreign keys that the table had at the restore point and has since lost."""
     if not what:
         return []
@@ -79,7 +79,7 @@ def gone_since(what: Sequence[str]) -> list[str]:
     ]
 
 
-def garbled(definition: Definition) -> list[str]:
+def format_garbled(definition: Definition) -> list[str]:
     """Warn about expressions in which SHOW CREATE TABLE may have replaced a 4-byte character with ``????``."""
     return [
         f"Before a swap, check {part.name or 'a key'}: its ???? may have been an emoji, which MySQL does not show."
@@ -88,7 +88,7 @@ def garbled(definition: Definition) -> list[str]:
     ]
 
 
-def still_beside(named: TableName, tables: Sequence[str]) -> list[str]:
+def format_other_restores(named: TableName, tables: Sequence[str]) -> list[str]:
     """Report restored tables from other restore points, which were left in place."""
     return [
         f"{named.schema}.{name} is from a different point in time than the copy on the backup host, and was kept. To"
@@ -97,7 +97,7 @@ def still_beside(named: TableName, tables: Sequence[str]) -> list[str]:
     ]
 
 
-def merged(named: TableName, number: int, left: int, children: Sequence[TableName] = ()) -> list[str]:
+def format_merge(named: TableName, number: int, left: int, children: Sequence[TableName] = ()) -> list[str]:
     """Summarize a merge. ``left``: rows that are still missing; ``children``: tables that reference this one."""
     lines = [f"{_rows(number).strip()} inserted into {named.schema}.{named.table}."]
     if left:
@@ -111,7 +111,7 @@ def merged(named: TableName, number: int, left: int, children: Sequence[TableNam
     return lines
 
 
-def swapped(named: TableName, staging: Beside, renamed: Sequence[str], *, changed: bool, aside: bool) -> list[str]:
+def format_swap(named: TableName, staging: StagingNames, renamed: Sequence[str], *, changed: bool, aside: bool) -> list[str]:
     """Summarize a swap. ``renamed``: renamed triggers and constraints; ``aside``: the previous table was kept."""
     name = f"{named.schema}.{named.table}"
     if not aside:
@@ -123,5 +123,5 @@ def swapped(named: TableName, staging: Beside, renamed: Sequence[str], *, change
     return [
         f"{name} is {'now' if changed else 'already'} the restored table. The previous table is {before}.",
         *renamed,
-        f"When it is no longer needed: DROP TABLE {named_as(TableName(named.schema, staging.before))}",
+        f"When it is no longer needed: DROP TABLE {quote_table(TableName(named.schema, staging.before))}",
     ]
