@@ -57,12 +57,12 @@ def _no_barrier() -> list[Patch]:
 
 
 def _one_way() -> list[Patch]:
-    original = settle.Settling.see
+    original = settle.MismatchTracker.see
 
     def see(self: Any, there: Mapping[Any, str], here: Mapping[Any, str]) -> None:
         original(self, there, {identity: value for identity, value in here.items() if identity in there})
 
-    return [(settle.Settling, "see", see)]
+    return [(settle.MismatchTracker, "see", see)]
 
 
 def _no_lengths() -> list[Patch]:

@@ -427,7 +427,7 @@ def compare(params, check_mode, warn):
         return glue.Outcome(False, report)
     extra = {"summary": list(lines(report))}
     if params["report_directory"]:
-        place = report_file.Place(params["report_directory"], params["cluster"])
+        place = report_file.ReportDestination(params["report_directory"], params["cluster"])
         written = report_file.write(report, place)
         extra["files"] = {"json": written.json, "page": written.page}
     error = failure(report)

@@ -100,7 +100,7 @@ def name_of(*parts: str) -> str:
     return json.dumps(parts)
 
 
-def question(**asked: Any) -> str:
+def fingerprint(**asked: Any) -> str:
     """Return a fingerprint of the request parameters."""
     return hashlib.sha256(json.dumps(asked, sort_keys=True, default=str).encode()).hexdigest()
 

@@ -21,19 +21,19 @@ SPARSE = 4
 """Key values per row above which a key is too sparse to estimate row counts from."""
 
 
-def counted(layout: Layout) -> bool:
+def has_integer_key(layout: Layout) -> bool:
     """Return whether the key is a single integer column, so that chunk boundaries can be computed."""
     key = layout.key_columns
     return len(key) == 1 and key[0].data_type in WHOLE and key[0].data_type != "bit"
 
 
-def ordered(layout: Layout) -> bool:
+def has_ordered_key(layout: Layout) -> bool:
     """Return whether the key supports range scans. ENUM and SET do not: their index is ordered by number."""
     key = layout.key_columns
     return bool(key) and not any(column.data_type in NAMED for column in key)
 
 
-class Size:
+class ChunkSize:
     """The adaptive chunk size: the number of rows that takes ``seconds`` to read."""
 
     def __init__(self, seconds: float, most: int = MOST) -> None:
@@ -51,7 +51,7 @@ class Size:
 
 
 @dataclasses.dataclass
-class Counter:
+class IntegerKeySplitter:
     """Computes chunk boundaries between the minimum and maximum of an integer key, from the key's density.
 
     A range of n key values holds at most n rows. Where the key is sparse, a wide range could hold a few rows or the

@@ -17,7 +17,7 @@ from . import findings
 from .business import assertions
 from .recent.prepare import RecentOptions
 from .recent.window import LEAST, Policy
-from .report.files import KEEP, RUN, Place
+from .report.files import KEEP, RUN, ReportDestination
 from .run import Limits
 
 DIRECTORY = "/etc/lossless-mysql-ha/consistency"
@@ -54,7 +54,7 @@ class Config:
     members: tuple[Member, ...]
     login: Login
     modes: tuple[str, ...]
-    place: Place
+    place: ReportDestination
     primary: str = ""
     replicas: tuple[str, ...] = ()
     include: tuple[str, ...] = ()
@@ -138,7 +138,7 @@ def parse(text: str, path: str) -> Config:
         members=members,
         login=login,
         modes=modes,
-        place=Place(
+        place=ReportDestination(
             values["report_directory"], values["cluster"], values["run"], values["metrics_directory"], values["keep"]
         ),
         primary=values["primary"],

@@ -8,7 +8,7 @@ from typing import NamedTuple
 from ..errors import HaError
 from ..server.session import StatementFailed
 from . import findings
-from .masked import masked
+from .masked import redact
 
 
 class TableVerdict(NamedTuple):
@@ -40,14 +40,14 @@ _WRONG_VALUE, _TOO_LARGE = 1411, "'larger than max_allowed_packet'"
 def verdict_for_error(error: Exception, *, exact: bool) -> TableVerdict:
     """Return the verdict for an error.
 
-    :param error: an ``HaError``, or ``lookup.Unfit`` for unreadable rows. ``exact``: raised within a snapshot.
+    :param error: an ``HaError``, or ``lookup.RowLookupError`` for unreadable rows. ``exact``: raised within a snapshot.
     """
     if exact and isinstance(error, StatementFailed) and error.errno in _CHANGED_SINCE:
         return CHANGED
     if isinstance(error, StatementFailed):
         ours = error.errno == _WRONG_VALUE and _TOO_LARGE in error.message
         # Any other quoted text may be a row or key value.
-        why = error.message if ours else masked(error.message, error.errno)
+        why = error.message if ours else redact(error.message, error.errno)
         return TableVerdict(findings.ERROR, error.code, why, error.next_step)
     if isinstance(error, HaError):
         return TableVerdict(findings.ERROR, error.code, error.message, error.next_step)

@@ -21,7 +21,7 @@ _APPLIERS_END = re.compile(
 _QUOTE = re.compile(r"['\"]")
 
 
-def masked(message: str, errno: int = 0) -> str:
+def redact(message: str, errno: int = 0) -> str:
     """Return the message without the text from its first quote up to a known MySQL message suffix.
 
     Quotes are not paired, because a value may contain quotes and a truncated message has no closing quote.

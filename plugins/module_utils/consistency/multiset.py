@@ -17,7 +17,7 @@ from typing import Any, Callable, Mapping, Sequence
 
 from ..rows import settle
 from ..rows.lookup import Statement
-from ..rows.settle import ROW_CONFIRMED_BY, ROW_PAUSES, Open, Settling
+from ..rows.settle import ROW_CONFIRMED_BY, ROW_PAUSES, Mismatch, MismatchTracker
 from ..server.executed import executed, wait_executed
 from ..server.session import Row, Session, StatementFailed
 from . import findings, recheck
@@ -159,7 +159,7 @@ class Multiset:
                 f"Add a primary key to {self._table},"
                 " or raise max_rows_without_key (in a playbook: mysql_ha_consistency_limits).",
             )
-        settling: Settling[str] = Settling()
+        settling: MismatchTracker[str] = MismatchTracker()
         # These rounds ignore the deadline. Otherwise a short run would never produce a result for this table.
         with suppress(_Stopped):
             self._rounds(settling, self._totals, self._table.multiset, always=settle.CONFIRMED_BY)
@@ -171,7 +171,7 @@ class Multiset:
         return self._find_differences() if settling.open else self._make_result(findings.PASS)
 
     def _find_differences(self) -> TableResult:
-        found: dict[str, Open] = {}
+        found: dict[str, Mismatch] = {}
         number = restless = 0
         stopped = ""
         capped = False
@@ -229,7 +229,7 @@ class Multiset:
         """Split the buckets by ``digits`` more hex digits and return those that differ."""
         prefixes = [prefix for prefix in parts.rows if prefix]
         on_primary, on_replica = self._query_both(self._table.buckets(prefixes, digits))
-        counts: Settling[str] = Settling()
+        counts: MismatchTracker[str] = MismatchTracker()
         counts.see(_contents(on_primary, "bucket"), _contents(on_replica, "bucket"))
         rows: dict[str, int] = dict.fromkeys(sorted(counts.open or ()), 0)
         for row in (*on_primary, *on_replica):
@@ -245,13 +245,13 @@ class Multiset:
         on_primary, on_replica = self._query_both(self._table.digests(list(parts.rows), _MOST_DIGESTS))
         if max(len(on_primary), len(on_replica)) > _MOST_DIGESTS:
             raise _TooMany(f"more than {_MOST_DIGESTS} distinct rows in one checksum bucket")
-        counts: Settling[str] = Settling()
+        counts: MismatchTracker[str] = MismatchTracker()
         counts.see(_contents(on_primary, "identity"), _contents(on_replica, "identity"))
         return sorted(counts.open or ())
 
-    def _recount(self, identities: Sequence[str]) -> Settling[str]:
+    def _recount(self, identities: Sequence[str]) -> MismatchTracker[str]:
         """Recount the rows with these digests until each matches, is confirmed different, or proves unstable."""
-        rows: Settling[str] = Settling(ROW_CONFIRMED_BY)
+        rows: MismatchTracker[str] = MismatchTracker(ROW_CONFIRMED_BY)
 
         def query() -> Statement:
             left = identities if rows.open is None else list(rows.open)
@@ -265,7 +265,7 @@ class Multiset:
 
     def _confirm_after_primary_catches_up(
         self,
-        settling: Settling[str],
+        settling: MismatchTracker[str],
         contents: Callable[[Sequence[Row]], Mapping[str, str]],
         query: Callable[[], Statement],
     ) -> None:
@@ -281,7 +281,7 @@ class Multiset:
         on_primary, on_replica = self._query_both(query(), always=True)
         settling.see(contents(on_primary), contents(on_replica))
 
-    def _differences(self, found: Mapping[str, Open]) -> tuple[Difference, ...]:
+    def _differences(self, found: Mapping[str, Mismatch]) -> tuple[Difference, ...]:
         shown = self._fetch_values(found) if self._reveal else {}
         differences = []
         for identity, each in found.items():
@@ -290,7 +290,7 @@ class Multiset:
             differences.append(Difference({"digest": identity[:32]}, COUNT, (), on_primary, on_replica))
         return tuple(differences)
 
-    def _fetch_values(self, found: Mapping[str, Open]) -> dict[str, dict[str, Any]]:
+    def _fetch_values(self, found: Mapping[str, Mismatch]) -> dict[str, dict[str, Any]]:
         """Return row values by digest, omitting rows that have been deleted since.
 
         Each server is queried once, plus once with LIMIT 1 for each row that has many copies.
@@ -319,7 +319,7 @@ class Multiset:
 
     def _rounds(
         self,
-        settling: Settling[str],
+        settling: MismatchTracker[str],
         contents: Callable[[Sequence[Row]], Mapping[str, str]],
         query: Callable[[], Statement],
         *,

@@ -10,12 +10,12 @@ from typing import Any, Callable, Mapping, Optional, Sequence
 from ..binlog.statement_names import TableName
 from ..errors import HaError
 from ..rows.layout import Layout, layout_difference
-from ..rows.lookup import Unfit
+from ..rows.lookup import RowLookupError
 from ..server.executed import executed, wait_executed
 from ..server.session import Session, StatementFailed
 from . import findings, multiset, recheck, repair, whole
 from .checkpoint import State, TablePosition, name_of
-from .chunks import ordered
+from .chunks import has_ordered_key
 from .failures import CHANGED, DROPPED, verdict_for_error
 from .findings import TableResult
 from .queries import Table
@@ -101,7 +101,7 @@ class TableCheck:
         """Compare the rows and return results by replica, unless the table was altered in the meantime."""
         try:
             found = self._compare_in_mode(table, sessions)
-        except (HaError, Unfit) as error:
+        except (HaError, RowLookupError) as error:
             found = {name: self._failed(name, error) for name in sessions}
         found = {name: self._recheck_definition(table, sessions[name], result) for name, result in found.items()}
         while self._windows:
@@ -260,7 +260,7 @@ class TableCheck:
 
     def _whole(self, table: Table, sessions: Mapping[str, Session]) -> dict[str, TableResult]:
         context = self._context
-        if ordered(table.layout):
+        if has_ordered_key(table.layout):
             return self._by_ranges(table, sessions)
         bounds = multiset.Limits(self._rechecking, context.rows_without_key, context.differences, context.until)
         found = {}

@@ -12,7 +12,7 @@ from typing import Any, Iterator, Optional
 from ..gtid import GtidSet
 from ..server.state import ON, Answer, NoAnswer, ServerState
 from . import findings
-from .masked import masked
+from .masked import redact
 
 
 @dataclasses.dataclass(frozen=True)
@@ -106,7 +106,7 @@ def _stopped(primary: ServerState, replica: ServerState) -> Optional[ServerFindi
         what = "the receiver (I/O thread) is not running"
         step = "Find the cause with SHOW REPLICA STATUS, then run START REPLICA."
     elif applier is None or applier.state != ON:
-        detail = f": {masked(applier.error)} ({applier.error_number})" if applier and applier.error else ""
+        detail = f": {redact(applier.error)} ({applier.error_number})" if applier and applier.error else ""
         what = f"the applier (SQL thread) is not running{detail}"
         step = "Find the cause with SHOW REPLICA STATUS. Do not skip transactions."
     else:

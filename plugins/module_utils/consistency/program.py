@@ -122,7 +122,7 @@ def _log_report(report: Mapping[str, Any], logger: Log) -> None:
 
 
 def _priority(verdict: Any) -> int:
-    return ERROR if report_words.gravity(verdict) >= report_words.gravity(SCHEMA_DIFFERS) else WARNING
+    return ERROR if report_words.severity_rank(verdict) >= report_words.severity_rank(SCHEMA_DIFFERS) else WARNING
 
 
 def _write_failure_metrics(error: HaError, now: float, settings: Config, logger: Log) -> None:

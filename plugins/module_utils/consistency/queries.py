@@ -8,8 +8,8 @@ from typing import Any, Mapping, Sequence
 from ..binlog.statement_names import TableName
 from ..rows import canonical
 from ..rows.layout import ColumnFacts, Layout
-from ..rows.lookup import Lookup, Range, Statement, Unfit, predicate, quoted, within
-from .chunks import counted
+from ..rows.lookup import Lookup, Range, Statement, RowLookupError, predicate, quoted, within
+from .chunks import has_integer_key
 
 Key = tuple[Any, ...]
 Rows = Mapping[Key, str]
@@ -87,7 +87,7 @@ class Table:
         return _statement(f"SELECT {', '.join(shown)} {self._from} WHERE {condition}", values)
 
     def _at(self, keys: Sequence[Key]) -> Statement:
-        if counted(self.layout) and all(isinstance(key[0], int) for key in keys):
+        if has_integer_key(self.layout) and all(isinstance(key[0], int) for key in keys):
             # Much cheaper to parse and optimize than a chain of OR conditions.
             return f"{quoted(self.key[0].name)} IN ({', '.join(['%s'] * len(keys))})", tuple(key[0] for key in keys)
         return predicate(self.layout, [Lookup(self.layout.key, key) for key in keys], "=")
@@ -110,7 +110,7 @@ class Table:
         for row in rows:
             key = self._row_key(row)
             if key in found:
-                raise Unfit("two rows have the same key: the index is corrupt")
+                raise RowLookupError("two rows have the same key: the index is corrupt")
             found[key] = str(row["content"])
         return found
 

@@ -31,7 +31,7 @@ from typing import Any, Callable, Mapping, Optional, Sequence
 
 from ..gtid import EMPTY, GtidSet
 from ..rows.layout import BYTES, ColumnFacts
-from ..rows.settle import ROW_CONFIRMED_BY, ROW_PAUSES, Open, Settling
+from ..rows.settle import ROW_CONFIRMED_BY, ROW_PAUSES, Mismatch, MismatchTracker
 from ..server.executed import executed, wait_executed
 from ..server.session import Session, StatementFailed
 from .findings import EXTRA, MISSING, VALUE, Difference
@@ -124,7 +124,7 @@ class Recheck:
         if not keys:
             return
         self.rows += len(keys)
-        settling: Settling[Key] = Settling(ROW_CONFIRMED_BY)
+        settling: MismatchTracker[Key] = MismatchTracker(ROW_CONFIRMED_BY)
         self._rounds(keys, settling)
         different = dict(settling.different)
         if different and not self._limits.exact:
@@ -136,7 +136,7 @@ class Recheck:
         if different:
             self._record_differences(different)
 
-    def _rounds(self, keys: Sequence[Key], settling: Settling[Key]) -> None:
+    def _rounds(self, keys: Sequence[Key], settling: MismatchTracker[Key]) -> None:
         left = list(keys)
         if self._limits.exact:
             on_primary, on_replica = self._read(self._primary, left), self._read(self._replica, left)
@@ -162,7 +162,7 @@ class Recheck:
         if not wait_executed(self._replica, gtids, patience=patience, statement=statement):
             raise Lagging(f"{self._replica.name} did not catch up within {patience:g} s")
 
-    def _confirm_after_primary_catches_up(self, different: dict[Key, Open]) -> dict[Key, Open]:
+    def _confirm_after_primary_catches_up(self, different: dict[Key, Mismatch]) -> dict[Key, Mismatch]:
         """Return the rows that still differ after the primary has executed all that the replica had."""
         patience = _AHEAD_RETRY_TIMEOUT if self.ahead else self._limits.catch_up
         if is_ahead(self._primary, self._replica, self._limits, patience):
@@ -183,12 +183,12 @@ class Recheck:
         return left
 
     # --- hot rows ----------------------------------------------------------------------------------------------------
-    def _under_lock(self, keys: Sequence[Key]) -> dict[Key, Optional[Open]]:
+    def _under_lock(self, keys: Sequence[Key]) -> dict[Key, Optional[Mismatch]]:
         """Compare rows under a shared lock. Return each difference by key, or None if inconclusive; omit matches.
 
         Rows are locked one at a time, so a writer waits for one row only, and at most ``limits.lock`` seconds.
         """
-        found: dict[Key, Optional[Open]] = {}
+        found: dict[Key, Optional[Mismatch]] = {}
         for key in keys:
             if self._limits.lock <= 0:
                 found[key] = None
@@ -207,7 +207,7 @@ class Recheck:
                 found[key] = mismatch
         return found
 
-    def _locked(self, key: Key) -> Optional[Open]:
+    def _locked(self, key: Key) -> Optional[Mismatch]:
         """Compare one row under a shared lock; return None if it matches.
 
         :raises Lagging: inconclusive: the lock time limit was reached, or the row does not exist on the primary.
@@ -224,7 +224,7 @@ class Recheck:
                 primary.execute("ROLLBACK", within=statement)
                 primary.execute("SET SESSION wait_timeout = %s", (saved_timeout,), within=statement)
 
-    def _while_locked(self, key: Key) -> Optional[Open]:
+    def _while_locked(self, key: Key) -> Optional[Mismatch]:
         sql, values = self._table.rows_at([key], lock=True)
         on_primary = self._table.read(self._primary.query(sql, values, within=self._limits.statement))
         ends = self._clock() + self._limits.lock
@@ -241,7 +241,7 @@ class Recheck:
                 return None
         if key not in on_primary:
             raise Lagging("the row does not exist on the primary and cannot be locked")
-        return Open(on_primary.get(key), on_replica.get(key), len(_LOCK_ROUNDS))
+        return Mismatch(on_primary.get(key), on_replica.get(key), len(_LOCK_ROUNDS))
 
     def _time_left(self, ends: float) -> float:
         left = ends - self._clock()
@@ -250,7 +250,7 @@ class Recheck:
         return left
 
     # --- reporting differences ---------------------------------------------------------------------------------------
-    def _record_differences(self, different: dict[Key, Open]) -> None:
+    def _record_differences(self, different: dict[Key, Mismatch]) -> None:
         self.difference_count += len(different)
         free_slots = self._limits.listed - len(self.differences)
         if free_slots <= 0:
@@ -265,7 +265,7 @@ class Recheck:
         for key in keys:
             self.differences.append(self._difference(key, different[key], on_primary.get(key), on_replica.get(key)))
 
-    def _difference(self, key: Key, seen: Open, on_primary: Any, on_replica: Any) -> Difference:
+    def _difference(self, key: Key, seen: Mismatch, on_primary: Any, on_replica: Any) -> Difference:
         kind = MISSING if seen.here is None else EXTRA if seen.there is None else VALUE
         shown = on_primary or on_replica
         name = self._table.key_text(shown) if shown else _format_key(self._table, key)

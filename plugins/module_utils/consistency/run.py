@@ -22,7 +22,7 @@ from . import failures, findings, innodb_names, privileges, recheck, snapshot, s
 from .business import assertions
 from .business import check as business
 from .business.verdict import Verdict
-from .checkpoint import Checkpoint, State, drop_restarted, name_of, question
+from .checkpoint import Checkpoint, State, drop_restarted, name_of, fingerprint
 from .connections import Connections
 from .findings import MODES, TableResult
 from .one_table import TableCheck, TableContext
@@ -274,7 +274,7 @@ class _Run:
         request = self._request
         started = {name: state.clock - state.uptime for name, state in states.items()}
         bounds = dataclasses.asdict(request.limits)
-        asked = question(
+        asked = fingerprint(
             primary=primary.server_uuid,
             replicas=sorted((name, states[name].server_uuid if name in states else "") for name in replicas),
             modes=sorted(request.modes),

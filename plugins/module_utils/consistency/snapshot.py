@@ -28,7 +28,7 @@ from ..server.executed import executed, wait_executed
 from ..server.session import Session, StatementFailed
 from ..server.state import ON
 from . import signals
-from .masked import masked
+from .masked import redact
 
 LOCK_TIMEOUT = 2
 """Seconds that each attempt to take the lock waits for running statements (``lock_wait_timeout``)."""
@@ -206,9 +206,9 @@ def _restart_applier(
             repoint.start_applier(replica_admin(), within=statement)
             return
         except HaError as error:
-            message = masked(error.message, int(error.evidence.get("errno", 0)))
+            message = redact(error.message, int(error.evidence.get("errno", 0)))
             evidence = {
-                name: masked(str(value)) if name in _MESSAGE_KEYS else value for name, value in error.evidence.items()
+                name: redact(str(value)) if name in _MESSAGE_KEYS else value for name, value in error.evidence.items()
             }
             if error.code == "applier_broken":
                 raise HaError(error.code, message, evidence=evidence, next_step=error.next_step) from error
@@ -301,7 +301,7 @@ def _apply_until(
             applied, ends = threads.executed, clock() + catch_up
         if clock() >= ends or (threads.applier_error and threads.applier != ON):
             lacks = f"{target - threads.executed} of the snapshot within {catch_up:g} s"
-            applier_message = masked(threads.applier_message)
+            applier_message = redact(threads.applier_message)
             why = f" (error {threads.applier_error}: {applier_message})" if threads.applier_error else ""
             raise _lagging_error(replica.name, lacks + why, applier=threads.applier, receiver=threads.receiver)
         sleep(_POLL_EVERY)

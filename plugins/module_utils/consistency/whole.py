@@ -14,12 +14,12 @@ import time
 from typing import Callable, Mapping, Optional
 
 from ..errors import HaError
-from ..rows.lookup import Bound, Range, Statement, Unfit
+from ..rows.lookup import Bound, Range, Statement, RowLookupError
 from ..server.executed import executed, wait_executed
 from ..server.pool import in_parallel
 from ..server.session import Row, Session, StatementFailed
 from . import findings, recheck
-from .chunks import Counter, Size, counted
+from .chunks import IntegerKeySplitter, ChunkSize, has_integer_key
 from .failures import AHEAD, verdict_for_error
 from .findings import TableResult
 from .queries import Key, Rows, Table
@@ -139,7 +139,7 @@ class WholeTable:
             for replica in self._replicas.values():
                 if not replica.done:
                     self._guarded(replica, replica.recheck.flush)
-        except (HaError, Unfit) as error:
+        except (HaError, RowLookupError) as error:
             self._fail_all(error)
         seconds = round(self._clock() - started, 3)
         return {name: self._result(name, replica, stopped, seconds) for name, replica in self._replicas.items()}
@@ -147,7 +147,7 @@ class WholeTable:
     # --- ranges ------------------------------------------------------------------------------------------------------
     def _compare_chunks(self) -> str:
         """Compare all chunks; return the reason for stopping early, or an empty string."""
-        size = Size(self._limits.seconds, self._limits.rows)
+        size = ChunkSize(self._limits.seconds, self._limits.rows)
         counter = self._counter()
         after = self._after
         while True:
@@ -174,17 +174,17 @@ class WholeTable:
     def _is_finished(self, replica: ReplicaProgress) -> bool:
         return replica.done or replica.recheck.difference_count >= self._limits.differences
 
-    def _counter(self) -> Optional[Counter]:
-        if not counted(self._table.layout):
+    def _counter(self) -> Optional[IntegerKeySplitter]:
+        if not has_integer_key(self._table.layout):
             return None
         row = self._query_one(self._primary, self._table.edges())
         if row["least"] is None:
             return None
-        counter = Counter(int(row["least"]), int(row["most"]))
+        counter = IntegerKeySplitter(int(row["least"]), int(row["most"]))
         counter.start(self._after)
         return counter
 
-    def _next_boundary(self, counter: Optional[Counter], after: Bound, rows: int) -> Bound:
+    def _next_boundary(self, counter: Optional[IntegerKeySplitter], after: Bound, rows: int) -> Bound:
         """Return the upper bound of the next chunk; None for the last, unbounded chunk."""
         upto = counter.next(rows) if counter else None
         if upto is None:
@@ -301,7 +301,7 @@ class WholeTable:
             if error.evidence.get("member") == self._primary.name:
                 raise
             replica.problem = self._failed(replica.session.name, error)
-        except Unfit as error:
+        except RowLookupError as error:
             replica.problem = self._failed(replica.session.name, error)
 
     def _fail_all(self, error: Exception) -> None:

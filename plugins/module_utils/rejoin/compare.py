@@ -31,8 +31,8 @@ from ..binlog.statement_objects import objects_of
 from ..errors import HaError
 from ..rows.barrier import reading
 from ..rows.layout import COLUMNS, UNIQUE_KEYS, Layout, layout_difference, layout_of
-from ..rows.lookup import Lookup, Unfit, fits
-from ..rows.settle import ROW_CONFIRMED_BY, ROW_PAUSES, Answer, Open, Settling
+from ..rows.lookup import Lookup, RowLookupError, fits
+from ..rows.settle import ROW_CONFIRMED_BY, ROW_PAUSES, Answer, Mismatch, MismatchTracker
 from ..server.executed import executed, wait_executed
 from ..server.session import Session, StatementFailed, identifier
 from . import compare_plan as plan
@@ -288,7 +288,7 @@ class _Comparer:
         if not wait_executed(self._returning, gtids, patience=patience, statement=self._limits.statement):
             raise _Aborted(f"{self._returning.name} did not catch up within {patience:g} s")
 
-    def _rounds(self, read: Callable[[Session], Answer], settling: Settling[str]) -> None:
+    def _rounds(self, read: Callable[[Session], Answer], settling: MismatchTracker[str]) -> None:
         """Repeat until each difference is confirmed or gone. The module docstring explains the read order."""
         for pause in ROW_PAUSES:
             if pause:
@@ -321,7 +321,7 @@ class _Comparer:
                 self._add_lookup(named, lookup)
             if self._children is not None and (self.cascading_tables is None or named in self.cascading_tables):
                 self._children.of(change, table.layout)
-        except Unfit as error:
+        except RowLookupError as error:
             self._skip_permanently(f"{named.schema}.{named.table}: {error}")
         if len(table.pending) >= table.batch:
             self._flush(table)
@@ -359,7 +359,7 @@ class _Comparer:
         if layout is None:
             return
         sql, values = plan.digest_query(named.schema, named.table, layout, lookups)
-        settling: Settling[str] = Settling(ROW_CONFIRMED_BY)
+        settling: MismatchTracker[str] = MismatchTracker(ROW_CONFIRMED_BY)
         try:
             self._rounds(lambda session: plan.parse_digest(self._query(session, sql, values)[0]), settling)
         except StatementFailed as error:
@@ -384,7 +384,7 @@ class _Comparer:
             seen["there" if session is self._primary else "here"] = found
             return {"layout": repr(found)}
 
-        settling: Settling[str] = Settling(ROW_CONFIRMED_BY)
+        settling: MismatchTracker[str] = MismatchTracker(ROW_CONFIRMED_BY)
         self._rounds(read, settling)
         there, here = seen["there"], seen["here"]
         what, columns = layout_difference(there, here)
@@ -405,7 +405,7 @@ class _Comparer:
 
     def _batch(self, table: _Table, lookups: Sequence[Lookup]) -> None:
         named = table.named
-        settling: Settling[str] = Settling(ROW_CONFIRMED_BY)
+        settling: MismatchTracker[str] = MismatchTracker(ROW_CONFIRMED_BY)
         try:
             sql, values = plan.rows_query(named.schema, named.table, table.layout, lookups)
             first = True
@@ -426,7 +426,7 @@ class _Comparer:
             for half in (lookups[: len(lookups) // 2], lookups[len(lookups) // 2 :]) if len(lookups) > 1 else ():
                 self._batch(table, half)
             return
-        except Unfit as error:
+        except RowLookupError as error:
             self._skip(f"{named.schema}.{named.table}: {error}")
             return
         except StatementFailed as error:
@@ -440,7 +440,7 @@ class _Comparer:
         if settling.different:
             self._report_rows(table, lookups, settling.different)
 
-    def _report_rows(self, table: _Table, lookups: Sequence[Lookup], different: Mapping[str, Open]) -> None:
+    def _report_rows(self, table: _Table, lookups: Sequence[Lookup], different: Mapping[str, Mismatch]) -> None:
         there, here = self._details(table, lookups)
         for identity, each in different.items():
             if not table.layout.key:
@@ -502,7 +502,7 @@ class _Comparer:
             shown = plan.definition(self._show_create(session, f"SHOW CREATE {what}"))
             return {} if shown is None else {"definition": shown}
 
-        settling: Settling[str] = Settling(ROW_CONFIRMED_BY)
+        settling: MismatchTracker[str] = MismatchTracker(ROW_CONFIRMED_BY)
         self._rounds(read, settling)
         for each in settling.different.values():
             kind = "definition"

@@ -14,16 +14,16 @@ from typing import Any, Mapping, Optional, Sequence
 
 from ..binlog.rows_json import value_of
 from ..rows.canonical import aggregate, column_digest, compared, digest, shown_value
-from ..rows.definitions import as_now
+from ..rows.definitions import normalize_definition
 from ..rows.layout import Layout
-from ..rows.lookup import Lookup, Statement, Unfit, predicate, quoted
+from ..rows.lookup import Lookup, Statement, RowLookupError, predicate, quoted
 from ..rows.settle import Answer
 
 MAX_RESULT_ROWS = 5000
 """Maximum number of rows in one result set."""
 
 
-class TooMany(Unfit):
+class TooMany(RowLookupError):
     """Too many rows to compare individually."""
 
 
@@ -38,14 +38,14 @@ def lookups(change: Mapping[str, Any], layout: Layout) -> list[Lookup]:
     before, after = change.get("before"), change.get("after")
     images = [image for image in (before, {**(before or {}), **after} if after else None) if image]
     if not images:
-        raise Unfit("an archived row has no values")
+        raise RowLookupError("an archived row has no values")
     found: list[Lookup] = []
     for image in images:
         named = by_name(image, layout)
         columns = layout.key or tuple(column.name for column in layout.columns if not column.generated)
         missing = [name for name in columns if name not in named]
         if missing:
-            raise Unfit(f"archived rows do not contain {', '.join(missing)}")
+            raise RowLookupError(f"archived rows do not contain {', '.join(missing)}")
         lookup = Lookup(columns, tuple(value_of(named[name]) for name in columns))
         if lookup not in found:
             found.append(lookup)
@@ -57,7 +57,7 @@ def by_name(image: Mapping[str, Any], layout: Layout) -> Mapping[str, Any]:
     if not all(re.fullmatch(r"@\d+", name) for name in image):
         return image
     if len(image) != len(layout.columns):
-        raise Unfit(f"archived rows have {len(image)} columns without names, and the table has {len(layout.columns)}")
+        raise RowLookupError(f"archived rows have {len(image)} columns without names, and the table has {len(layout.columns)}")
     return {column.name: image[f"@{index}"] for index, column in enumerate(layout.columns, 1)}
 
 
@@ -120,7 +120,7 @@ def parse_rows(rows: Sequence[Mapping[str, Any]]) -> Answer:
     found = {}
     for row in rows:
         if row["identity"] is None or row["content"] is None:
-            raise Unfit("a row is too large to compute its digest")
+            raise RowLookupError("a row is too large to compute its digest")
         found[str(row["identity"])] = str(row["content"])
     return found
 
@@ -130,4 +130,4 @@ def parse_rows(rows: Sequence[Mapping[str, Any]]) -> Answer:
 
 def definition(selected: Optional[str]) -> Optional[str]:
     """Normalize SHOW CREATE output so that it is comparable across MySQL versions."""
-    return None if selected is None else as_now(selected)
+    return None if selected is None else normalize_definition(selected)

@@ -15,7 +15,7 @@ from ..binlog.rows_json import value_of
 from ..binlog.statement_names import TableName
 from ..rows.canonical import key_of, key_values
 from ..rows.layout import Layout
-from ..rows.lookup import Lookup, Statement, Unfit, predicate, quoted
+from ..rows.lookup import Lookup, Statement, RowLookupError, predicate, quoted
 from .compare_plan import MAX_RESULT_ROWS, by_name
 
 MAX_CASCADE_DEPTH = 15
@@ -52,7 +52,7 @@ def _values(image: Mapping[str, Any], key: ForeignKey, layout: Layout) -> Values
     named = {name.casefold(): value for name, value in by_name(image, layout).items()}
     missing = [name for name in key.referenced if name.casefold() not in named]
     if missing:
-        raise Unfit(
+        raise RowLookupError(
             f"archived rows do not contain {', '.join(missing)}, which {key.child.schema}.{key.child.table} references"
         )
     return tuple(value_of(named[name.casefold()]) for name in key.referenced)
@@ -120,7 +120,7 @@ class CascadeWalker:
         for each in following:
             rows = self._query(*referenced_values_query(key.child, layout, lookup, each))
             if len(rows) > MAX_RESULT_ROWS:
-                raise Unfit(f"more than {MAX_RESULT_ROWS} rows reference a changed row")
+                raise RowLookupError(f"more than {MAX_RESULT_ROWS} rows reference a changed row")
             columns = [layout.column(_column_name(name, layout)) for name in each.referenced]
             for row in rows:
                 self._follow(each, _read(columns, row), deleted, level + 1)

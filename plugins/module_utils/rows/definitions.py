@@ -23,7 +23,7 @@ _WIDTH = re.compile(
 _COUNTER = re.compile(r" AUTO_INCREMENT=\d+")
 
 
-def as_now(text: str) -> str:
+def normalize_definition(text: str) -> str:
     """Normalize a type, an expression or SHOW CREATE output.
 
     Remove version-dependent spellings and the AUTO_INCREMENT counter, which may legitimately differ. Quoted strings and

@@ -12,7 +12,7 @@ import dataclasses
 from typing import Any, Mapping, Optional, Sequence
 
 from ..server.dialect import charset_name
-from .definitions import as_now
+from .definitions import normalize_definition
 
 WHOLE = frozenset({"tinyint", "smallint", "mediumint", "int", "bigint", "year", "bit"})
 TIMES = frozenset({"date", "time", "datetime", "timestamp"})
@@ -119,11 +119,11 @@ def layout_of(columns: Sequence[Mapping[str, Any]], unique: Sequence[Mapping[str
             ColumnFacts(
                 name=str(column["name"]),
                 data_type=str(column["data_type"]).lower(),
-                type=as_now(str(column["type"])),
+                type=normalize_definition(str(column["type"])),
                 charset=charset_name(str(column["charset"] or "")),
                 collation=charset_name(str(column["collation"] or "")),
                 nullable=str(column["nullable"]).upper() == "YES",
-                generated=as_now(str(column["formula"] or "")),
+                generated=normalize_definition(str(column["formula"] or "")),
                 stored="VIRTUAL" not in str(column.get("extra") or "").upper(),
                 octets=int(column.get("octets") or 0),
                 on_update="ON UPDATE" in str(column.get("extra") or "").upper(),

@@ -17,7 +17,7 @@ Statement = tuple[str, tuple[Any, ...]]
 """SQL and the values bound to it."""
 
 
-class Unfit(Exception):
+class RowLookupError(Exception):
     """Rows cannot be looked up in the table as defined. The message gives the reason and contains no values."""
 
 
@@ -44,7 +44,7 @@ def term(column: ColumnFacts, value: Any, operator: str) -> Optional[Statement]:
     plain = f"{name} {operator} %s"
     if value is None:
         if operator != "<=>":
-            raise Unfit(f"key column {column.name} has no value")
+            raise RowLookupError(f"key column {column.name} has no value")
         return f"{name} {operator} NULL", ()
     if kind in NEVER_NAMED or (isinstance(value, (str, bytes)) and len(value) > LARGEST_BOUND):
         return None
@@ -69,7 +69,7 @@ def term(column: ColumnFacts, value: Any, operator: str) -> Optional[Statement]:
         if kind == "decimal" and re.fullmatch(r"-?\d+(\.\d*)?", value):
             # A quoted number would be compared as a double.
             return plain, (decimal.Decimal(value),)
-    raise Unfit(f"a value for {column.name} is not of its type ({column.type})")
+    raise RowLookupError(f"a value for {column.name} is not of its type ({column.type})")
 
 
 def predicate(layout: Layout, lookups: Sequence[Lookup], operator: str) -> Statement:
@@ -88,13 +88,13 @@ def predicate(layout: Layout, lookups: Sequence[Lookup], operator: str) -> State
                 terms.append(condition[0])
                 values.extend(condition[1])
         if not terms:
-            raise Unfit("the table has no column by which rows can be looked up")
+            raise RowLookupError("the table has no column by which rows can be looked up")
         parts.append(f"({' AND '.join(terms)})")
     return " OR ".join(parts), tuple(values)
 
 
 def fits(layout: Layout, lookup: Lookup) -> None:
-    """Raise ``Unfit`` if the row cannot be looked up."""
+    """Raise ``RowLookupError`` if the row cannot be looked up."""
     predicate(layout, [lookup], "<=>")
 
 
@@ -145,5 +145,5 @@ def _beyond(columns: Sequence[ColumnFacts], bound: Sequence[Any], strict: bool) 
 def _exact(column: ColumnFacts, value: Any, operator: str) -> Statement:
     condition = term(column, value, operator)
     if condition is None:
-        raise Unfit(f"a value of {column.name} is too large to be a range bound")
+        raise RowLookupError(f"a value of {column.name} is too large to be a range bound")
     return condition

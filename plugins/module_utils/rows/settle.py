@@ -24,7 +24,7 @@ Answer = Mapping[str, str]
 """A server's result: by row identity, the content that must match on both servers."""
 
 
-class Open(NamedTuple):
+class Mismatch(NamedTuple):
     """An unresolved mismatch: the content on the primary, on the replica, and the count of consecutive rounds."""
 
     there: Optional[str]
@@ -35,12 +35,12 @@ class Open(NamedTuple):
 K = TypeVar("K", bound=Hashable)
 
 
-class Settling(Generic[K]):
+class MismatchTracker(Generic[K]):
     """Tracks the mismatches of one batch across rounds."""
 
     def __init__(self, confirmed_by: int = 0) -> None:
         self._confirmed_by = confirmed_by or CONFIRMED_BY
-        self.open: Optional[dict[K, Open]] = None
+        self.open: Optional[dict[K, Mismatch]] = None
 
     def see(self, on_primary: Mapping[K, str], on_replica: Mapping[K, str]) -> None:
         """Record one round: the primary's result, and the replica's result after it caught up."""
@@ -50,7 +50,7 @@ class Settling(Generic[K]):
             if primary_content != replica_content:
                 earlier = (self.open or {}).get(identity)
                 times = earlier.times + 1 if earlier and earlier.there == primary_content else 1
-                left[identity] = Open(primary_content, replica_content, times)
+                left[identity] = Mismatch(primary_content, replica_content, times)
         self.open = left
 
     @property
@@ -58,10 +58,10 @@ class Settling(Generic[K]):
         return self.open is not None and all(each.times >= self._confirmed_by for each in self.open.values())
 
     @property
-    def different(self) -> dict[K, Open]:
+    def different(self) -> dict[K, Mismatch]:
         return {identity: each for identity, each in (self.open or {}).items() if each.times >= self._confirmed_by}
 
     @property
-    def restless(self) -> dict[K, Open]:
+    def restless(self) -> dict[K, Mismatch]:
         """Return the mismatches that kept changing and are not confirmed."""
         return {identity: each for identity, each in (self.open or {}).items() if each.times < self._confirmed_by}

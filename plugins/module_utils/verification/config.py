@@ -9,7 +9,7 @@ from typing import Any, Mapping
 from ..backup.stored import read_key
 from ..config_file import MEMBER_OPTIONAL, MEMBER_REQUIRED, Document, Kind, read_private
 from ..consistency.business import assertions
-from ..consistency.report.files import Place
+from ..consistency.report.files import ReportDestination
 from ..server.session import Login
 from ..server.state import Member
 from .run import Request
@@ -26,7 +26,7 @@ class Config:
     """The parsed configuration. ``place``: where reports are written."""
 
     request: Request
-    place: Place
+    place: ReportDestination
 
 
 _REQUIRED: Mapping[str, Kind] = {
@@ -92,5 +92,5 @@ def load(path: str) -> Config:
         workers=values["workers"],
         program=values["program"],
     )
-    place = Place(values["report_directory"], values["cluster"], RUN, values["metrics_directory"])
+    place = ReportDestination(values["report_directory"], values["cluster"], RUN, values["metrics_directory"])
     return Config(request, place)

@@ -9,8 +9,8 @@ from ..backup.contents import PASS
 from ..clone.progress import size
 from ..consistency import findings
 from ..consistency.report.page import text
-from ..consistency.report.style import BAD, NOTICE, SIGNS, STYLE, WELL
-from ..consistency.report.words import counted, duration
+from ..consistency.report.style import BAD, NOTICE, ICONS, STYLE, WELL
+from ..consistency.report.words import format_count, duration
 from ..plain_words import utc
 
 PHASES: Mapping[str, str] = {
@@ -39,7 +39,7 @@ def headline(report: Mapping[str, Any]) -> str:
     if report["verdict"] == PASS:
         return (
             f"{report['backup']} was restored in {duration(recovery_seconds(report))} and matches the primary:"
-            f" {counted(report['tables_compared'], 'table')}, {counted(report['rows_compared'], 'row')}"
+            f" {format_count(report['tables_compared'], 'table')}, {format_count(report['rows_compared'], 'row')}"
         )
     if report["tried"]:
         return f"{report['backup']} failed verification: {report['verdict']}"
@@ -59,7 +59,7 @@ def render(report: Mapping[str, Any], compared: str = "") -> str:
             ("Backup", report["method"]),
             ("Taken", utc(report["backup_taken_at"])),
             ("Data", size(report["backup_size"])),
-            ("Replayed from binlogs", counted(report["restored_from_stream"], "transaction")),
+            ("Replayed from binlogs", format_count(report["restored_from_stream"], "transaction")),
             ("Rows compared", f"{report['rows_compared']:,}"),
             ("Differences", report["differences"]),
         )
@@ -69,7 +69,7 @@ def render(report: Mapping[str, Any], compared: str = "") -> str:
         '<meta name="viewport" content="width=device-width, initial-scale=1">'
         '<meta name="color-scheme" content="light dark">'
         f'<meta http-equiv="Content-Security-Policy" content="{_POLICY}"><link rel="icon" href="data:,">'
-        f"<title>Restore of {text(report['cluster'])}</title><style>{STYLE}</style></head><body>{SIGNS}<main>"
+        f"<title>Restore of {text(report['cluster'])}</title><style>{STYLE}</style></head><body>{ICONS}<main>"
         f'<div class="about"><span>Cluster <b>{text(report["cluster"])}</b>: restore verification</span>'
         f"<span><time>{text(utc(report['started_at']))}</time>, took {text(duration(report['seconds']))}</span></div>"
         f'<header class="verdict {tone}"><svg class="sign {tone}" aria-hidden="true"><use href="#{sign}"/></svg>'

@@ -182,7 +182,7 @@ class _Run:
             self._tried = words.passed(compared)
             if not self._tried:
                 verdict, next_step = words.headline(compared), words.advice(compared)
-                self._tried = words.gravity(compared["verdict"]) >= words.gravity(findings.SCHEMA_DIFFERS)
+                self._tried = words.severity_rank(compared["verdict"]) >= words.severity_rank(findings.SCHEMA_DIFFERS)
         except HaError as error:
             verdict, next_step = f"{error.message} [{error.code}]", error.next_step
         finally:

@@ -54,7 +54,7 @@ def work(settings: config.Config, log: Logger) -> int:
     return 0 if outcome.passed else NOT_PROVEN
 
 
-def write(report: Mapping[str, Any], place: files.Place, compared: str) -> str:
+def write(report: Mapping[str, Any], place: files.ReportDestination, compared: str) -> str:
     """Write the latest report as JSON and HTML.
 
     :param compared: path of the consistency check's HTML report, in the same directory.

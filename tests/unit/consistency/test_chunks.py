@@ -12,10 +12,10 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.chun
     LEAST,
     MOST,
     SPARSE,
-    Counter,
-    Size,
-    counted,
-    ordered,
+    IntegerKeySplitter,
+    ChunkSize,
+    has_integer_key,
+    has_ordered_key,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.layout import Layout
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.lookup import Bound
@@ -33,7 +33,7 @@ def cut(
 
     :param known: how many of the keys existed when the minimum and maximum were read.
     """
-    counter = Counter(keys[0], keys[:known][-1])
+    counter = IntegerKeySplitter(keys[0], keys[:known][-1])
     start: Bound = None if after is None else (after,)
     counter.start(start)
     ranges = []
@@ -95,7 +95,7 @@ def test_rows_inserted_above_maximum_are_in_a_chunk(keys: list[int], wanted: int
 
 def test_dense_key_boundary_is_queried_only_above_maximum() -> None:
     """The server scans all rows between the start key and the boundary that it returns."""
-    counter = Counter(1, 10_000)
+    counter = IntegerKeySplitter(1, 10_000)
     counter.start((9_000,))
     assert counter.beyond((9_000,), 4_000) == ((10_000,), 3_000)
     assert counter.beyond((9_000,), 500) == ((10_000,), 1)
@@ -114,7 +114,7 @@ def test_outlier_key_does_not_put_whole_table_in_one_chunk(sentinel: int) -> Non
 
 
 def test_dense_key_boundaries_are_not_queried() -> None:
-    counter = Counter(1, 10_000)
+    counter = IntegerKeySplitter(1, 10_000)
     ends = []
     while (upto := counter.next(1000)) is not None:
         counter.found(1000)
@@ -130,14 +130,14 @@ def test_chunking_resumes_from_checkpoint() -> None:
 
 @given(st.lists(st.tuples(st.integers(0, 200_000), st.floats(0, 100)), max_size=30), st.sampled_from([1, 500, MOST]))
 def test_chunk_size_stays_within_limits(ranges: list[tuple[int, float]], most: int) -> None:
-    size = Size(0.4, most)
+    size = ChunkSize(0.4, most)
     for rows, seconds in ranges:
         size.took(rows, seconds)
         assert min(LEAST, most) <= size.rows <= most
 
 
 def test_chunk_size_adapts_to_speed() -> None:
-    size = Size(0.4)
+    size = ChunkSize(0.4)
     for _range in range(20):
         size.took(size.rows, size.rows / 50_000)  # rows per second
     assert 19_000 <= size.rows <= 21_000
@@ -162,4 +162,4 @@ def test_chunk_size_adapts_to_speed() -> None:
 )
 def test_which_keys_have_computed_boundaries(columns: list, is_counted: bool, is_ordered: bool) -> None:
     layout = Layout((*columns, column("c")), (tuple(one.name for one in columns),) if columns else ())
-    assert (counted(layout), ordered(layout)) == (is_counted, is_ordered)
+    assert (has_integer_key(layout), has_ordered_key(layout)) == (is_counted, is_ordered)

@@ -19,7 +19,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.chec
     TablePosition,
     drop_restarted,
     name_of,
-    question,
+    fingerprint,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.findings import (
     BY_SEVERITY,
@@ -155,10 +155,10 @@ def test_results_of_restarted_replica_are_dropped() -> None:
 
 def test_fingerprint_covers_all_parameters() -> None:
     asked = {"primary": "u", "modes": ["whole"], "include": ["a"], "limits": {"lock": 2.0}}
-    first = question(**asked)
-    assert first == question(**dict(reversed(asked.items())))
+    first = fingerprint(**asked)
+    assert first == fingerprint(**dict(reversed(asked.items())))
     for name, value in asked.items():
-        assert first != question(**{**asked, name: [value, value]})
+        assert first != fingerprint(**{**asked, name: [value, value]})
 
 
 @given(st.lists(st.lists(st.text(max_size=5), min_size=4, max_size=4).map(tuple), unique=True, max_size=5))

@@ -680,7 +680,7 @@ def test_mutant_table_position_applies_to_all_replicas(monkeypatch: pytest.Monke
 
 
 def test_mutant_fingerprint_omits_servers_and_limits(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    monkeypatch.setattr(run, "question", lambda **asked: "always the same")
+    monkeypatch.setattr(run, "fingerprint", lambda **asked: "always the same")
     fails(test_changed_limit_invalidates_checkpoint, tmp_path / "limit")
     fails(test_changed_table_or_server_is_compared_from_start, another_server, tmp_path / "server")
 

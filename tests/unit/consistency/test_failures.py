@@ -7,7 +7,7 @@ import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.failures import CHANGED, verdict_for_error
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows import canonical
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.lookup import Unfit
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.lookup import RowLookupError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import StatementFailed
 from ansible_collections.lossless.mysql_ha.tests.unit.rows.columns import column
 
@@ -49,5 +49,5 @@ def test_deliberate_max_allowed_packet_error_is_not_redacted() -> None:
 
 
 def test_unreadable_rows_are_an_error() -> None:
-    said = verdict_for_error(Unfit("two rows have the same key"), exact=False)
+    said = verdict_for_error(RowLookupError("two rows have the same key"), exact=False)
     assert (said.verdict, said.code, said.why) == ("error", "rows_unreadable", "two rows have the same key")

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import masked as redaction
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.masked import masked
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.masked import redact
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -63,8 +63,8 @@ SAID = (
 
 @pytest.mark.parametrize(("message", "errno", "shown"), SAID)
 def test_message_is_redacted(message: str, errno: int, shown: str) -> None:
-    assert masked(message, errno) == (shown or message)
-    assert "canary" not in masked(message, errno)
+    assert redact(message, errno) == (shown or message)
+    assert "canary" not in redact(message, errno)
 
 
 @given(
@@ -74,8 +74,8 @@ def test_message_is_redacted(message: str, errno: int, shown: str) -> None:
 def test_truncated_message_never_leaks_a_value(value: str, cut: int) -> None:
     for message in (WORKER % value, ON_QUERY % (value, value), f"p: Incorrect string value: '{value}' for column 'c'"):
         for said in (message, message[:cut]):
-            assert "canary" not in masked(said)
-            assert masked(masked(said)) == masked(said)
+            assert "canary" not in redact(said)
+            assert redact(redact(said)) == redact(said)
 
 
 def test_mutant_redacts_only_between_quotes(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import TableName, Table
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.layout import Layout
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.lookup import Range, Statement, Unfit
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.lookup import Range, Statement, RowLookupError
 from ansible_collections.lossless.mysql_ha.tests.unit.rows.columns import column
 
 AWKWARD = Layout(
@@ -79,7 +79,7 @@ def test_read_under_lock_has_a_short_timeout() -> None:
 def test_rows_are_read_by_their_key() -> None:
     rows: list[dict[str, Any]] = [{"k0": "61", "k1": 1, "content": "x"}, {"k0": "62", "k1": 1, "content": "y"}]
     assert KEYED.read(rows) == {(b"a", 1): "x", (b"b", 1): "y"}
-    with pytest.raises(Unfit, match="corrupt"):
+    with pytest.raises(RowLookupError, match="corrupt"):
         KEYED.read([*rows, rows[0]])
 
 

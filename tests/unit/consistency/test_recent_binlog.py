@@ -14,7 +14,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency impo
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent import prepare as recent
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.by_binlog import RecentByBinlog
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.memory import RecentState
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.window import Memory
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.window import WindowState
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.tests.unit.binlog.samples import content
@@ -119,7 +119,7 @@ def read(*transactions: int) -> GtidSet:
 def test_windows_and_verified_gtids_persist(tmp_path: Path) -> None:
     first = RecentState(str(tmp_path), "ledger", TABLES)
     assert first.read([A, B]) is None and first.window(T, "r1") is None
-    memory = Memory(now=9, high=8, bound=7, floor=6)
+    memory = WindowState(now=9, high=8, bound=7, floor=6)
     first.store_window(T, "r1", memory)
     first.mark_verified([A, B], read(1, 2, 3))
     assert RecentState(str(tmp_path), "ledger", TABLES).read([A]) is None, "only what was saved"
@@ -148,14 +148,14 @@ def test_saving_windows_keeps_verified_gtids(tmp_path: Path) -> None:
     kept.mark_verified([A, B, C], read(1))
     kept.save()
     without = RecentState(str(tmp_path), "ledger", TABLES)
-    without.store_window(T, "r1", Memory(now=9, high=8, bound=7, floor=6))
+    without.store_window(T, "r1", WindowState(now=9, high=8, bound=7, floor=6))
     without.save()
     assert RecentState(str(tmp_path), "ledger", TABLES).read([A, B, C]) == read(1)
 
 
 def test_names_with_dots_have_separate_windows(tmp_path: Path) -> None:
     kept = RecentState(str(tmp_path), "ledger", TABLES)
-    kept.store_window(TableName("a.b", "c"), "r1", Memory(now=9, high=8, bound=7, floor=6))
+    kept.store_window(TableName("a.b", "c"), "r1", WindowState(now=9, high=8, bound=7, floor=6))
     assert kept.window(TableName("a", "b.c"), "r1") is None
 
 

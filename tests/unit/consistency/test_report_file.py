@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import durable_file
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.report import files as report_file
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.report.files import Place
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.report.files import ReportDestination
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from hypothesis import given
 from hypothesis import strategies as st
@@ -21,16 +21,16 @@ from . import reports
 
 
 @pytest.fixture()
-def place(tmp_path: Path) -> Place:
+def place(tmp_path: Path) -> ReportDestination:
     (tmp_path / "prom").mkdir()
-    return Place(str(tmp_path / "a" / "reports"), "ledger", "whole", str(tmp_path / "prom"), keep=2)
+    return ReportDestination(str(tmp_path / "a" / "reports"), "ledger", "whole", str(tmp_path / "prom"), keep=2)
 
 
 def mode_of(path: str | Path) -> int:
     return stat.S_IMODE(os.stat(path).st_mode)
 
 
-def test_all_files_are_written_and_only_metrics_are_public(place: Place) -> None:
+def test_all_files_are_written_and_only_metrics_are_public(place: ReportDestination) -> None:
     report = reports.rich()
     old = os.umask(0)
     try:
@@ -52,13 +52,13 @@ def test_all_files_are_written_and_only_metrics_are_public(place: Place) -> None
     assert os.listdir(place.metrics_directory) == ["mysql_ha_consistency-ledger-whole.prom"]
 
 
-def test_report_with_malicious_strings_round_trips(place: Place) -> None:
+def test_report_with_malicious_strings_round_trips(place: ReportDestination) -> None:
     report = {**reports.hostile(), "cluster": "ledger"}
     written = report_file.write(report, place)
     assert json.loads(Path(written.json).read_text(encoding="ascii")) == json.loads(json.dumps(report))
 
 
-def test_last_pass_time_survives_a_failed_run(place: Place) -> None:
+def test_last_pass_time_survives_a_failed_run(place: ReportDestination) -> None:
     assert report_file.last_passed(place) is None
     report_file.write(reports.passing(started_at=100.0), place)
     report_file.write({**reports.rich(), "started_at": 200.0}, place)
@@ -70,13 +70,13 @@ def test_last_pass_time_survives_a_failed_run(place: Place) -> None:
 
 
 @pytest.mark.parametrize("damaged", ["", "{", '"x"', "NaN", "true"])
-def test_corrupt_last_pass_file_is_ignored(place: Place, damaged: str) -> None:
+def test_corrupt_last_pass_file_is_ignored(place: ReportDestination, damaged: str) -> None:
     os.makedirs(place.directory)
     Path(place.directory, "ledger-whole.passed").write_text(damaged)
     assert report_file.last_passed(place) is None
 
 
-def test_retention_keeps_only_latest_reports_of_that_run(place: Place) -> None:
+def test_retention_keeps_only_latest_reports_of_that_run(place: ReportDestination) -> None:
     other = dataclasses.replace(place, run="recent")
     report_file.write(reports.passing(started_at=1.0), other)
     kept = Path(place.directory, "ledger-whole-19690101T000000Z.txt")
@@ -92,7 +92,7 @@ def test_retention_keeps_only_latest_reports_of_that_run(place: Place) -> None:
     assert newest["started_at"] == reports.NOW + 4 * 86400
 
 
-def test_failure_replaces_metrics_but_no_report(place: Place) -> None:
+def test_failure_replaces_metrics_but_no_report(place: ReportDestination) -> None:
     report_file.write(reports.passing(), place)
     page = Path(place.directory, "ledger-whole.html").read_text(encoding="utf-8")
     report_file.write_failure(HaError("connect_refused", "no"), reports.NOW + 60, place)
@@ -103,7 +103,7 @@ def test_failure_replaces_metrics_but_no_report(place: Place) -> None:
     report_file.write_failure(HaError("x", "no"), 1.0, dataclasses.replace(place, metrics_directory=""))
 
 
-def test_write_error_is_raised_and_keeps_old_report(place: Place, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_write_error_is_raised_and_keeps_old_report(place: ReportDestination, monkeypatch: pytest.MonkeyPatch) -> None:
     report_file.write(reports.passing(), place)
     before = {name: Path(place.directory, name).read_text(encoding="utf-8") for name in os.listdir(place.directory)}
 
@@ -130,11 +130,11 @@ def fill_disk(monkeypatch: pytest.MonkeyPatch, where: str) -> None:
     monkeypatch.setattr(durable_file, "replace", full)
 
 
-def metrics_text(place: Place) -> str:
+def metrics_text(place: ReportDestination) -> str:
     return Path(place.metrics_directory, "mysql_ha_consistency-ledger-whole.prom").read_text()
 
 
-def test_metrics_have_verdict_even_if_report_is_unwritable(place: Place, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_metrics_have_verdict_even_if_report_is_unwritable(place: ReportDestination, monkeypatch: pytest.MonkeyPatch) -> None:
     report_file.write(reports.passing(), place)
     assert 'mysql_ha_consistency_passed{cluster="ledger",run="whole"} 1\n' in metrics_text(place)
     fill_disk(monkeypatch, place.directory)
@@ -145,7 +145,7 @@ def test_metrics_have_verdict_even_if_report_is_unwritable(place: Place, monkeyp
     assert 'verdict{cluster="ledger",run="whole",verdict="different"} 1\n' in metrics_text(place)
 
 
-def test_unreplaceable_metrics_are_removed_and_report_is_written(place: Place, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_unreplaceable_metrics_are_removed_and_report_is_written(place: ReportDestination, monkeypatch: pytest.MonkeyPatch) -> None:
     report_file.write(reports.passing(), place)
     fill_disk(monkeypatch, place.metrics_directory)
     for _time in range(2):  # the second time there is no metrics file
@@ -158,7 +158,7 @@ def test_unreplaceable_metrics_are_removed_and_report_is_written(place: Place, m
         report_file.write_failure(HaError("connect_refused", "no"), reports.NOW, place)
 
 
-def test_unreadable_last_pass_file_does_not_block_metrics(place: Place, tmp_path: Path) -> None:
+def test_unreadable_last_pass_file_does_not_block_metrics(place: ReportDestination, tmp_path: Path) -> None:
     report_file.write(reports.passing(), place)
     memory = Path(place.directory, "ledger-whole.passed")
     memory.unlink()
@@ -174,7 +174,7 @@ def test_unreadable_last_pass_file_does_not_block_metrics(place: Place, tmp_path
     assert json.loads(Path(place.directory, "ledger-whole.json").read_text())["verdict"] == "different"
 
 
-def test_symlink_in_place_of_a_file_is_not_followed(place: Place, tmp_path: Path) -> None:
+def test_symlink_in_place_of_a_file_is_not_followed(place: ReportDestination, tmp_path: Path) -> None:
     target = tmp_path / "precious"
     target.write_text("1\n")
     os.makedirs(place.directory)
@@ -189,13 +189,13 @@ def test_symlink_in_place_of_a_file_is_not_followed(place: Place, tmp_path: Path
 def test_a_directory_that_is_a_file_is_an_error(tmp_path: Path) -> None:
     (tmp_path / "f").write_text("")
     with pytest.raises(HaError) as caught:
-        report_file.write(reports.passing(), Place(str(tmp_path / "f"), "ledger"))
+        report_file.write(reports.passing(), ReportDestination(str(tmp_path / "f"), "ledger"))
     assert caught.value.code == "report_unwritable"
 
 
 @given(st.lists(st.text(), min_size=2, max_size=2, unique=True))
 def test_cluster_file_names_are_unique_and_stay_in_directory(names: list[str]) -> None:
-    one, other = (Place("/r", name).name for name in names)
+    one, other = (ReportDestination("/r", name).name for name in names)
     # Ignore lone surrogates, which only Python can distinguish from their escapes.
     if names[0].encode("utf-8", "backslashreplace") != names[1].encode("utf-8", "backslashreplace"):
         assert one != other
@@ -205,4 +205,4 @@ def test_cluster_file_names_are_unique_and_stay_in_directory(names: list[str]) -
 @pytest.mark.parametrize("run", ["", "a-b", "20261128T020005Z", "../x", "A", "a b"])
 def test_invalid_run_name_is_rejected(run: str) -> None:
     with pytest.raises(HaError):
-        report_file.write(reports.passing(), Place("/nowhere", "ledger", run))
+        report_file.write(reports.passing(), ReportDestination("/nowhere", "ledger", run))

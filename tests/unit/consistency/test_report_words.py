@@ -88,7 +88,7 @@ def test_a_row_that_two_modes_found_is_counted_once() -> None:
 
 def test_findings_are_sorted_by_severity_and_complete() -> None:
     every = report_words.found(reports.rich())
-    order = [(not each.counts, -report_words.gravity(each.verdict)) for each in every]
+    order = [(not each.counts, -report_words.severity_rank(each.verdict)) for each in every]
     assert order == sorted(order)
     assert len(every) == sum(
         entry["verdict"] != findings.PASS

@@ -17,7 +17,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency impo
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import Key
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows import settle
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.lookup import Range, Unfit
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.lookup import Range, RowLookupError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import StatementFailed
 from ansible_collections.lossless.mysql_ha.tests.unit.consistency.simulated_pair import (
     HANGS,
@@ -477,7 +477,7 @@ def gtids_before(self: Any, key: Key) -> Any:
     """Mutate the locking so that a missing row counts as locked."""
     there = self._read(self._primary, [key])
     here = self._read(self._replica, [key])
-    return None if there.get(key) == here.get(key) else settle.Open(there.get(key), here.get(key), 4)
+    return None if there.get(key) == here.get(key) else settle.Mismatch(there.get(key), here.get(key), 4)
 
 
 def verdicts(make: Callable[[int], World]) -> set[str]:
@@ -541,7 +541,7 @@ def test_mutant_that_swallows_errors_passes_wrongly() -> None:
     """This is why a replica's errors must become its verdict."""
 
     def swallow(self: whole.WholeTable, replica: Any, work: Callable[[], None]) -> None:
-        with contextlib.suppress(StatementFailed, recheck.Lagging, Unfit):
+        with contextlib.suppress(StatementFailed, recheck.Lagging, RowLookupError):
             work()
 
     with mutant(whole.WholeTable, "_guarded", swallow), pytest.raises(AssertionError):
@@ -552,7 +552,7 @@ def test_mutant_that_swallows_errors_passes_wrongly() -> None:
 
 
 def test_mutant_that_counts_wait_time_shrinks_chunks() -> None:
-    size = whole.Size(0.4)
+    size = whole.ChunkSize(0.4)
     for _compare_chunk in range(9):
         size.took(size.rows, 30.0)
     assert size.rows == 1000

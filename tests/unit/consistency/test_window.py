@@ -13,7 +13,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.rece
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.window import (
     SECOND,
     Activity,
-    Memory,
+    WindowState,
     Policy,
     Transaction,
     Window,
@@ -66,7 +66,7 @@ def activity(changes: list[Change], now: int, restarts: tuple[int, ...] = ()) ->
     return Activity(now, min(began, default=None), tuple(transactions))
 
 
-Chooser = Callable[[Optional[Memory], Activity, Policy], Window]
+Chooser = Callable[[Optional[WindowState], Activity, Policy], Window]
 
 
 def missed(
@@ -78,7 +78,7 @@ def missed(
     policy: Policy = POLICY,
 ) -> list[tuple[str, int]]:
     """Return the rows that were in no window after their commit. ``unit``: the column's time resolution."""
-    memory: Optional[Memory] = None
+    memory: Optional[WindowState] = None
     seen = set()
     earliest = None
     for scan in scans:
@@ -91,7 +91,7 @@ def missed(
                     date = each.begins // unit * unit
                     if change.commits <= scan.at and chosen.low <= date < chosen.high:
                         seen.add((change.name, place))
-        memory = Memory.from_state(json.loads(json.dumps(chosen.remember(finished=scan.finished).as_state())))
+        memory = WindowState.from_state(json.loads(json.dumps(chosen.remember(finished=scan.finished).as_state())))
     return [
         (change.name, place)
         for change in changes
@@ -139,7 +139,7 @@ def test_every_committed_row_is_in_a_window(
 def test_window_starts_at_previous_end_without_open_transactions(changes: list[Change], scans: list[Scan]) -> None:
     """Safety must not come from rereading everything each time."""
     over = max([scans[-1].at, *(change.commits for change in changes)])
-    memory: Optional[Memory] = None
+    memory: Optional[WindowState] = None
     for scan in (*(Scan(scan.at) for scan in scans), Scan(over + SECOND), Scan(over + 9 * SECOND)):
         memory = window_module.window(memory, activity(changes, scan.at), POLICY).remember(finished=True)
     last = window_module.window(memory, activity(changes, over + 60 * SECOND), POLICY)
@@ -158,29 +158,29 @@ PREPARED = Change("prepared", (Write(at(1), at(1), at(1)),), at(50), at(15))
 SCANNED = [Scan(at(0)), *(Scan(at(each)) for each in (5, 15, 25, 35, 55, 65))]
 
 
-def without_watermark(previous: Optional[Memory], seen: Activity, policy: Policy) -> Window:
+def without_watermark(previous: Optional[WindowState], seen: Activity, policy: Policy) -> Window:
     chosen = window_module.window(previous, seen, policy)
     end = chosen.after.high
-    return dataclasses.replace(chosen, after=Memory(seen.now, end, end, end))
+    return dataclasses.replace(chosen, after=WindowState(seen.now, end, end, end))
 
 
-def without_statements(previous: Optional[Memory], seen: Activity, policy: Policy) -> Window:
+def without_statements(previous: Optional[WindowState], seen: Activity, policy: Policy) -> Window:
     return window_module.window(previous, dataclasses.replace(seen, statement=None), policy)
 
 
-def by_start(previous: Optional[Memory], seen: Activity, policy: Policy) -> Window:
+def by_start(previous: Optional[WindowState], seen: Activity, policy: Policy) -> Window:
     """Mutate the window to use the obvious but wrong bound: the start of the oldest open transaction."""
     chosen = window_module.window(previous, seen, policy)
     bound = min([chosen.after.floor, *(each.started for each in seen.transactions)])
     return dataclasses.replace(chosen, after=dataclasses.replace(chosen.after, bound=bound))
 
 
-def as_if_attached(previous: Optional[Memory], seen: Activity, policy: Policy) -> Window:
+def as_if_attached(previous: Optional[WindowState], seen: Activity, policy: Policy) -> Window:
     sessions = tuple(each._replace(detached=False) for each in seen.transactions)
     return window_module.window(previous, dataclasses.replace(seen, transactions=sessions), policy)
 
 
-def forgetting_the_rest(previous: Optional[Memory], seen: Activity, policy: Policy) -> Window:
+def forgetting_the_rest(previous: Optional[WindowState], seen: Activity, policy: Policy) -> Window:
     chosen = window_module.window(previous, seen, policy)
     return dataclasses.replace(chosen, after=dataclasses.replace(chosen.after, open={}, whole=True))
 
@@ -238,4 +238,4 @@ def test_first_run_uses_start_of_open_transactions() -> None:
 @pytest.mark.parametrize("state", [{}, {"now": 1}, {"now": 1, "high": 1, "bound": 1, "floor": None, "open": {}}, []])
 def test_invalid_window_state_is_rejected(state: object) -> None:
     with pytest.raises(ValueError, match="invalid window state"):
-        Memory.from_state(state)  # type: ignore[arg-type]
+        WindowState.from_state(state)  # type: ignore[arg-type]

@@ -302,7 +302,7 @@ def digest() -> str:
 
 
 def extra_is_seen() -> bool:
-    settling: settle.Settling[int] = settle.Settling()
+    settling: settle.MismatchTracker[int] = settle.MismatchTracker()
     settling.see({}, {1: "x"})
     return bool(settling.open)
 

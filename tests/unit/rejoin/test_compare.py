@@ -483,6 +483,6 @@ def test_mutant_treating_uncompared_as_equal(pair: Pair, monkeypatch: pytest.Mon
 
 
 def test_mutant_ignoring_differences(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(compare_module.Settling, "see", lambda self, there, _here: setattr(self, "open", {}))
+    monkeypatch.setattr(compare_module.MismatchTracker, "see", lambda self, there, _here: setattr(self, "open", {}))
     pair.returning.tables["t"][1] = "surplus"
     assert pair.compare(TAIL).verdict == compare_module.EQUAL

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import compare_plan as plan
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.layout import ColumnFacts, Layout
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.lookup import Lookup, Unfit
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.lookup import Lookup, RowLookupError
 
 
 def column(name: str, data_type: str = "int", **more: Any) -> ColumnFacts:
@@ -41,15 +41,15 @@ def test_lookups_cover_before_and_after_image() -> None:
 
 def test_unnamed_columns_are_mapped_by_position() -> None:
     assert plan.lookups(change({"@1": 7, "@2": "a"}), KEYED) == [Lookup(("id",), (7,))]
-    with pytest.raises(Unfit, match="3 columns"):
+    with pytest.raises(RowLookupError, match="3 columns"):
         plan.lookups(change({"@1": 7, "@2": "a", "@3": 0}), KEYED)
 
 
 def test_lookup_needs_the_archived_columns() -> None:
     for broken in (change({"owner": "a"}), change(), change({"@1": 1})):
-        with pytest.raises(Unfit):
+        with pytest.raises(RowLookupError):
             plan.lookups(broken, KEYED)
-    with pytest.raises(Unfit, match="do not contain b, j"):
+    with pytest.raises(RowLookupError, match="do not contain b, j"):
         plan.lookups(change({"a": 1}), KEYLESS)
 
 
@@ -93,9 +93,9 @@ def test_details_show_values_only_on_request() -> None:
 def test_null_digest_is_refused() -> None:
     assert plan.parse_rows([{"identity": "k", "content": 2}]) == {"k": "2"}
     for row in ({"identity": None, "content": "x"}, {"identity": "k", "content": None}):
-        with pytest.raises(Unfit):
+        with pytest.raises(RowLookupError):
             plan.parse_rows([row])
-    with pytest.raises(Unfit):
+    with pytest.raises(RowLookupError):
         plan.parse_rows([{"identity": str(number), "content": ""} for number in range(plan.MAX_RESULT_ROWS + 1)])
 
 

@@ -11,7 +11,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.cascades 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.statement_names import TableName
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.foreign_keys import CascadeWalker
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.layout import Layout
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.lookup import Lookup, Unfit
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.lookup import Lookup, RowLookupError
 from ansible_collections.lossless.mysql_ha.tests.unit.rows.columns import column
 
 TABLE = Layout((column("id"), column("up", nullable=True)), (("id",),))
@@ -68,5 +68,5 @@ def test_updated_column_is_looked_up_by_old_and_new_value() -> None:
 
 
 def test_archive_without_referenced_columns_is_refused() -> None:
-    with pytest.raises(Unfit, match="do not contain id"):
+    with pytest.raises(RowLookupError, match="do not contain id"):
         looked_up(change("delete", {"up": 1}), [key("b", "a")], {})

@@ -100,7 +100,7 @@ def test_rejoin_archive_and_rewind_record_are_readable(hosts: Path) -> None:
 
 @with_database_host
 def test_consistency_report_renders(hosts: Path) -> None:
-    place = files.Place(str(hosts / "control1" / STATE / "consistency/reports"), "lab")
+    place = files.ReportDestination(str(hosts / "control1" / STATE / "consistency/reports"), "lab")
     report = json.loads(Path(place.directory, f"{place.name}.json").read_text())
     assert files.last_passed(place) == report["started_at"]
     assert words.passed(report) and words.headline(report) in page.render(report)

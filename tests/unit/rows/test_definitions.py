@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.definitions import as_now
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.definitions import normalize_definition
 
 
 @pytest.mark.parametrize(
@@ -31,7 +31,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.definitions
     ],
 )
 def test_version_dependent_spelling_is_normalized(old: str, new: str) -> None:
-    assert as_now(old) == as_now(new) == new
+    assert normalize_definition(old) == normalize_definition(new) == new
 
 
 @pytest.mark.parametrize(
@@ -55,4 +55,4 @@ def test_version_dependent_spelling_is_normalized(old: str, new: str) -> None:
     ],
 )
 def test_significant_text_is_unchanged(text: str) -> None:
-    assert as_now(text) == text
+    assert normalize_definition(text) == text

@@ -13,7 +13,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.lookup impo
     LARGEST_BOUND,
     Lookup,
     Range,
-    Unfit,
+    RowLookupError,
     fits,
     predicate,
     term,
@@ -60,7 +60,7 @@ def test_value_is_bound_according_to_column_type(data_type: str, value: Any, exp
 )
 def test_value_of_wrong_type_is_rejected(data_type: str, value: Any) -> None:
     """It would match nothing on both servers, and two empty results would pass."""
-    with pytest.raises(Unfit):
+    with pytest.raises(RowLookupError):
         term(column("c", data_type), value, "=")
 
 
@@ -77,10 +77,10 @@ def test_key_condition_uses_charset_names_known_to_all_versions() -> None:
 
 def test_value_without_exact_condition_is_left_out() -> None:
     layout = Layout((column("j", "json"),), ())
-    with pytest.raises(Unfit):
+    with pytest.raises(RowLookupError):
         fits(layout, Lookup(("j",), ("{}",)))
     big = Layout((column("b", "longblob"),), ())
-    with pytest.raises(Unfit):
+    with pytest.raises(RowLookupError):
         fits(big, Lookup(("b",), (b"x" * (LARGEST_BOUND + 1),)))
 
 
@@ -144,10 +144,10 @@ def test_range_mutants_are_detected() -> None:
 
 def test_range_bound_must_match_key_types() -> None:
     for bad in (("1", 2), (None, 2), (1, b"x")):
-        with pytest.raises(Unfit):
+        with pytest.raises(RowLookupError):
             within(composite(2), Range(bad, None))
     text = Layout((column("k", "varchar", charset="utf8mb4", collation="utf8mb4_bin"),), (("k",),))
-    with pytest.raises(Unfit, match="too large"):
+    with pytest.raises(RowLookupError, match="too large"):
         within(text, Range((b"x" * (LARGEST_BOUND + 1),), None))
     condition, values = within(text, Range((b"\xff",), None))
     assert (condition, values) == ("`k` > _utf8mb4 X%s COLLATE utf8mb4_bin", ("ff",))

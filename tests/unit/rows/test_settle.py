@@ -6,13 +6,13 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.settle import CONFIRMED_BY, Settling
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.settle import CONFIRMED_BY, MismatchTracker
 from hypothesis import given
 from hypothesis import strategies as st
 
 
 def test_single_match_settles_a_row() -> None:
-    settling = Settling()
+    settling = MismatchTracker()
     settling.see({"a": "1", "b": "1"}, {"a": "1", "b": "0"})
     assert not settling.settled and settling.open is not None and set(settling.open) == {"b"}
     settling.see({"a": "2", "b": "2"}, {"a": "1", "b": "2"})
@@ -20,7 +20,7 @@ def test_single_match_settles_a_row() -> None:
 
 
 def test_difference_is_confirmed_when_primary_row_is_unchanged() -> None:
-    settling = Settling()
+    settling = MismatchTracker()
     for number in range(CONFIRMED_BY):
         assert not settling.settled and not settling.different
         settling.see({"a": "1"}, {"a": str(number + 2)})
@@ -28,7 +28,7 @@ def test_difference_is_confirmed_when_primary_row_is_unchanged() -> None:
 
 
 def test_constantly_changing_row_is_not_a_difference() -> None:
-    settling = Settling()
+    settling = MismatchTracker()
     for number in range(20):
         settling.see({"a": str(number)}, {"a": str(number - 1)})
     assert not settling.settled and not settling.different and len(settling.restless) == 1
@@ -36,7 +36,7 @@ def test_constantly_changing_row_is_not_a_difference() -> None:
 
 @pytest.mark.parametrize("there", [{}, {"a": "1"}])
 def test_row_on_only_one_server_differs(there: dict[str, str]) -> None:
-    settling = Settling()
+    settling = MismatchTracker()
     for _number in range(CONFIRMED_BY):
         settling.see(there, {} if there else {"a": "1"})
     assert set(settling.different) == {"a"}
@@ -47,7 +47,7 @@ ANSWERS = st.dictionaries(st.sampled_from("abc"), st.sampled_from("012"), max_si
 
 @given(st.lists(st.tuples(ANSWERS, ANSWERS), min_size=1, max_size=8))
 def test_open_rows_never_matched_and_different_rows_were_stable(rounds: list[tuple[Any, Any]]) -> None:
-    settling = Settling()
+    settling = MismatchTracker()
     for there, here in rounds:
         settling.see(there, here)
     assert settling.open is not None

@@ -25,7 +25,7 @@ from ...rows.barrier import reading
 from ...server.session import Session, StatementFailed
 from ..failures import AHEAD
 from ..findings import DIFFERENT, ERROR, LAGGING, PASS, SKIPPED, UNSTABLE
-from ..masked import masked
+from ..masked import redact
 from . import verdict as judge
 from .assertions import ZERO_ROWS, Assertion
 from .verdict import VERDICTS, AssertionRounds, Comparison, Result, Verdict, ZeroRowsState
@@ -356,7 +356,7 @@ class _Run:
         """Return the error message, with quoted text redacted because it may be a row value."""
         if self._reveal or _errno(error) == _SYNTAX:
             return error.message
-        return masked(error.message, _errno(error))
+        return redact(error.message, _errno(error))
 
     def _report_replica(self, case: _AssertionState, name: str) -> None:
         end = case.outcomes[name]

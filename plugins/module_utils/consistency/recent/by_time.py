@@ -22,7 +22,7 @@ from ...errors import HaError
 from ...rows.lookup import Bound
 from ...server.session import Session
 from .. import findings
-from ..chunks import Counter
+from ..chunks import IntegerKeySplitter
 from ..findings import TableResult
 from ..queries import Table
 from ..whole import ChunkProgress, Limits, ReplicaProgress, WholeTable
@@ -110,7 +110,7 @@ class RecentByTime(WholeTable):
             )
         return int(row["low"]), int(row["high"])
 
-    def _counter(self) -> Optional[Counter]:
+    def _counter(self) -> Optional[IntegerKeySplitter]:
         return None
 
     def _step(self, reached: ChunkProgress) -> bool:

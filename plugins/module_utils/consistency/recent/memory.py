@@ -17,8 +17,8 @@ from ...binlog.statement_names import TableName
 from ...errors import HaError
 from ...gtid import GtidSet
 from .. import state_file
-from ..checkpoint import name_of, question
-from .window import Memory
+from ..checkpoint import name_of, fingerprint
+from .window import WindowState
 
 FORMAT = 2
 
@@ -33,7 +33,7 @@ class RecentState:
     """
 
     def __init__(self, directory: str, cluster: str, tables: Mapping[str, Any]) -> None:
-        self._tables = question(**tables)
+        self._tables = fingerprint(**tables)
         self._changed = False
         self._path = os.path.join(directory, f"{cluster}.recent.json") if directory else ""
         stored = state_file.read(self._path)
@@ -44,14 +44,14 @@ class RecentState:
         read = stored.get("read")
         self._read = dict(read) if isinstance(read, dict) and stored.get("tables") == self._tables else {}
 
-    def window(self, named: TableName, replica: str) -> Optional[Memory]:
+    def window(self, named: TableName, replica: str) -> Optional[WindowState]:
         """Return the state of the last window for this table and replica; None on the first run."""
         try:
-            return Memory.from_state(self._windows[_key(named, replica)])
+            return WindowState.from_state(self._windows[_key(named, replica)])
         except (KeyError, ValueError):
             return None
 
-    def store_window(self, named: TableName, replica: str, memory: Memory) -> None:
+    def store_window(self, named: TableName, replica: str, memory: WindowState) -> None:
         self._windows[_key(named, replica)] = memory.as_state()
         self._changed = True
 

@@ -79,7 +79,7 @@ class Policy:
 
 
 @dataclasses.dataclass(frozen=True)
-class Memory:
+class WindowState:
     """The state that a run stores for the next one. The field names are JSON keys.
 
     :param high: all committed rows before this time were compared.
@@ -100,7 +100,7 @@ class Memory:
         return {**dataclasses.asdict(self), "open": dict(self.open)}
 
     @classmethod
-    def from_state(cls, state: Mapping[str, Any]) -> Memory:
+    def from_state(cls, state: Mapping[str, Any]) -> WindowState:
         """Deserialize the output of ``as_state``; raise ``ValueError`` for anything else."""
         try:
             times = {name: int(state[name]) for name in ("now", "high", "bound", "floor")}
@@ -122,7 +122,7 @@ class Window:
     low: int
     high: int
     wanted: int
-    after: Memory
+    after: WindowState
     base: int
 
     @property
@@ -135,7 +135,7 @@ class Window:
         """Return the fraction of the required window that this one covers, 0 to 1."""
         return (self.high - self.low) / max(self.high - self.wanted, 1)
 
-    def remember(self, *, finished: bool) -> Memory:
+    def remember(self, *, finished: bool) -> WindowState:
         """Return the state for the next run.
 
         :param finished: the whole required window was compared and matched. Otherwise the next window starts where this
@@ -146,7 +146,7 @@ class Window:
         return self.after if finished and not self.cut else dataclasses.replace(self.after, high=self.base)
 
 
-def window(previous: Optional[Memory], activity: Activity, policy: Policy) -> Window:
+def window(previous: Optional[WindowState], activity: Activity, policy: Policy) -> Window:
     """Compute the window of a run.
 
     :param previous: the state from the previous run; None for the first run, which starts ``first`` seconds ago. Rows
@@ -158,7 +158,7 @@ def window(previous: Optional[Memory], activity: Activity, policy: Policy) -> Wi
     if previous is None:
         first = max(now - _micro(policy.first), now - _micro(policy.look_back) // 2)
         oldest = min([first, *(each.started for each in activity.transactions)])
-        before = Memory(now, high=first, bound=first, floor=oldest)
+        before = WindowState(now, high=first, bound=first, floor=oldest)
     else:
         before = previous
     base = min(before.high, before.bound)
@@ -171,7 +171,7 @@ def window(previous: Optional[Memory], activity: Activity, policy: Policy) -> Wi
     return Window(low, high, wanted, _after(before, activity, high), base)
 
 
-def _after(before: Memory, activity: Activity, high: int) -> Memory:
+def _after(before: WindowState, activity: Activity, high: int) -> WindowState:
     floor = activity.now if activity.statement is None else min(activity.now, activity.statement)
     bounds = {}
     for transaction in activity.transactions:
@@ -182,7 +182,7 @@ def _after(before: Memory, activity: Activity, high: int) -> Memory:
         bounds[transaction.identity] = known
     bound = min([floor, *bounds.values()])
     kept = dict(sorted(bounds.items(), key=lambda item: item[1])[:REMEMBERED])
-    return Memory(activity.now, high, bound, floor, kept, len(kept) == len(bounds))
+    return WindowState(activity.now, high, bound, floor, kept, len(kept) == len(bounds))
 
 
 def _micro(seconds: float) -> int:

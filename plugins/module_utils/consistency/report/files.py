@@ -52,7 +52,7 @@ class Written:
 
 
 @dataclasses.dataclass(frozen=True)
-class Place:
+class ReportDestination:
     """The destination of one run's reports.
 
     :param run: the run's name within the cluster; must match ``RUN``.
@@ -78,7 +78,7 @@ class Place:
         return os.path.join(self.directory, self.name)
 
 
-def write(report: Mapping[str, Any], place: Place) -> Written:
+def write(report: Mapping[str, Any], place: ReportDestination) -> Written:
     """Write a report and apply retention.
 
     The metrics are written first. A failure to write either the metrics or the report does not prevent the other.
@@ -94,7 +94,7 @@ def write(report: Mapping[str, Any], place: Place) -> Written:
     return Written(f"{place.path}.json", f"{place.path}.html", _metrics_path(place))
 
 
-def _write_metrics(report: Mapping[str, Any], place: Place) -> None:
+def _write_metrics(report: Mapping[str, Any], place: ReportDestination) -> None:
     """Write the metrics of a report that is not on disk yet. Raises as ``write``."""
     if not place.metrics_directory:
         return
@@ -106,7 +106,7 @@ def _write_metrics(report: Mapping[str, Any], place: Place) -> None:
         raise read_error
 
 
-def _write_report(report: Mapping[str, Any], place: Place) -> None:
+def _write_report(report: Mapping[str, Any], place: ReportDestination) -> None:
     """Write the report files and, for a pass, its time. Raises as ``write``."""
     document = f"{json.dumps(report, indent=1, ensure_ascii=True)}\n"
     page = report_page.render(report)
@@ -123,7 +123,7 @@ def _write_report(report: Mapping[str, Any], place: Place) -> None:
     _prune(place)
 
 
-def write_failure(error: HaError, now: float, place: Place) -> None:
+def write_failure(error: HaError, now: float, place: ReportDestination) -> None:
     """Record in the metrics that the check could not run, replacing the verdict of the previous run.
 
     :raises HaError: ``report_unwritable``: the metrics could not be replaced and were removed; or they were replaced
@@ -142,7 +142,7 @@ def _passed_now(report: Mapping[str, Any]) -> Optional[float]:
     return real(report.get("started_at")) if report_words.passed(report) else None
 
 
-def _passed_before(place: Place) -> tuple[Optional[float], Optional[HaError]]:
+def _passed_before(place: ReportDestination) -> tuple[Optional[float], Optional[HaError]]:
     """Return ``last_passed``, or None and the read error: incomplete metrics are better than stale ones."""
     try:
         return last_passed(place), None
@@ -150,7 +150,7 @@ def _passed_before(place: Place) -> tuple[Optional[float], Optional[HaError]]:
         return None, error
 
 
-def last_passed(place: Place) -> Optional[float]:
+def last_passed(place: ReportDestination) -> Optional[float]:
     """Return when this run last passed, in seconds since the epoch; None if never or unknown.
 
     :raises HaError: ``report_unwritable``: the file exists but cannot be read.
@@ -165,13 +165,13 @@ def last_passed(place: Place) -> Optional[float]:
             return None
 
 
-def _metrics_path(place: Place) -> str:
+def _metrics_path(place: ReportDestination) -> str:
     if not place.metrics_directory:
         return ""
     return os.path.join(place.metrics_directory, f"mysql_ha_consistency-{place.name}.prom")
 
 
-def _replace_metrics(text: str, place: Place) -> None:
+def _replace_metrics(text: str, place: ReportDestination) -> None:
     """Replace the metrics file, or remove it on failure: absent metrics can be alerted on, stale ones cannot."""
     path = _metrics_path(place)
     try:
@@ -182,7 +182,7 @@ def _replace_metrics(text: str, place: Place) -> None:
         raise
 
 
-def _prune(place: Place) -> None:
+def _prune(place: ReportDestination) -> None:
     """Delete all but the newest reports, by the timestamp in their names. Other files are never touched."""
     ours = re.compile(rf"{re.escape(place.name)}-({_STAMP})\.(json|html)")
     with _writing(place.directory):

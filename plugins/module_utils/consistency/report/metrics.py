@@ -17,7 +17,7 @@ from typing import Iterable, Iterator, Optional, Sequence
 
 from ...plain_words import mapping, real
 from ..findings import BY_SEVERITY, PASS
-from .words import Fields, entries, gravity, passed, table_name
+from .words import Fields, entries, severity_rank, passed, table_name
 
 EVERY = 1000
 """Up to this many tables, every table is exported."""
@@ -160,7 +160,7 @@ def _assertions(report: Fields, base: Labels) -> Iterator[Family]:
 
 
 def _most_severe_first(every: Iterable[Fields]) -> list[Fields]:
-    return sorted(every, key=lambda entry: -gravity(entry.get("verdict")))
+    return sorted(every, key=lambda entry: -severity_rank(entry.get("verdict")))
 
 
 def _listed(every: Sequence[Fields]) -> Sequence[Fields]:

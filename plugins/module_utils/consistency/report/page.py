@@ -15,8 +15,8 @@ from ...plain_words import mapping, real, sequence, utc
 from .. import findings
 from ..findings import BY_SEVERITY, COUNT, EXTRA, MISSING, PASS, VALUE
 from . import words as report_words
-from .style import SIGNS, STYLE, TONES
-from .words import ASSERTION, LABELS, MODES, SERVER, Fields, Finding, counted
+from .style import ICONS, STYLE, TONES
+from .words import ASSERTION, LABELS, MODES, SERVER, Fields, Finding, format_count
 
 OPENED = 40
 """Findings shown in full; the others get one line each."""
@@ -101,12 +101,12 @@ def render(report: Fields) -> str:
         '<meta name="color-scheme" content="light dark">'
         f'<meta http-equiv="Content-Security-Policy" content="{_POLICY}">'
         f'<link rel="icon" href="data:,"><title>{text(LABELS.get(verdict, verdict))}: {text(report.get("cluster"))}'
-        f"</title><style>{STYLE}</style></head><body>{SIGNS}<main>{body}</main></body></html>\n"
+        f"</title><style>{STYLE}</style></head><body>{ICONS}<main>{body}</main></body></html>\n"
     )
 
 
 def _is_severe(finding: Finding) -> bool:
-    return report_words.gravity(finding.verdict) >= report_words.gravity(findings.ERROR)
+    return report_words.severity_rank(finding.verdict) >= report_words.severity_rank(findings.ERROR)
 
 
 def _head(report: Fields) -> str:
@@ -175,7 +175,7 @@ def _findings_section(every: Sequence[Finding], report: Fields) -> str:
         return ""
     cards = "".join(_card(each, report) for each in every[:OPENED])
     rest = every[OPENED:]
-    more = f"<p>And {text(counted(len(rest), 'finding'))} more:</p>{_lines(rest)}" if rest else ""
+    more = f"<p>And {text(format_count(len(rest), 'finding'))} more:</p>{_lines(rest)}" if rest else ""
     return f'<section><h2>Differences and errors <span class="soft">{len(every)}</span></h2>{cards}{more}</section>'
 
 
@@ -217,7 +217,7 @@ def _differences(finding: Finding, primary: str) -> str:
     count = max(finding.differences, len(every))
     notes = []
     if count > len(shown):
-        notes.append(f"Showing the first {len(shown)} of {counted(count, 'difference')}.")
+        notes.append(f"Showing the first {len(shown)} of {format_count(count, 'difference')}.")
     if not revealed:
         notes.append("Row values are hidden. Enable reveal to show them.")
     note = f"<p><small>{text(' '.join(notes))}</small></p>" if notes else ""
@@ -371,7 +371,7 @@ def _lines(every: Sequence[Finding]) -> str:
         for each in every[:LINES]
     )
     more = len(every) - LINES
-    rest = f"<p>And {text(counted(more, 'finding'))} more, in the JSON report.</p>" if more > 0 else ""
+    rest = f"<p>And {text(format_count(more, 'finding'))} more, in the JSON report.</p>" if more > 0 else ""
     return (
         '<div class="wide"><table><thead><tr><th>Verdict</th><th>Object</th><th>Reason</th><th>Action</th>'
         f"<th>Covered</th></tr></thead><tbody>{rows}</tbody></table></div>{rest}"
@@ -393,13 +393,13 @@ def _covered(entry: Fields) -> str:
 def _assertions(report: Fields) -> str:
     every = sorted(
         report_words.entries(report, "assertions"),
-        key=lambda entry: (-report_words.gravity(entry.get("verdict")), str(entry.get("name"))),
+        key=lambda entry: (-report_words.severity_rank(entry.get("verdict")), str(entry.get("name"))),
     )
     if not every:
         return ""
     rows = "".join(_assertion(entry, report) for entry in every[:LINES])
     more = len(every) - LINES
-    rest = f"<p>And {text(counted(more, 'result'))} more, in the JSON report.</p>" if more > 0 else ""
+    rest = f"<p>And {text(format_count(more, 'result'))} more, in the JSON report.</p>" if more > 0 else ""
     return (
         f'<section><h2>Business assertions <span class="soft">{len(every)}</span></h2>'
         '<div class="wide"><table><thead><tr><th>Verdict</th><th>Assertion</th><th>Server</th><th>Severity</th>'
@@ -425,7 +425,7 @@ def _assertion(entry: Fields, report: Fields) -> str:
     )
     count = len(sequence(entry.get("differences")))
     shown = (
-        f'<tr><td></td><td colspan="5"><details{" open" if count <= 10 else ""}><summary>{text(counted(count, "row"))}'
+        f'<tr><td></td><td colspan="5"><details{" open" if count <= 10 else ""}><summary>{text(format_count(count, "row"))}'
         f'</summary><table class="images">{rows}</table></details></td></tr>'
         if rows
         else ""
@@ -460,7 +460,7 @@ def _repair(report: Fields) -> str:
         return ""
     cards = "".join(_repair_card(entry) for entry in every[:OPENED])
     more = len(every) - OPENED
-    rest = f"<p>And {text(counted(more, 'entry'))} more, in the JSON report.</p>" if more > 0 else ""
+    rest = f"<p>And {text(format_count(more, 'entry'))} more, in the JSON report.</p>" if more > 0 else ""
     return (
         "<section><h2>Repair plan for review</h2><p><b>Nothing here was executed.</b> The recommended fix is to "
         "rebuild the replica by cloning the primary. The statements fix only the rows that were found, not the cause "
@@ -472,9 +472,9 @@ def _repair_card(entry: Fields) -> str:
     statements = [str(each) for each in sequence(entry.get("sql"))]
     shown = "\n".join(statements[:STATEMENTS])
     left = len(statements) - STATEMENTS
-    more = f"<p><small>And {text(counted(left, 'statement'))} more, in the JSON report.</small></p>" if left > 0 else ""
+    more = f"<p><small>And {text(format_count(left, 'statement'))} more, in the JSON report.</small></p>" if left > 0 else ""
     sql = (
-        f"<details><summary>{text(counted(len(statements), 'statement'))}</summary>"
+        f"<details><summary>{text(format_count(len(statements), 'statement'))}</summary>"
         f'<pre class="value">{_statement(shown)}</pre>{more}</details>'
         if statements
         else ""
@@ -483,7 +483,7 @@ def _repair_card(entry: Fields) -> str:
     what = text(entry.get("table") or "Whole server")
     return (
         f'<article class="card"><header><h3>{what} <span class="on">on {text(entry.get("replica"))}</span></h3>'
-        f"<span>{text(way)}, {text(counted(entry.get('rows'), 'row'))}</span></header>"
+        f"<span>{text(way)}, {text(format_count(entry.get('rows'), 'row'))}</span></header>"
         f'<p class="why">{text(entry.get("why"))}</p>{sql}</article>'
     )
 
@@ -503,13 +503,13 @@ def _passed_section(report: Fields) -> str:
     if not passing:
         return ""
     items = "".join(
-        f"<li>{text(name)} <small>{text(counted(_rows(each), 'row'))}</small></li>"
+        f"<li>{text(name)} <small>{text(format_count(_rows(each), 'row'))}</small></li>"
         for name, each in sorted(passing.items())[:PASSES]
     )
     more = len(passing) - PASSES
-    rest = f"<p>And {text(counted(more, 'table'))} more, in the JSON report.</p>" if more > 0 else ""
+    rest = f"<p>And {text(format_count(more, 'table'))} more, in the JSON report.</p>" if more > 0 else ""
     return (
-        f'<section><h2>{_icon(PASS)}Consistent <span class="soft">{text(counted(len(passing), "table"))},'
+        f'<section><h2>{_icon(PASS)}Consistent <span class="soft">{text(format_count(len(passing), "table"))},'
         " on every replica "
         f"and in every mode</span></h2><details{' open' if len(passing) <= 12 else ''}><summary>Show tables</summary>"
         f'<ul class="plain">{items}</ul>{rest}</details></section>'

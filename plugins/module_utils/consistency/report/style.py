@@ -124,7 +124,7 @@ _SHAPES = {
         '<path d="M5.3 1.5h5.4l3.8 3.8v5.4l-3.8 3.8H5.3l-3.8-3.8V5.3z"/><path d="M5 6.4h6M5 9.6h6M9.6 4.4L6.4 11.6"/>'
     ),
 }
-SIGNS = (
+ICONS = (
     '<svg class="signs" width="0" height="0" aria-hidden="true"><defs>'
     + "".join(f'<symbol id="{name}" viewBox="0 0 16 16">{shape}</symbol>' for name, shape in _SHAPES.items())
     + "</defs></svg>"

@@ -82,7 +82,7 @@ def whole(value: Any) -> int:
     return 0 if number is None else int(number)
 
 
-def gravity(verdict: Any) -> int:
+def severity_rank(verdict: Any) -> int:
     """Return a verdict's severity rank; higher is worse. An unknown verdict ranks worst."""
     return BY_SEVERITY.index(verdict) if verdict in BY_SEVERITY else len(BY_SEVERITY)
 
@@ -153,7 +153,7 @@ def found(report: Fields) -> tuple[Finding, ...]:
             (finding for finding in every if finding.verdict != PASS),
             key=lambda each: (
                 not each.counts,
-                -gravity(each.verdict),
+                -severity_rank(each.verdict),
                 order.index(each.about),
                 each.name,
                 each.on,
@@ -185,11 +185,11 @@ def _finding(about: str, entry: Fields, name: str, mode: str) -> Finding:
 def headline(report: Fields) -> str:
     """Summarize the report in one sentence."""
     every = [each for each in found(report) if each.counts]
-    differing = [each for each in every if gravity(each.verdict) >= gravity(SCHEMA_DIFFERS)]
+    differing = [each for each in every if severity_rank(each.verdict) >= severity_rank(SCHEMA_DIFFERS)]
     if differing:
         return _differences_headline(differing, report)
     if every:
-        what = counted(len(every), "item")
+        what = format_count(len(every), "item")
         return f"Check not passed: no difference was found, but {what} could not be compared."
     if passed(report):
         replicas = [str(name) for name in sequence(report.get("replicas"))]
@@ -205,7 +205,7 @@ def headline(report: Fields) -> str:
 def _non_critical_note(report: Fields) -> str:
     """Return a sentence about non-critical assertions that did not pass, if any."""
     names = {each.name for each in found(report)}
-    return f" {counted(len(names), 'non-critical assertion')} failed or could not be evaluated." if names else ""
+    return f" {format_count(len(names), 'non-critical assertion')} failed or could not be evaluated." if names else ""
 
 
 def _differences_headline(differing: Sequence[Finding], report: Fields) -> str:
@@ -219,7 +219,7 @@ def _differences_headline(differing: Sequence[Finding], report: Fields) -> str:
     if broken:
         names = len({each.name for each in broken})
         where = joined(sorted({each.on for each in broken}))
-        collected.append(f"{counted(names, 'assertion')} failed on {where}")
+        collected.append(f"{format_count(names, 'assertion')} failed on {where}")
     return "; ".join(collected) + "."
 
 
@@ -227,16 +227,16 @@ def _describe_differences(copies: Sequence[Finding]) -> str:
     parts = []
     rows = [each for each in copies if each.about == TABLE and each.verdict != SCHEMA_DIFFERS]
     if rows:
-        tables = counted(len({each.name for each in rows}), "table")
+        tables = format_count(len({each.name for each in rows}), "table")
         # Two modes may have found the same row, so only the larger count is certain.
         most: dict[tuple[str, str], int] = {}
         for each in rows:
             most[each.name, each.on] = max(each.differences, most.get((each.name, each.on), 0))
         number = sum(most.values())
-        parts.append(f"{counted(number, 'row')} in {tables}" if number else tables)
+        parts.append(f"{format_count(number, 'row')} in {tables}" if number else tables)
     schemas_differing = {each.name for each in copies if each.about == TABLE and each.verdict == SCHEMA_DIFFERS}
     if schemas_differing:
-        parts.append(f"{counted(len(schemas_differing), 'table')} with a different definition")
+        parts.append(f"{format_count(len(schemas_differing), 'table')} with a different definition")
     parts += sorted({each.code.replace("_", " ") or each.verdict for each in copies if each.about == SERVER})
     return ", ".join(parts)
 
@@ -244,7 +244,7 @@ def _describe_differences(copies: Sequence[Finding]) -> str:
 def advice(report: Fields) -> str:
     """Return the recommended action; empty for a pass."""
     every = [each for each in found(report) if each.counts]
-    differing = [each for each in every if gravity(each.verdict) >= gravity(SCHEMA_DIFFERS)]
+    differing = [each for each in every if severity_rank(each.verdict) >= severity_rank(SCHEMA_DIFFERS)]
     copies = sorted({each.on for each in differing if each.about != ASSERTION})
     if copies:
         return (
@@ -264,7 +264,7 @@ def lines(report: Fields) -> tuple[str, ...]:
     every = found(report)
     output = [headline(report), *(line(each) for each in every[:MAX_LINES])]
     if len(every) > MAX_LINES:
-        output.append(f"and {counted(len(every) - MAX_LINES, 'more finding')} in the report")
+        output.append(f"and {format_count(len(every) - MAX_LINES, 'more finding')} in the report")
     return tuple(one_line(each) for each in output)
 
 
@@ -286,7 +286,7 @@ def reason(finding: Finding) -> str:
     """Return the reason; for a server, with the number of results that it affects."""
     if not finding.likewise:
         return finding.why
-    return f"{finding.why} ({counted(finding.likewise, 'result')} unavailable for this reason)"
+    return f"{finding.why} ({format_count(finding.likewise, 'result')} unavailable for this reason)"
 
 
 def one_line(text: str) -> str:
@@ -319,7 +319,7 @@ def joined(names: Iterable[str], conjunction: str = "and") -> str:
     return f"{', '.join(every[:-1])} {conjunction} {every[-1]}"
 
 
-def counted(number: Any, noun: str) -> str:
+def format_count(number: Any, noun: str) -> str:
     """Format a count as ``1 row``, ``1,300 rows``."""
     value = whole(number)
     return f"{value:,} {noun}{'' if value == 1 else 's'}"

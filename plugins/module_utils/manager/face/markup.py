@@ -13,5 +13,5 @@ def text(value: Any) -> str:
 
 
 def sign(kind: str) -> str:
-    """Return the markup of a status icon from ``style.SIGNS``. It is always shown next to a text label."""
+    """Return the markup of a status icon from ``style.ICONS``. It is always shown next to a text label."""
     return f'<svg class="sign {kind}" aria-hidden="true"><use href="#{kind}"/></svg>'

@@ -10,7 +10,7 @@ from __future__ import annotations
 import time
 from typing import Any, Callable, Optional, Sequence
 
-from ...consistency.chunks import Size
+from ...consistency.chunks import ChunkSize
 from ...consistency.queries import Table
 from ...rows import canonical
 from ...rows.layout import Layout
@@ -58,7 +58,7 @@ class Comparison:
             self._compare_without_key(live, checkpoint, columns)
             checkpoint.done = True
             return
-        size = Size(_SECONDS, _MOST)
+        size = ChunkSize(_SECONDS, _MOST)
         while not checkpoint.done:
             one, other = (live, restored) if checkpoint.second else (restored, live)
             began = self._clock()

@@ -8,7 +8,7 @@ import re
 from typing import Any, Mapping, Sequence
 
 from ...binlog.statement_names import TableName, part_at, tokens_of
-from ...rows.definitions import as_now
+from ...rows.definitions import normalize_definition
 from ...rows.layout import Layout
 from ...rows.lookup import quoted
 from .names import StagingNames
@@ -304,4 +304,4 @@ def differences(live: Definition, restored: Definition) -> tuple[str, ...]:
 
 
 def _normalized_parts(definition: Definition) -> list[str]:
-    return [as_now(each.text) for each in definition.parts if each.kind != FOREIGN] + [as_now(definition.tail)]
+    return [normalize_definition(each.text) for each in definition.parts if each.kind != FOREIGN] + [normalize_definition(definition.tail)]

@@ -11,7 +11,7 @@ from ...consistency.queries import Table
 from ...errors import HaError
 from ...rows import literals
 from ...rows.layout import ColumnFacts
-from ...rows.lookup import Bound, Range, Statement, Unfit, quoted, within
+from ...rows.lookup import Bound, Range, Statement, RowLookupError, quoted, within
 from ...server.session import Session, StatementFailed
 from . import statements
 from .definition import identifier
@@ -77,7 +77,7 @@ def next_page(session: Session, table: Table, after: Bound, bounds: PageLimits, 
 def _within(table: Table, range_: Range) -> Statement:
     try:
         return within(table.layout, range_)
-    except Unfit as error:
+    except RowLookupError as error:
         raise HaError(
             "recover_row_too_large", f"{table}: {error}", next_step="Dump the table from the copy with mysqldump."
         ) from error
