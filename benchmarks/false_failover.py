@@ -6,7 +6,7 @@ Load: twenty clients write through the virtual address from the application host
 cores only count. The service on the control host watches with what is deployed, and acts if it is sure of a death.
 
 Beside it a second process stands at the same place in the network, with the same priority and the same code (links,
-questions, ``verdict.note``, ``verdict.judge``), and never acts. It watches the cluster twice: with the manager's ticks,
+questions, ``verdict.record_tick``, ``verdict.judge``), and never acts. It watches the cluster twice: with the manager's ticks,
 which shows what a verdict compares with its threshold, and ten times a second, which shows the gaps themselves, those
 that lie between two ticks as well (``standstill.py``).
 
@@ -37,7 +37,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import v
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.config import Config
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.connections import Round
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.history import History
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.verdict import Cut, Timing
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.verdict import PartitionThreshold, Timing
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.watch import Manager as Watching
 
 from benchmarks import session
@@ -60,7 +60,7 @@ RATIO, SHARE = 2.0, 0.999
 LOAD = {"connections": 16, "fresh_connections": 4, "pause_ms": 1}
 FINE_TICK = 0.1
 COARSE, FINE = "as_the_manager", "ten_a_second"
-DEATHS = (verdict.DEAD, verdict.DEAD_OR_ISOLATED, *verdict.ANSWERS)
+DEATHS = (verdict.DEAD, verdict.DEAD_OR_ISOLATED, *verdict.ALIVE_BUT_BLOCKED)
 _PATIENCE = 60.0
 _NICE = "-5"
 """As the unit of the manager has it."""
@@ -143,7 +143,7 @@ class Quantity:
 
 def quantities(seen: Mapping[str, Mapping[str, Any]]) -> list[Quantity]:
     """What is compared with which threshold, with the default ones. Quantities without a sample are left out."""
-    timing, cut = Timing(), Cut()
+    timing, cut = Timing(), PartitionThreshold()
     coarse, fine = seen[COARSE], seen[FINE]
     found = (
         Quantity("silence_counted", coarse["silence_counted"], timing.silence, "silence"),

@@ -37,7 +37,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.history 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.watch import Manager
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member
-from ansible_collections.lossless.mysql_ha.tests.unit.manager.peer import Peer, columns
+from ansible_collections.lossless.mysql_ha.tests.unit.manager.peer import FakeMysqld, columns
 
 from benchmarks.figures import Series
 from benchmarks.result import Result, table
@@ -69,7 +69,7 @@ class Measured:
 
 
 # --- the processes ---------------------------------------------------------------------------------------------------
-class _Fast(Peer):
+class _Fast(FakeMysqld):
     """The answer is made once for each state: what a peer costs is not what is measured."""
 
     _made: tuple[int, bytes] = (0, b"")

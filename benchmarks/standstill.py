@@ -11,11 +11,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.sample import Sample, Silence
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.sample import Sample, PollFailure
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.verdict import (
-    Mark,
-    Watched,
-    acknowledgers,
+    MemberState,
+    ClusterState,
+    reachable_semi_sync_replicas,
     primary_of,
 )
 
@@ -49,7 +49,7 @@ class Seen:
     verdicts: dict[str, int] = field(default_factory=dict)
     unanswered: int = 0
 
-    def note(self, watched: Watched, verdict: str, lateness: float) -> None:
+    def note(self, watched: ClusterState, verdict: str, lateness: float) -> None:
         """
         :param watched: after this tick was folded in.
         :param lateness: of this tick, in seconds.
@@ -57,18 +57,18 @@ class Seen:
         self.lateness.append(lateness)
         self.verdicts[verdict] = self.verdicts.get(verdict, 0) + 1
         for mark in watched.marks.values():
-            if isinstance(mark.answer, Silence):
+            if isinstance(mark.answer, PollFailure):
                 self.unanswered += 1
             else:
                 self.answers.append(mark.answer.answered_at - mark.answer.asked_at)
         primary = primary_of(watched)
-        for name, mark in acknowledgers(watched).items():
+        for name, mark in reachable_semi_sync_replicas(watched).items():
             if name != primary and isinstance(mark.answer, Sample):
                 found = self.silence.setdefault(name, Standstill())
                 found.note(mark.answer.progress, mark.answer.answered_at, mark.answer.asked_at - mark.quiet_from)
         self._heartbeat(watched.marks, primary)
 
-    def _heartbeat(self, marks: Mapping[str, Mark], primary: str) -> None:
+    def _heartbeat(self, marks: Mapping[str, MemberState], primary: str) -> None:
         mark = marks.get(primary)
         if mark is not None and isinstance(mark.answer, Sample):
             self.heartbeat.note(mark.answer.beat, mark.answer.answered_at, mark.answer.asked_at - mark.beat_from)

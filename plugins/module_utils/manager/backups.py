@@ -21,19 +21,19 @@ from typing import Any, Callable, Mapping, Optional
 from ..errors import HaError
 from .config import BackupHost, ClusterConfig
 
-EVERY = 30.0
-WITHIN = 5.0
+POLL_INTERVAL = 30.0
+TIMEOUT = 5.0
 """Timeout for a complete response, in seconds."""
 LIMIT = 2 << 20
 """Maximum size of a response, in bytes."""
 THREADS = 4
 PATH = "/catalogue"
 
-Ask = Callable[[BackupHost], Mapping[str, Any]]
+FetchCatalogue = Callable[[BackupHost], Mapping[str, Any]]
 
 
 @dataclasses.dataclass(frozen=True)
-class Known:
+class CatalogueState:
     """A cluster's newest catalogue, when it was received (``at``) and why the last request failed (``trouble``)."""
 
     catalogue: Optional[Mapping[str, Any]] = None
@@ -45,12 +45,12 @@ class Known:
         return {"asked_at": self.asked_at, "known_at": self.at, "trouble": self.trouble, "catalogue": self.catalogue}
 
 
-def by_http(host: BackupHost) -> Mapping[str, Any]:
+def fetch_catalogue(host: BackupHost) -> Mapping[str, Any]:
     """Fetch the catalogue from a backup host.
 
     :raises HaError: ``backup_host_silent`` (unreachable), ``backup_host_refuses``.
     """
-    until = time.monotonic() + WITHIN
+    until = time.monotonic() + TIMEOUT
     try:
         with contextlib.closing(_connection(host)) as connection:
             headers = {"Authorization": f"Bearer {host.token}", "Accept": "application/json"}
@@ -78,9 +78,9 @@ def _connection(host: BackupHost) -> http.client.HTTPConnection:
     """
     parts = urllib.parse.urlsplit(host.url)
     if parts.scheme != "https":
-        return http.client.HTTPConnection(parts.hostname or "", parts.port, timeout=WITHIN)
+        return http.client.HTTPConnection(parts.hostname or "", parts.port, timeout=TIMEOUT)
     context = ssl.create_default_context(cafile=host.ca)
-    return http.client.HTTPSConnection(parts.hostname or "", parts.port, timeout=WITHIN, context=context)
+    return http.client.HTTPSConnection(parts.hostname or "", parts.port, timeout=TIMEOUT, context=context)
 
 
 _NEXT_STEP = (
@@ -111,7 +111,7 @@ class _Entry:
 
     host: BackupHost
     due: float
-    known: Known = Known()
+    known: CatalogueState = CatalogueState()
     busy: bool = False
 
 
@@ -122,7 +122,7 @@ class Backups:
         self,
         trouble: Callable[[str, str], None],
         *,
-        ask: Ask = by_http,
+        ask: FetchCatalogue = fetch_catalogue,
         clock: Callable[[], float] = time.monotonic,
         wall: Callable[[], float] = time.time,
         chance: Callable[[], float] = random.random,
@@ -135,7 +135,7 @@ class Backups:
         self._entries: dict[str, _Entry] = {}
         self._workers = concurrent.futures.ThreadPoolExecutor(THREADS, "backups")
 
-    def of(self, cluster: str) -> Optional[Known]:
+    def of(self, cluster: str) -> Optional[CatalogueState]:
         """Return the cluster's catalogue state, or None if it has no backup host configured."""
         entry = self._entries.get(cluster)
         return entry.known if entry else None
@@ -163,14 +163,14 @@ class Backups:
                     next_step="Correct backups.url of this cluster.",
                 )
             now = self._wall()
-            entry.known = Known(catalogue, now, now)
+            entry.known = CatalogueState(catalogue, now, now)
         except HaError as error:
             entry.known = dataclasses.replace(before, asked_at=self._wall(), trouble=error.message)
             if not before.trouble:
                 self._log_error(name, str(error))
         finally:
             # Jitter spreads the requests of hundreds of clusters.
-            entry.due = self._clock() + EVERY * (0.9 + self._chance() / 5)
+            entry.due = self._clock() + POLL_INTERVAL * (0.9 + self._chance() / 5)
             entry.busy = False
 
     def _on_done(self, done: concurrent.futures.Future[None]) -> None:

@@ -20,7 +20,7 @@ from ..server.state import Member
 from . import hook_text, verdict
 from .policy import FAILED, PROMOTED, REFUSED, Rules, Window
 from .readiness import WAKE_AFTER
-from .verdict import Cut, Timing
+from .verdict import PartitionThreshold, Timing
 
 PATH = "/etc/lossless-mysql-ha/manager.json"
 STATE_DIRECTORY = "/var/lib/lossless-mysql-ha/manager"
@@ -80,7 +80,7 @@ class ClusterConfig:
     replication: ReplicationLogin
     timing: Timing = Timing()
     rules: Rules = Rules()
-    cut: Cut = Cut()
+    cut: PartitionThreshold = PartitionThreshold()
     lower_k: str = NEVER
     acknowledgement: str = "disk"
     never: tuple[str, ...] = ()
@@ -178,7 +178,7 @@ _REPLICATION_OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
 _THRESHOLDS: Mapping[str, tuple[Kind, Any]] = {
     field.name: (NUMBER, field.default) for field in dataclasses.fields(Timing) if field.name != "tick"
 }
-_CUT: Mapping[str, tuple[Kind, Any]] = {"act": (bool, True), "after": (NUMBER, Cut.after)}
+_CUT: Mapping[str, tuple[Kind, Any]] = {"act": (bool, True), "after": (NUMBER, PartitionThreshold.after)}
 _HOOKS: Mapping[str, tuple[Kind, Any]] = {"before": (list, []), "after": (list, [])}
 _HOOK_REQUIRED: Mapping[str, Kind] = {"name": str}
 _HOOK_OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
@@ -281,7 +281,7 @@ def _cluster(document: Document, place: KeyPath, entry: Any, top: Mapping[str, A
             dry_run=values["dry_run"] or top["dry_run"],
             rejoin=values["rejoin"],
         ),
-        cut=Cut(float(cut["after"])),
+        cut=PartitionThreshold(float(cut["after"])),
         lower_k=values["lower_k"],
         acknowledgement=values["acknowledgement"],
         never=never,
@@ -402,7 +402,7 @@ def _validate_delivery(document: Document, place: KeyPath, hook: Mapping[str, An
         if wrong:
             raise document.invalid((*place, key), message)
     try:
-        hook_text.filled(hook["body"], dict.fromkeys(hook_text.NAMES))
+        hook_text.substitute(hook["body"], dict.fromkeys(hook_text.NAMES))
     except KeyError as name:
         raise document.invalid(
             (*place, "body"), f"body uses the unknown placeholder {name}; valid are {', '.join(hook_text.NAMES)}"

@@ -35,7 +35,7 @@ from ..server import dialect
 from ..server.session import ConnectFailed, Login, Session
 from ..server.state import FAILED, LOGIN_FAILED, NOT_SUPPORTED, REFUSED, TIMED_OUT, TLS_FAILED, UNREACHABLE, Member
 from . import probe, protocol
-from .sample import Sample, Silence
+from .sample import Sample, PollFailure
 
 REACH_SECONDS = 1.0
 """Timeout for the TCP connect, and again for the server greeting. A healthy host needs a few milliseconds."""
@@ -79,14 +79,14 @@ class Target:
 
 
 @dataclasses.dataclass(frozen=True)
-class Opened:
+class Established:
     """An established connection: its socket and the query packet to send in each tick."""
 
     sock: socket.socket
     question: bytes
 
 
-LogIn = Callable[[Target, socket.socket], Opened]
+LogIn = Callable[[Target, socket.socket], Established]
 
 
 @functools.lru_cache(maxsize=100)
@@ -100,7 +100,7 @@ def _context(ca: str, cert: str, key: str, _changed: float) -> ssl.SSLContext:
     return context
 
 
-def log_in(target: Target, sock: socket.socket) -> Opened:
+def log_in(target: Target, sock: socket.socket) -> Established:
     """Negotiate TLS, log in and build the poll query for this server's version. Runs in a worker.
 
     :raises HaError: ``ConnectFailed`` with its kind, or ``StatementFailed``.
@@ -128,7 +128,7 @@ def log_in(target: Target, sock: socket.socket) -> Opened:
         taken = session.take_socket()
     finally:
         session.close()
-    return Opened(taken, asked)
+    return Established(taken, asked)
 
 
 # --- events ----------------------------------------------------------------------------------------------------------
@@ -139,11 +139,11 @@ class Round:
     cluster: str
     asked_at: float
     ended_at: float
-    answers: Mapping[str, Union[Sample, Silence]]
+    answers: Mapping[str, Union[Sample, PollFailure]]
 
 
 @dataclasses.dataclass(frozen=True)
-class Woken:
+class ConnectionChanged:
     """A connection of this cluster changed state: poll the cluster now."""
 
     cluster: str
@@ -151,7 +151,7 @@ class Woken:
     why: str
 
 
-Event = Union[Round, Woken]
+Event = Union[Round, ConnectionChanged]
 
 
 # --- connection state ------------------------------------------------------------------------------------------------
@@ -165,7 +165,7 @@ class _OpenRound:
         self.cluster = cluster
         self.asked_at = asked_at
         self.waiting = 0
-        self.answers: dict[str, Union[Sample, Silence]] = {}
+        self.answers: dict[str, Union[Sample, PollFailure]] = {}
 
 
 class _Link:
@@ -307,7 +307,7 @@ class Links:
     def _record_failure(
         self, opened: _OpenRound, link: _Link, kind: str, message: str, number: int, now: float
     ) -> None:
-        opened.answers[link.name] = Silence(link.name, opened.asked_at, now, kind, message, number)
+        opened.answers[link.name] = PollFailure(link.name, opened.asked_at, now, kind, message, number)
 
     def _expire(self, opened: _OpenRound) -> None:
         if self._open.get(opened.cluster) is not opened:
@@ -323,7 +323,7 @@ class Links:
         del self._open[opened.cluster]
         self._events.append(Round(opened.cluster, opened.asked_at, now, opened.answers))
 
-    def _answered(self, link: _Link, answer: Union[Sample, Silence], now: float) -> None:
+    def _answered(self, link: _Link, answer: Union[Sample, PollFailure], now: float) -> None:
         opened, link.asked = link.asked, None
         if opened is None:
             return  # late response: discard it
@@ -382,7 +382,7 @@ class Links:
             raise ValueError(answer.message if isinstance(answer, protocol.Failed) else "unsolicited response")
         link.pending = False
         if isinstance(answer, protocol.Failed):
-            silence = Silence(link.name, link.asked_at, now, FAILED, f"{link.name}: {answer.message}", answer.errno)
+            silence = PollFailure(link.name, link.asked_at, now, FAILED, f"{link.name}: {answer.message}", answer.errno)
             self._answered(link, silence, now)
             if answer.errno == _UNKNOWN_VARIABLE:
                 raise ValueError("the server's plugins have changed")
@@ -422,8 +422,8 @@ class Links:
         link.broke = True
         now = self._clock()
         if link.asked is not None:
-            self._answered(link, Silence(link.name, link.asked_at, now, *link.failure), now)
-        self._events.append(Woken(link.cluster, link.name, why))
+            self._answered(link, PollFailure(link.name, link.asked_at, now, *link.failure), now)
+        self._events.append(ConnectionChanged(link.cluster, link.name, why))
         if now - link.attempt_at >= RETRY_SECONDS:
             self._attempt(link)
         else:
@@ -435,7 +435,7 @@ class Links:
         link.failure = (kind, message, number)
         if link.broke:
             link.broke = False
-            self._events.append(Woken(link.cluster, link.name, message))
+            self._events.append(ConnectionChanged(link.cluster, link.name, message))
         persistent = kind in (LOGIN_FAILED, TLS_FAILED, NOT_SUPPORTED)
         pause = RETRY_REFUSED_LOGIN_SECONDS if persistent else RETRY_SECONDS
         self._set_state(link, _IDLE, max(link.attempt_at + pause - self._clock(), RETRY_SECONDS / 10))
@@ -541,7 +541,7 @@ class Links:
     def _on_done(self, link: _Link, token: int, done: concurrent.futures.Future[Any]) -> None:
         error = done.exception()
         if link.token != token:
-            if error is None and isinstance(done.result(), Opened):
+            if error is None and isinstance(done.result(), Established):
                 done.result().sock.close()
             return
         if error is not None:
@@ -552,7 +552,7 @@ class Links:
         else:
             self._on_logged_in(link, done.result())
 
-    def _on_logged_in(self, link: _Link, opened: Opened) -> None:
+    def _on_logged_in(self, link: _Link, opened: Established) -> None:
         sock = opened.sock
         sock.setblocking(False)
         link.sock, link.question = sock, opened.question
@@ -560,7 +560,7 @@ class Links:
         link.failure = (TIMED_OUT, f"{link.name}: not polled yet", 0)
         self._selector.register(sock, selectors.EVENT_READ, link)
         self._set_state(link, _READY, STUCK_SECONDS)
-        self._events.append(Woken(link.cluster, link.name, "connected"))
+        self._events.append(ConnectionChanged(link.cluster, link.name, "connected"))
         link.broke = False
 
     def _drain_wakeups(self) -> None:

@@ -15,8 +15,8 @@ from ..server.state import FAILED, NoAnswer
 from . import readiness, verdict
 from .config import ClusterConfig
 
-EVERY = 1.0
-WITHIN = 2.0
+POLL_INTERVAL = 1.0
+TIMEOUT = 2.0
 
 Entry = Mapping[str, Any]
 
@@ -93,10 +93,10 @@ class _Monitor:
 
     def _run(self) -> None:
         config, last = self.config, ""
-        with contextlib.closing(read.pool(config.members, config.login, connect_within=WITHIN)) as pool:
+        with contextlib.closing(read.pool(config.members, config.login, connect_within=TIMEOUT)) as pool:
             while not self.end.is_set():
                 try:
-                    snapshot = read.snapshot(pool, config.name, within=WITHIN)
+                    snapshot = read.snapshot(pool, config.name, within=TIMEOUT)
                 except HaError as error:
                     silent = {each.name: NoAnswer(each.name, FAILED, error.message) for each in config.members}
                     snapshot = Snapshot(config.name, config.members, {}, silent)
@@ -104,7 +104,7 @@ class _Monitor:
                 state = f"{config.name}: {self.entry['group']['status']}, primary {self.entry['primary'] or 'none'}"
                 if state != last:
                     self._log(last := state)
-                self.end.wait(EVERY)
+                self.end.wait(POLL_INTERVAL)
 
 
 class Groups:

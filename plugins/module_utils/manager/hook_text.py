@@ -33,15 +33,15 @@ def line(value: Any) -> str:
     return " ".join(text.split())
 
 
-def filled(body: Any, values: Mapping[str, Any]) -> Any:
+def substitute(body: Any, values: Mapping[str, Any]) -> Any:
     """Substitute the placeholders. A string that is only a placeholder keeps the value's type: number, list, null.
 
     :raises KeyError: an unknown placeholder.
     """
     if isinstance(body, dict):
-        return {key: filled(each, values) for key, each in body.items()}
+        return {key: substitute(each, values) for key, each in body.items()}
     if isinstance(body, list):
-        return [filled(each, values) for each in body]
+        return [substitute(each, values) for each in body]
     if not isinstance(body, str):
         return body
     alone = _PLACEHOLDER.fullmatch(body)

@@ -23,7 +23,7 @@ import urllib.request
 from typing import IO, Any, Mapping, NamedTuple
 
 from .config import Hook
-from .hook_text import filled, line
+from .hook_text import substitute, line
 
 SIGNATURE, DELIVERY = "X-Hub-Signature-256", "X-Lossless-Delivery"
 _OUTPUT = 500
@@ -33,46 +33,46 @@ _OUTPUT_TIMEOUT = 0.5
 """Seconds to wait for the remaining output of a failed program."""
 
 
-class Told(NamedTuple):
+class DeliveryResult(NamedTuple):
     """The result of a delivery. ``trouble``: the error, or empty. ``final``: a retry would not help."""
 
     error: str = ""
     final: bool = False
 
 
-def tell(hook: Hook, facts: Mapping[str, Any]) -> Told:
+def deliver(hook: Hook, facts: Mapping[str, Any]) -> DeliveryResult:
     if hook.run:
-        return Told(_run_program(hook, facts))
+        return DeliveryResult(_run_program(hook, facts))
     try:
         if hook.url.startswith("smtp"):
             refused = _mail(hook, facts)
             # A retry would send a duplicate to the recipients that were accepted.
-            return Told(_refused_text(refused), final=bool(refused))
+            return DeliveryResult(_refused_text(refused), final=bool(refused))
         _post(hook, facts)
     except urllib.error.HTTPError as error:
         if error.code == http.client.SEE_OTHER:
             # 303 means that the request was processed; only its result is at another URL.
-            return Told()
+            return DeliveryResult()
         hint = ", a redirect: set url to its target" if 300 <= error.code < 400 else ""
-        return Told(f"returned status {error.code}{hint}", final=error.code < 500 and error.code not in _RETRYABLE)
+        return DeliveryResult(f"returned status {error.code}{hint}", final=error.code < 500 and error.code not in _RETRYABLE)
     except smtplib.SMTPRecipientsRefused as error:
-        return Told(
+        return DeliveryResult(
             _refused_text(error.recipients), final=all(code >= 500 for code, _reply in error.recipients.values())
         )
     except smtplib.SMTPResponseException as error:
-        return Told(f"returned status {error.smtp_code}", final=error.smtp_code >= 500)
+        return DeliveryResult(f"returned status {error.smtp_code}", final=error.smtp_code >= 500)
     except (OSError, ValueError, http.client.HTTPException) as error:
         # The reason of a URLError can be a string. The URL and headers may contain secrets, so they are not quoted.
-        return Told(f"{type(error).__name__}: {getattr(error, 'strerror', None) or getattr(error, 'reason', '')}")
-    return Told()
+        return DeliveryResult(f"{type(error).__name__}: {getattr(error, 'strerror', None) or getattr(error, 'reason', '')}")
+    return DeliveryResult()
 
 
-def tell_in_time(hook: Hook, facts: Mapping[str, Any]) -> Told:
+def deliver_with_timeout(hook: Hook, facts: Mapping[str, Any]) -> DeliveryResult:
     """Deliver a hook within an overall timeout. A socket timeout applies to each operation, and not to DNS lookups."""
     if hook.run:
-        return tell(hook, facts)
-    results = [Told(_timeout_text(hook))]
-    thread = threading.Thread(target=lambda: results.append(tell(hook, facts)), name="hook", daemon=True)
+        return deliver(hook, facts)
+    results = [DeliveryResult(_timeout_text(hook))]
+    thread = threading.Thread(target=lambda: results.append(deliver(hook, facts)), name="hook", daemon=True)
     thread.start()
     thread.join(hook.timeout)
     return results[-1]
@@ -143,7 +143,7 @@ class _NoRedirection(urllib.request.HTTPRedirectHandler):
 
 
 def _post(hook: Hook, facts: Mapping[str, Any]) -> None:
-    body = json.dumps(filled(hook.body, facts) if hook.body else facts, default=str).encode()
+    body = json.dumps(substitute(hook.body, facts) if hook.body else facts, default=str).encode()
     headers = {"Content-Type": "application/json", "User-Agent": "lossless.mysql_ha"}
     where = urllib.parse.urlsplit(hook.url)
     if where.username is not None:
@@ -163,7 +163,7 @@ def _post(hook: Hook, facts: Mapping[str, Any]) -> None:
 def _mail(hook: Hook, facts: Mapping[str, Any]) -> Mapping[str, tuple[int, bytes]]:
     """Send the mail and return the refused recipients if others were accepted. A password requires verified TLS."""
     where = urllib.parse.urlsplit(hook.url)
-    content = filled({"subject": "${summary}", "text": "${summary}\n\n${next_step}", **hook.body}, facts)
+    content = substitute({"subject": "${summary}", "text": "${summary}\n\n${next_step}", **hook.body}, facts)
     message = email.message.EmailMessage()
     # Some providers bounce mail without a Message-ID, and not every relay adds one.
     domain = email.utils.parseaddr(hook.headers["From"])[1].rpartition("@")[2] or "localhost"

@@ -33,7 +33,7 @@ then keeps replicating; repeating the operation brings it back.
 Maintain = Callable[[ClusterConfig, Request], Report]
 
 
-def by_plan(config: ClusterConfig, request: Request, *, check_only: bool = False) -> Report:
+def run_operation(config: ClusterConfig, request: Request, *, check_only: bool = False) -> Report:
     """Run a member operation, or with ``check_only`` only plan it."""
     login = config.replication
     return maintain(
@@ -65,7 +65,7 @@ def is_due(config: ClusterConfig, request: Request) -> str:
 
     :raises HaError: the refusal, with all its reasons.
     """
-    report = by_plan(config, request, check_only=True)
+    report = run_operation(config, request, check_only=True)
     if any(step["step"] == WaitVerified.__name__ for step in report.steps):
         return "its consistency check against the primary after the rewind is still running"
     return "" if report.changed else "nothing is left to do"
@@ -75,7 +75,7 @@ IsDue = Callable[[ClusterConfig, Request], str]
 
 
 @dataclasses.dataclass(frozen=True)
-class Asked:
+class MemberOperation:
     """A requested operation (see ``replication.member.OPERATIONS``). The field names are keys in the history."""
 
     member: str
@@ -97,7 +97,7 @@ class Maintenance:
         config: ClusterConfig,
         history: History,
         *,
-        do: Maintain = by_plan,
+        do: Maintain = run_operation,
         wall: Callable[[], float] = time.time,
     ) -> None:
         self._config = config
@@ -105,7 +105,7 @@ class Maintenance:
         self._do = do
         self._wall = wall
 
-    def run(self, asked: Asked, cause: Cause) -> Mapping[str, Any]:
+    def run(self, asked: MemberOperation, cause: Cause) -> Mapping[str, Any]:
         """Run the operation and record its result in the history.
 
         :param cause: the cluster's current state.

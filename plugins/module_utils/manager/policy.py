@@ -38,13 +38,13 @@ RETRY_FIRST, RETRY_LONGEST = 2.0, 30.0
 ATTEMPTS = 5
 """Number of failed (not refused) attempts at one incident before an operator is required."""
 
-OTHERS_LOCK = 3.0
+LOCK_YIELD_SECONDS = 3.0
 """Seconds to leave a cluster to the holder of its lock: enough for a failover and for its result to be visible."""
 
 INTERRUPTED = "interrupted"
 """The code of a recovery that was running when its manager exited. It implies nothing about the cluster."""
 
-OTHERS = frozenset({"locked", "locked_here"})
+LOCK_CODES = frozenset({"locked", "locked_here"})
 """The codes of a recovery that was left to another run."""
 
 
@@ -170,7 +170,7 @@ class Hold:
 
 
 @dataclasses.dataclass(frozen=True)
-class Rest:
+class NoAction:
     """Decision: this process has nothing to do."""
 
     reasons: tuple[str, ...] = ()
@@ -178,14 +178,14 @@ class Rest:
 
 
 @dataclasses.dataclass(frozen=True)
-class Doing:
+class InProgress:
     """Decision: a recovery is already running."""
 
     reasons: tuple[str, ...] = ("a recovery is running",)
     action = ACTING
 
 
-Decision = Union[Act, Doing, Wait, Hold, Rest]
+Decision = Union[Act, InProgress, Wait, Hold, NoAction]
 
 _DEATHS = (verdicts.DEAD, verdicts.DEAD_OR_ISOLATED)
 
@@ -193,11 +193,11 @@ _DEATHS = (verdicts.DEAD, verdicts.DEAD_OR_ISOLATED)
 def decide(verdict: Verdict, rules: Rules, situation: Situation, now: float) -> Decision:
     """Decide the response to a verdict. ``now`` is in epoch seconds."""
     if situation.running:
-        return Doing()
+        return InProgress()
     if verdict.verdict == verdicts.UNKNOWN and verdict.suspected:
         return Wait(verdict.reasons)
-    if verdict.verdict not in (*_DEATHS, *verdicts.ANSWERS) and not _failover_unfinished(verdict, situation):
-        return Rest()
+    if verdict.verdict not in (*_DEATHS, *verdicts.ALIVE_BUT_BLOCKED) and not _failover_unfinished(verdict, situation):
+        return NoAction()
     held = list(_hold_reasons(verdict, rules, situation, now))
     if held:
         return Hold(tuple(held))
@@ -207,13 +207,13 @@ def decide(verdict: Verdict, rules: Rules, situation: Situation, now: float) -> 
         return later
     if rules.dry_run:
         recorded = any(a.outcome == WOULD_ACT for a in same)
-        return Rest(("dry run: the failover was already recorded",)) if recorded else Act(("dry run",), dry_run=True)
+        return NoAction(("dry run: the failover was already recorded",)) if recorded else Act(("dry run",), dry_run=True)
     if situation.busy:
         return Wait(("the limit of concurrent recoveries (recoveries_at_once) is reached",))
     return Act(verdict.reasons)
 
 
-def told_not_to(rules: Rules, situation: Situation, now: float) -> list[str]:
+def global_holds(rules: Rules, situation: Situation, now: float) -> list[str]:
     """Return the reasons that block every automatic action."""
     found = []
     if situation.unwritable:
@@ -229,8 +229,8 @@ def told_not_to(rules: Rules, situation: Situation, now: float) -> list[str]:
 
 def _hold_reasons(verdict: Verdict, rules: Rules, situation: Situation, now: float) -> Sequence[str]:
     """Return all reasons not to act, so that an operator can fix them in one pass."""
-    found = told_not_to(rules, situation, now)
-    if verdict.verdict in verdicts.ANSWERS and not rules.act_on_cut:
+    found = global_holds(rules, situation, now)
+    if verdict.verdict in verdicts.ALIVE_BUT_BLOCKED and not rules.act_on_cut:
         found.append(f"{verdict.verdict} only raises an alert for this cluster (replication_cut.act is false)")
     cooling = cooldown(rules, situation.attempts)
     # An intermittent partition would move the primary back and forth; a dead primary or a full disk would not.
@@ -285,8 +285,8 @@ def _retry_delay(same: Sequence[Attempt], now: float) -> Optional[Decision]:
         return None
     last = tried[-1]
     if last.outcome == YIELDED:
-        until = last.ended_at + OTHERS_LOCK
-        return Wait(("another run holds this cluster's lock",), until) if _before(now, until, OTHERS_LOCK) else None
+        until = last.ended_at + LOCK_YIELD_SECONDS
+        return Wait(("another run holds this cluster's lock",), until) if _before(now, until, LOCK_YIELD_SECONDS) else None
     failed = [a for a in tried if a.outcome == FAILED and not a.acknowledged]
     if len(failed) >= ATTEMPTS:
         return Hold((f"{len(failed)} attempts failed: acknowledge the last one with mysql-ha ack",))

@@ -16,7 +16,7 @@ from ..failover.plan import TO_REMAINING
 from ..server.state import ON, TermRow
 from ..topology.durability import locks_required
 from .sample import Sample
-from .verdict import DEAD, DEAD_OR_ISOLATED, Mark, Timing, Verdict, Watched, acknowledgers
+from .verdict import DEAD, DEAD_OR_ISOLATED, MemberState, Timing, Verdict, ClusterState, reachable_semi_sync_replicas
 
 OPEN = "open"
 """Commits complete and are acknowledged."""
@@ -30,10 +30,10 @@ UNKNOWN = "unknown"
 """No reachable member shows whether commits complete."""
 
 WRITES = (OPEN, UNSAFE, WAITING, CLOSED, UNKNOWN)
-NOBODY = (WAITING, CLOSED)
+UNAVAILABLE = (WAITING, CLOSED)
 """The states in which writes are unavailable."""
 
-HEARS_WITHIN = 5.0
+RECEIVES_WITHIN = 5.0
 """Seconds. A receiver times out after four (replica_net_timeout), so one that appears connected and has received
 nothing for longer than this is stuck.
 """
@@ -57,7 +57,7 @@ WAKE_AFTER_LARGE = 10
 
 
 @dataclasses.dataclass(frozen=True)
-class Outlook:
+class WriteState:
     """A cluster's write availability, carried from tick to tick.
 
     ``writes``: one of WRITES. ``since`` (epoch): when writes became available or unavailable. ``beat``: the last
@@ -82,7 +82,7 @@ class Outlook:
         return WAKE_AFTER_LARGE if self.large else 1
 
 
-def note(before: Outlook, watched: Watched, found: Verdict, timing: Timing, now: float) -> Outlook:
+def update_write_state(before: WriteState, watched: ClusterState, found: Verdict, timing: Timing, now: float) -> WriteState:
     """Update the write state with a tick and its verdict. ``now`` is in epoch seconds."""
     if watched.late:
         return before  # measurements that span a late tick are invalid
@@ -90,9 +90,9 @@ def note(before: Outlook, watched: Watched, found: Verdict, timing: Timing, now:
     mark = watched.marks.get(found.primary)
     writes = _writes(watched, found, timing, mark)
     beat = mark.sample.beat if mark is not None and mark.sample is not None else before.beat
-    if writes in (OPEN, UNSAFE) and before.writes in NOBODY and beat == before.beat:
+    if writes in (OPEN, UNSAFE) and before.writes in UNAVAILABLE and beat == before.beat:
         writes = WAITING  # possibly writable, but no commit has shown it yet
-    if writes == UNKNOWN and before.writes in NOBODY:
+    if writes == UNKNOWN and before.writes in UNAVAILABLE:
         writes = before.writes  # a missing response is no evidence of a commit
     queued, committed_at = frozenset[str](), 0.0
     if writes == WAITING:
@@ -104,10 +104,10 @@ def note(before: Outlook, watched: Watched, found: Verdict, timing: Timing, now:
     good = (OPEN, UNSAFE)
     same = writes == before.writes or (writes not in good and before.writes not in good and before.since > 0)
     since = before.since if same else now if writes in good or not before.since else now - _heartbeat_stall(watched)
-    return Outlook(writes, since, beat, queueing, large, loose, queued, committed_at)
+    return WriteState(writes, since, beat, queueing, large, loose, queued, committed_at)
 
 
-def _writes(watched: Watched, found: Verdict, timing: Timing, mark: Optional[Mark]) -> str:
+def _writes(watched: ClusterState, found: Verdict, timing: Timing, mark: Optional[MemberState]) -> str:
     if mark is None:
         return UNKNOWN
     sample = mark.answer
@@ -130,7 +130,7 @@ def _writes(watched: Watched, found: Verdict, timing: Timing, mark: Optional[Mar
 
 
 def _committed(
-    before: Outlook, watched: Watched, timing: Timing, mark: Optional[Mark], now: float
+    before: WriteState, watched: ClusterState, timing: Timing, mark: Optional[MemberState], now: float
 ) -> tuple[frozenset[str], float]:
     """Return the last GTIDs queued by at least k receiving semi-sync replicas, and when those last changed.
 
@@ -139,8 +139,8 @@ def _committed(
     k = watched.term.k if watched.term else 0
     receiving = [
         m.answer.last_queued
-        for m in acknowledgers(watched).values()
-        if isinstance(m.answer, Sample) and m.answer.receiver == ON and quiet(m) < timing.silence
+        for m in reachable_semi_sync_replicas(watched).values()
+        if isinstance(m.answer, Sample) and m.answer.receiver == ON and silence_seconds(m) < timing.silence
     ]
     sample = mark.answer if mark is not None else None
     if not isinstance(sample, Sample) or not k or len(receiving) < k or (sample.clients or 0) < k:
@@ -149,24 +149,24 @@ def _committed(
     return queued, now if before.queued and queued - before.queued else before.committed_at
 
 
-def _heartbeat_stall(watched: Watched) -> float:
+def _heartbeat_stall(watched: ClusterState) -> float:
     """Return for how long the primary's heartbeat has not advanced on any reachable member."""
     seen = [m.answer.asked_at - m.beat_from for m in watched.marks.values() if isinstance(m.answer, Sample)]
     return max(min(seen, default=0.0), 0.0)
 
 
-def _large_transaction(before: Outlook, watched: Watched, timing: Timing) -> tuple[frozenset[str], str]:
+def _large_transaction(before: WriteState, watched: ClusterState, timing: Timing) -> tuple[frozenset[str], str]:
     """Return the transactions being received now, and the one that was already being received in the last tick."""
     receiving = frozenset(
         mark.answer.queueing
-        for mark in acknowledgers(watched).values()
-        if isinstance(mark.answer, Sample) and mark.answer.queueing and quiet(mark) < timing.silence
+        for mark in reachable_semi_sync_replicas(watched).values()
+        if isinstance(mark.answer, Sample) and mark.answer.queueing and silence_seconds(mark) < timing.silence
     )
     both = receiving & (before.queueing | {before.large})
     return receiving, min(both, default="")
 
 
-def _disconnected(before: Mapping[str, float], watched: Watched, primary: str, now: float) -> Mapping[str, float]:
+def _disconnected(before: Mapping[str, float], watched: ClusterState, primary: str, now: float) -> Mapping[str, float]:
     if not before and len(watched.attached) >= len(watched.marks) - 1:
         return before
     found = {
@@ -178,38 +178,38 @@ def _disconnected(before: Mapping[str, float], watched: Watched, primary: str, n
 
 
 # --- the next failover -----------------------------------------------------------------------------------------------
-def quiet(mark: Mark) -> float:
+def silence_seconds(mark: MemberState) -> float:
     """Return a lower bound on how long this member has received nothing from its source."""
     return max(mark.answer.asked_at - mark.quiet_from, 0.0)
 
 
-def stuck(mark: Mark) -> str:
+def stuck(mark: MemberState) -> str:
     """Return why a receiver that appears connected receives nothing; empty if it receives or is not connected."""
     sample = mark.answer
     if not isinstance(sample, Sample) or sample.receiver != ON:
         return ""
     if sample.no_space:
         return NO_SPACE
-    return "its receiver gets no events or heartbeats" if quiet(mark) > HEARS_WITHIN else ""
+    return "its receiver gets no events or heartbeats" if silence_seconds(mark) > RECEIVES_WITHIN else ""
 
 
-def answers(watched: Watched, name: str) -> bool:
+def is_reachable(watched: ClusterState, name: str) -> bool:
     mark = watched.marks.get(name)
     return mark is not None and isinstance(mark.answer, Sample)
 
 
-def stuck_members(watched: Watched, primary: str) -> dict[str, str]:
+def stuck_members(watched: ClusterState, primary: str) -> dict[str, str]:
     """Return the members that appear connected but receive nothing, with the reasons.
 
     While the primary is unreachable this is true of every replica and says nothing about them, so none is returned.
     """
-    if not answers(watched, primary):
+    if not is_reachable(watched, primary):
         return {}
     found = {name: stuck(other) for name, other in watched.marks.items() if name != primary}
     return {name: why for name, why in found.items() if why}
 
 
-def idle_members(watched: Watched, primary: str) -> dict[str, float]:
+def stalled_appliers(watched: ClusterState, primary: str) -> dict[str, float]:
     """Return the replicas that receive but do not apply, with the seconds, measured by the primary's heartbeat row.
 
     A full data disk looks like this: both replication threads are ON, and no error is shown.
@@ -231,31 +231,31 @@ def idle_members(watched: Watched, primary: str) -> dict[str, float]:
     return {name: still for name, still in idle.items() if not _waits_for_its_delay(watched, name, own.answer)}
 
 
-def delay_of(watched: Watched, name: str) -> int:
+def delay_of(watched: ClusterState, name: str) -> int:
     """Return a member's replication delay from the membership record; 0 for the primary."""
     term = watched.term
     return next((m.replication_delay for m in term.read_replicas if m.name == name), 0) if term else 0
 
 
-def _waits_for_its_delay(watched: Watched, name: str, primary: Sample) -> bool:
+def _waits_for_its_delay(watched: ClusterState, name: str, primary: Sample) -> bool:
     delay, sample = delay_of(watched, name), watched.marks[name].sample
     if not delay or sample is None:
         return False
     return primary.beat_written_at - sample.beat_written_at <= delay + APPLIES_WITHIN
 
 
-def obstacles(watched: Watched, found: Verdict, lower_k: str) -> tuple[str, ...]:
+def obstacles(watched: ClusterState, found: Verdict, lower_k: str) -> tuple[str, ...]:
     """Return what would block a failover if the primary failed now, as far as polling can see."""
     return tuple(_obstacles(watched, watched.term, found.primary, lower_k)) if watched.term is not None else ()
 
 
-def _obstacles(watched: Watched, term: TermRow, primary: str, lower_k: str) -> Iterator[str]:
+def _obstacles(watched: ClusterState, term: TermRow, primary: str, lower_k: str) -> Iterator[str]:
     if not term.n or not term.k:
         yield "no semi-sync replica is registered"
         return
-    answering = acknowledgers(watched)
+    answering = reachable_semi_sync_replicas(watched)
     unhealthy = {name: why for name, why in stuck_members(watched, primary).items() if name in answering}
-    idle = idle_members(watched, primary)
+    idle = stalled_appliers(watched, primary)
     if answering and all(name in idle or name in unhealthy for name in answering):
         yield f"no candidate can apply its relay log (stalled appliers: {', '.join(sorted(idle)) or 'none'})"
     required = min(locks_required(term.n, term.k), term.n)

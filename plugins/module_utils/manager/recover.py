@@ -19,7 +19,7 @@ from ..failover.run import fail_over, new_run_id
 from . import hook_text, hooks
 from .config import ClusterConfig, Hook
 from .history import History
-from .policy import AUTOMATIC, FAILED, OTHERS, PROMOTED, REFUSED, RUNNING, SUPERSEDED, SWITCHOVER, WOULD_ACT, YIELDED
+from .policy import AUTOMATIC, FAILED, LOCK_CODES, PROMOTED, REFUSED, RUNNING, SUPERSEDED, SWITCHOVER, WOULD_ACT, YIELDED
 
 BEFORE, AFTER = "before", "after"
 _LONGEST_PAUSE = 60.0
@@ -31,7 +31,7 @@ class FailOver(Protocol):
     def __call__(self, config: ClusterConfig, request: Request, journal: str, run_id: str, silent: str) -> Report: ...
 
 
-def by_procedure(config: ClusterConfig, request: Request, journal: str, run_id: str, silent: str) -> Report:
+def run_failover(config: ClusterConfig, request: Request, journal: str, run_id: str, silent: str) -> Report:
     """Run the failover procedure."""
     return fail_over(
         config.candidates,
@@ -107,7 +107,7 @@ def entry(config: ClusterConfig, cause: Cause, trigger: str, outcome: str, at: f
     }
 
 
-def say(history: History, config: ClusterConfig, cause: Cause, at: float) -> Mapping[str, Any]:
+def record_dry_run(history: History, config: ClusterConfig, cause: Cause, at: float) -> Mapping[str, Any]:
     """Record the failover that a dry run would have started."""
     recorded = entry(config, cause, AUTOMATIC, WOULD_ACT, at)
     history.begin(recorded)
@@ -123,7 +123,7 @@ class Recovery:
         history: History,
         journal_directory: str,
         *,
-        do: FailOver = by_procedure,
+        do: FailOver = run_failover,
         wall: Callable[[], float] = time.time,
     ) -> None:
         self._config = config
@@ -177,7 +177,7 @@ class Recovery:
             report = self._do(self._config, request, self._journal_directory, begun["run_id"], silent)
         except HaError as error:
             refused = isinstance(error, Refused) or error.code == "hook_failed"
-            yielded = error.code in OTHERS
+            yielded = error.code in LOCK_CODES
             self._end(**failure(error, REFUSED if refused else YIELDED if yielded else FAILED))
             raise
         self._end(**_success(report, last_good))
@@ -226,10 +226,10 @@ class Recovery:
             if delivery.error and hook.must_succeed:
                 raise _hook_failed(hook, delivery.error)
 
-    def _attempt(self, when: str, hook: Hook, number: int = 1) -> hooks.Told:
+    def _attempt(self, when: str, hook: Hook, number: int = 1) -> hooks.DeliveryResult:
         """Deliver a hook once. The history entry keeps the last attempt of each hook."""
         began = time.monotonic()
-        delivery = (hooks.tell_in_time if when == BEFORE else hooks.tell)(hook, hook_text.facts(self._entry, when))
+        delivery = (hooks.deliver_with_timeout if when == BEFORE else hooks.deliver)(hook, hook_text.facts(self._entry, when))
         result = {
             "name": hook.name,
             "when": when,

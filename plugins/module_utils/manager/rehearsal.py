@@ -26,7 +26,7 @@ from .recover import Cause, request_for
 
 
 @dataclasses.dataclass(frozen=True)
-class Rehearsal:
+class DryRunResult:
     """The result of a dry run. ``elected``: the replica that would be promoted; if empty, ``reasons`` says why."""
 
     elected: str = ""
@@ -48,7 +48,7 @@ def without_primary(observation: Observation, primary: str, primary_uuid: str) -
     return dataclasses.replace(observation, answers=answers)
 
 
-def rehearse(config: ClusterConfig, observation: Observation, stuck: Optional[Mapping[str, str]] = None) -> Rehearsal:
+def simulate_failover(config: ClusterConfig, observation: Observation, stuck: Optional[Mapping[str, str]] = None) -> DryRunResult:
     """Predict the result of a failover of this cluster.
 
     :param stuck: the members whose receivers appear connected but receive nothing, with the reasons.
@@ -60,15 +60,15 @@ def rehearse(config: ClusterConfig, observation: Observation, stuck: Optional[Ma
     request = request_for(config, Cause())
     start = plan.check_preconditions(request, then, diagnose(then, acknowledgement=config.acknowledgement))
     if isinstance(start, Refusal):
-        return Rehearsal(reasons=start.reasons, durability=tolerance)
+        return DryRunResult(reasons=start.reasons, durability=tolerance)
     unhealthy = {
         s.name: NO_SPACE for s in observation.states.values() if s.receiver is not None and s.receiver.no_space
     }
     unhealthy = {name: why for name, why in {**(stuck or {}), **unhealthy}.items() if name in then.states}
     decided = _promotion(config, request, start, _with_receivers_stopped(then, start.term, primary), unhealthy)
     if isinstance(decided, Refusal):
-        return Rehearsal(reasons=decided.reasons, durability=tolerance)
-    return Rehearsal(decided, plan=tuple(plan.describe_plan(start, then)), durability=tolerance)
+        return DryRunResult(reasons=decided.reasons, durability=tolerance)
+    return DryRunResult(decided, plan=tuple(plan.describe_plan(start, then)), durability=tolerance)
 
 
 def _with_receivers_stopped(then: Observation, term: TermRow, primary: Optional[ServerState]) -> Observation:

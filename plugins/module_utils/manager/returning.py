@@ -24,11 +24,11 @@ from ..server.state import OFF, Member, TermRow
 from .sample import Sample
 from .verdict import Answer
 
-FIRST, LONGEST = 2.0, 120.0
+RETRY_FIRST, RETRY_MAX = 2.0, 120.0
 """Seconds before a refused repair is retried; doubles up to the maximum."""
 
 
-def returned(term: TermRow, answers: Mapping[str, Answer], members: Sequence[Member]) -> tuple[str, ...]:
+def members_to_register(term: TermRow, answers: Mapping[str, Answer], members: Sequence[Member]) -> tuple[str, ...]:
     """Return the members that replicate from the primary and should be registered as semi-sync replicas, sorted."""
     configured = {member.name for member in members if member.acknowledges}
     by_uuid = {member.server_uuid: member for member in term.members}
@@ -44,11 +44,11 @@ def returned(term: TermRow, answers: Mapping[str, Answer], members: Sequence[Mem
     return tuple(sorted(found))
 
 
-STRAYED_AGAIN = 30.0
+REPOINT_RETRY_MAX = 30.0
 """Maximum seconds between two checks of a read replica that cannot be repointed."""
 
 
-def strayed(term: TermRow, answers: Mapping[str, Answer]) -> tuple[str, ...]:
+def read_replicas_to_repoint(term: TermRow, answers: Mapping[str, Answer]) -> tuple[str, ...]:
     """Return the read replicas whose source is not the primary, or whose receiver has an error, sorted."""
     in_service = {member.server_uuid for member in term.read_replicas if not member.out}
     return tuple(
@@ -60,29 +60,29 @@ def strayed(term: TermRow, answers: Mapping[str, Answer]) -> tuple[str, ...]:
     )
 
 
-OPEN_AGAIN = 5.0
+REOPEN_RETRY_MAX = 5.0
 """Maximum seconds between two attempts to make a primary writable; writes are unavailable meanwhile."""
 
-HOST_FIRST = 1.0
+HOST_GRACE = 1.0
 """Seconds that the primary's own host gets to make it writable before the manager tries."""
 
-PERSON_FIRST = 5.0
+OPERATOR_GRACE = 5.0
 """Seconds that an operator gets to restart a stopped receiver before the manager does."""
 
 
-def ended(term: TermRow, answers: Mapping[str, Answer]) -> tuple[str, ...]:
+def failed_receivers(term: TermRow, answers: Mapping[str, Answer]) -> tuple[str, ...]:
     """Return the semi-sync replicas whose receiver stopped with an error, sorted. A manual stop leaves no error."""
     return tuple(answer.name for answer in _off(term, answers) if answer.error_number)
 
 
-def stopped(term: TermRow, answers: Mapping[str, Answer]) -> tuple[str, ...]:
+def stopped_receivers(term: TermRow, answers: Mapping[str, Answer]) -> tuple[str, ...]:
     """Return the semi-sync replicas whose receiver was stopped manually, if fewer than k others replicate, sorted."""
     if len(_following(term, answers)) >= term.k:
         return ()
     return tuple(answer.name for answer in _off(term, answers) if not answer.error_number)
 
 
-def armed(term: TermRow, answers: Mapping[str, Answer]) -> tuple[str, ...]:
+def replicas_with_source_semi_sync(term: TermRow, answers: Mapping[str, Answer]) -> tuple[str, ...]:
     """Return the replicas that have source-side semi-sync enabled, sorted.
 
     They have no replicas of their own, so their applier waits at every commit. The cause is a configuration file or SET
@@ -102,7 +102,7 @@ def _off(term: TermRow, answers: Mapping[str, Answer]) -> list[Sample]:
     return [a for a in found if a.server_uuid in counted and a.receiver == OFF and not a.offline]
 
 
-def may_open(term: TermRow, answers: Mapping[str, Answer]) -> bool:
+def can_make_writable(term: TermRow, answers: Mapping[str, Answer]) -> bool:
     """Return whether the primary can be made writable: reachable, read-only, with k semi-sync replicas connected."""
     found = [answer for answer in answers.values() if isinstance(answer, Sample)]
     closed = any(a.server_uuid == term.primary_uuid and not a.writable and not a.offline for a in found)
@@ -122,6 +122,6 @@ def _following(term: TermRow, answers: Mapping[str, Answer]) -> set[str]:
     }
 
 
-def pause(refused: int, longest: float = LONGEST) -> float:
+def retry_delay(refused: int, longest: float = RETRY_MAX) -> float:
     """Return the seconds until the next attempt, after ``refused`` refusals."""
-    return min(FIRST * 2.0 ** max(refused - 1, 0), longest)
+    return min(RETRY_FIRST * 2.0 ** max(refused - 1, 0), longest)

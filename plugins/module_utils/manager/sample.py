@@ -89,7 +89,7 @@ class Sample:
 
 
 @dataclasses.dataclass(frozen=True)
-class Silence:
+class PollFailure:
     """A failed poll of one member. ``kind`` is as in ``server/state.NoAnswer``; times are monotonic."""
 
     name: str

@@ -21,12 +21,12 @@ from .api import Api
 from .config import Config
 from .face import http
 from .history import History
-from .watch import ERROR, INFO, Manager, Say
+from .watch import ERROR, INFO, Manager, Log
 
 EXIT_CONFIG = 78
 """EX_CONFIG of sysexits.h. The unit does not restart on it, because the manager would fail again."""
 
-LOOK_AT_FILE_EVERY = 2.0
+CONFIG_CHECK_INTERVAL = 2.0
 """Seconds between two checks of the configuration file."""
 
 
@@ -34,20 +34,20 @@ OPEN_FILES = 65536
 """The open file limit to request, if the system allows. The usual 1024 is enough for only 300 clusters of 3."""
 
 
-class Face(Protocol):
+class HttpService(Protocol):
     """What ``serve`` returns: the running HTTP service."""
 
     def close(self) -> None: ...
 
 
-Serve = Callable[[Api, Config, Say], Face]
+Serve = Callable[[Api, Config, Log], HttpService]
 """Starts the configured HTTP service in its own threads. Raises ``HaError``."""
 
 # Settings that are read only at startup.
 _FIXED = ("listen_address", "listen_port", "listen_socket", "token", "state_directory", "recoveries_at_once")
 
 
-def say(priority: int, text: str) -> None:
+def log(priority: int, text: str) -> None:
     """Log one line to the systemd journal. journald reads the priority from the ``<6>`` prefix."""
     sys.stderr.write(f"<{priority}>{text}\n")
     sys.stderr.flush()
@@ -56,7 +56,7 @@ def say(priority: int, text: str) -> None:
 class Reloader:
     """A thread that reloads the configuration on request, or when the file changes."""
 
-    def __init__(self, path: str, current: Config, manager: Manager, log_line: Say) -> None:
+    def __init__(self, path: str, current: Config, manager: Manager, log_line: Log) -> None:
         self._path = path
         self._current = current
         self._manager = manager
@@ -79,7 +79,7 @@ class Reloader:
 
     def _run(self) -> None:
         while not self._end.is_set():
-            requested = self._reload_requested.wait(LOOK_AT_FILE_EVERY)
+            requested = self._reload_requested.wait(CONFIG_CHECK_INTERVAL)
             self._reload_requested.clear()
             if not self._end.is_set():
                 self.check(requested)
@@ -121,8 +121,8 @@ def run(path: str, settings: Config, serve: Serve) -> None:
     _raise_open_file_limit()
     history = History(settings.state_directory)
     try:
-        manager = Manager(settings, history, say)
-        reloader = Reloader(path, settings, manager, say)
+        manager = Manager(settings, history, log)
+        reloader = Reloader(path, settings, manager, log)
 
         def on_stop(_number: int, _frame: Any) -> None:
             manager.stop()
@@ -133,14 +133,14 @@ def run(path: str, settings: Config, serve: Serve) -> None:
         for number in (signal.SIGTERM, signal.SIGINT):
             signal.signal(number, on_stop)
         signal.signal(signal.SIGHUP, on_reload)
-        served: Optional[Face] = None
+        served: Optional[HttpService] = None
         try:
-            served = serve(manager, settings, say)
+            served = serve(manager, settings, log)
             reloader.start()
             members = sum(len(c.members) for c in settings.clusters)
-            say(INFO, f"monitoring {len(settings.clusters)} clusters, {members} members")
+            log(INFO, f"monitoring {len(settings.clusters)} clusters, {members} members")
             manager.run()
-            say(INFO, "shutting down")
+            log(INFO, "shutting down")
         finally:
             reloader.stop()
             if served is not None:
@@ -150,7 +150,7 @@ def run(path: str, settings: Config, serve: Serve) -> None:
         history.close()
 
 
-def face(api: Api, settings: Config, log_line: Say) -> Face:
+def start_http(api: Api, settings: Config, log_line: Log) -> HttpService:
     """Start the HTTP service as configured."""
     return http.serve(
         api,
@@ -169,7 +169,7 @@ def _raise_open_file_limit() -> None:
         resource.setrlimit(resource.RLIMIT_NOFILE, (limit, hard))
 
 
-def main(arguments: Optional[Sequence[str]] = None, serve: Serve = face) -> int:
+def main(arguments: Optional[Sequence[str]] = None, serve: Serve = start_http) -> int:
     parser = argparse.ArgumentParser(
         prog="mysql-ha-manager", description="Monitor MySQL clusters and fail over automatically."
     )
@@ -181,7 +181,7 @@ def main(arguments: Optional[Sequence[str]] = None, serve: Serve = face) -> int:
         if not options.check:
             run(options.config, settings, serve)
     except HaError as error:
-        say(ERROR, str(error))
+        log(ERROR, str(error))
         return EXIT_CONFIG if error.code.startswith("config_") else 1
     return 0
 

@@ -10,9 +10,9 @@ from ..server.state import Observation
 from . import readiness
 from .config import ClusterConfig
 from .policy import Decision, Hold, Pause, cooldown
-from .rehearsal import rehearse
+from .rehearsal import simulate_failover
 from .sample import Sample
-from .survey import Survey
+from .survey import FullCheck
 from .view import View
 
 PRIMARY, REPLICA, NO_ROLE = "primary", "replica", "none"
@@ -27,7 +27,7 @@ def cluster_status(
     monotonic: float,
     *,
     after_death: Optional[Decision] = None,
-    survey: Optional[Survey] = None,
+    survey: Optional[FullCheck] = None,
     backups: Optional[Mapping[str, Any]] = None,
 ) -> dict[str, Any]:
     """Build a cluster's entry of ``api.status()``. ``now`` (epoch) and ``monotonic`` are the same moment.
@@ -41,7 +41,7 @@ def cluster_status(
     stuck = readiness.stuck_members(view.watched, view.verdict.primary)
     doing = survey.doing if survey is not None else {}
     errant = survey.errant if survey is not None else {}
-    idle = readiness.idle_members(view.watched, view.verdict.primary)
+    idle = readiness.stalled_appliers(view.watched, view.verdict.primary)
     return {
         "verdict": view.verdict.verdict,
         "reasons": [*view.verdict.reasons, *view.verdict.notes],
@@ -77,7 +77,7 @@ def cluster_status(
     }
 
 
-def _writes(view: View, survey: Optional[Survey]) -> dict[str, Any]:
+def _writes(view: View, survey: Optional[FullCheck]) -> dict[str, Any]:
     seen, term = view.outlook, view.watched.term
     if seen.writes == readiness.OPEN and survey and survey.outages and term and term.revision == survey.revision:
         # Two consecutive full checks found it, and nothing repairs it automatically: there is no reason to wait.
@@ -90,7 +90,7 @@ def _writes(view: View, survey: Optional[Survey]) -> dict[str, Any]:
             "large_transaction": "",
             "unreachable": unreachable,
         }
-    late = seen.writes in (*readiness.NOBODY, readiness.UNSAFE)
+    late = seen.writes in (*readiness.UNAVAILABLE, readiness.UNSAFE)
     return {
         "state": seen.writes,
         "since": seen.since or None,
@@ -100,7 +100,7 @@ def _writes(view: View, survey: Optional[Survey]) -> dict[str, Any]:
     }
 
 
-def _failover(view: View, after_death: Optional[Decision], survey: Optional[Survey]) -> dict[str, Any]:
+def _failover(view: View, after_death: Optional[Decision], survey: Optional[FullCheck]) -> dict[str, Any]:
     """Return the failover readiness from the current polls and the last full check."""
     obstacles = readiness.obstacles(view.watched, view.verdict, view.config.lower_k)
     term = view.watched.term
@@ -230,7 +230,7 @@ def _heartbeat_age(view: View, monotonic: float) -> Optional[float]:
 # --- explaining ------------------------------------------------------------------------------------------------------
 def explain(view: View, observation: Observation, held_by: Sequence[str]) -> dict[str, Any]:
     """Build the result of ``api.explain()`` from a fresh observation and the verdict of the last tick."""
-    found = rehearse(view.config, observation, readiness.stuck_members(view.watched, view.verdict.primary))
+    found = simulate_failover(view.config, observation, readiness.stuck_members(view.watched, view.verdict.primary))
     if not found.elected:
         would = "no replica would be promoted"
     elif held_by:

@@ -27,22 +27,22 @@ from ..topology.diagnose import ERRANT, LOSSLESS_UNCERTAIN, Diagnosis, diagnose
 from ..topology.observe import Members
 from . import readiness
 from .config import ClusterConfig
-from .rehearsal import rehearse
+from .rehearsal import simulate_failover
 from .sample import Sample
 from .view import View
 
-WITHIN = 2.0
+TIMEOUT = 2.0
 """Timeout for the responses of all members, in seconds."""
 
-APART = 0.5
+STAGGER = 0.5
 """Seconds between the first checks of two clusters: a newly started manager has to check all of them."""
 
-SOON = 10.0
+MIN_INTERVAL = 10.0
 """Minimum seconds between two checks after a change, or after a check that found a problem."""
 
 
 @dataclasses.dataclass(frozen=True)
-class Survey:
+class FullCheck:
     """The result of a full check.
 
     * ``at``: epoch seconds. ``revision``: of the current membership record.
@@ -64,24 +64,24 @@ class Survey:
     outage_since: Optional[float] = None
 
 
-Ask = Callable[[ClusterConfig, Mapping[str, str]], Survey]
+RunCheck = Callable[[ClusterConfig, Mapping[str, str]], FullCheck]
 
 
-def by_asking(config: ClusterConfig, stuck: Mapping[str, str]) -> Survey:
+def run_full_check(config: ClusterConfig, stuck: Mapping[str, str]) -> FullCheck:
     """Run a full check on all members of a cluster. ``stuck``: see ``simulate_failover``."""
-    pool = Members(config.candidates, config.login, connect_within=WITHIN)
+    pool = Members(config.candidates, config.login, connect_within=TIMEOUT)
     try:
-        observation = pool.observe(within=WITHIN)
+        observation = pool.observe(within=TIMEOUT)
         found = diagnose(observation, acknowledgement=config.acknowledgement)
         doing = _running_tasks(pool, observation, found)
-        outages, routing = keeper_report.findings(pool.keeper_reports(observation, within=WITHIN), found.primary)
+        outages, routing = keeper_report.findings(pool.keeper_reports(observation, within=TIMEOUT), found.primary)
     finally:
         pool.close()
-    rehearsed = rehearse(config, observation, stuck)
+    rehearsed = simulate_failover(config, observation, stuck)
     revision = observation.term.revision if observation.term else 0
     errant = {name: str(gtids) for name, gtids in found.errant.items()}
     all_risks = (*risks(found), *routing)
-    return Survey(observation.wall, revision, rehearsed.elected, rehearsed.reasons, all_risks, doing, errant, outages)
+    return FullCheck(observation.wall, revision, rehearsed.elected, rehearsed.reasons, all_risks, doing, errant, outages)
 
 
 def risks(found: Diagnosis) -> tuple[str, ...]:
@@ -111,14 +111,14 @@ def _running_tasks(pool: Members, observation: Observation, found: Diagnosis) ->
     others = [s for s in states.values() if s.server_uuid not in counted]
     doing = {}
     if others and found.primary in states:
-        returns = _read(lambda: schema.read_rejoin_states(pool.session(str(found.primary)), within=WITHIN)) or {}
+        returns = _read(lambda: schema.read_rejoin_states(pool.session(str(found.primary)), within=TIMEOUT)) or {}
         doing = {s.name: "is being compared with the primary" for s in others if returns.get(s.server_uuid) == PENDING}
     for state in others:
         session = pool.session(state.name)
-        clone = _read(functools.partial(read_progress, session, within=WITHIN))
+        clone = _read(functools.partial(read_progress, session, within=TIMEOUT))
         if clone is None or clone.source == LOCAL:
             continue
-        if _read(functools.partial(is_alive, session, clone, within=WITHIN)):
+        if _read(functools.partial(is_alive, session, clone, within=TIMEOUT)):
             share = f", {100 * clone.data // clone.estimate} %" if clone.estimate else ""
             doing[state.name] = f"is being cloned from {clone.source}{share}"
     return doing
@@ -144,18 +144,18 @@ class _CheckState:
     began: float = 0.0
     seen: Any = None
     busy: bool = False
-    found: Optional[Survey] = None
+    found: Optional[FullCheck] = None
     had_findings: bool = False
 
 
-class Surveys:
+class FullChecks:
     """The last full check of each cluster. The main loop calls ``tick``, which never blocks."""
 
     def __init__(
         self,
         on_error: Callable[[str, BaseException], None],
         *,
-        ask: Ask = by_asking,
+        ask: RunCheck = run_full_check,
         clock: Callable[[], float] = time.monotonic,
         chance: Callable[[], float] = random.random,
     ) -> None:
@@ -166,7 +166,7 @@ class Surveys:
         self._known: dict[str, _CheckState] = {}
         self._worker = concurrent.futures.ThreadPoolExecutor(1, "survey")
 
-    def of(self, cluster: str) -> Optional[Survey]:
+    def of(self, cluster: str) -> Optional[FullCheck]:
         known = self._known.get(cluster)
         return known.found if known else None
 
@@ -179,7 +179,7 @@ class Surveys:
         config, watched = view.config, view.watched
         if not config.survey_every or view.outlook.writes not in (readiness.OPEN, readiness.UNSAFE):
             return
-        if not readiness.answers(watched, view.verdict.primary):
+        if not readiness.is_reachable(watched, view.verdict.primary):
             return
         now = self._clock()
         # A change in connections, write state or replication filters makes the last result out of date.
@@ -189,15 +189,15 @@ class Surveys:
         seen = (view.outlook.writes, watched.attached, watched.term.revision if watched.term else 0, filters, keepers)
         known = self._known.get(config.name)
         if known is None:
-            known = self._known[config.name] = _CheckState(now + SOON / 2 + APART * len(self._known))
-        if known.busy or (now < known.due and (seen == known.seen or known.found is None or now < known.began + SOON)):
+            known = self._known[config.name] = _CheckState(now + MIN_INTERVAL / 2 + STAGGER * len(self._known))
+        if known.busy or (now < known.due and (seen == known.seen or known.found is None or now < known.began + MIN_INTERVAL)):
             return
         known.busy, known.began, known.seen = True, now, seen
         stuck = readiness.stuck_members(watched, view.verdict.primary)
         self._worker.submit(self._check, config, known, stuck).add_done_callback(self._on_done)
 
     def _check(self, config: ClusterConfig, known: _CheckState, stuck: Mapping[str, str]) -> None:
-        every = min(config.survey_every, SOON)
+        every = min(config.survey_every, MIN_INTERVAL)
         try:
             found = self._ask(config, stuck)
             good, confirmed = not (found.reasons or found.risks or found.outages), known.had_findings
@@ -206,7 +206,7 @@ class Surveys:
                 found = dataclasses.replace(found, outage_since=since or found.at)
             if good or confirmed:
                 known.found = found
-                every = config.survey_every if good else min(config.survey_every, 3 * SOON)
+                every = config.survey_every if good else min(config.survey_every, 3 * MIN_INTERVAL)
             elif known.found is not None:
                 known.found = dataclasses.replace(known.found, doing=found.doing)
             known.had_findings = not good

@@ -29,7 +29,7 @@ from typing import Any, Iterator, Mapping, Optional, Union
 
 from ..server.state import CONNECTING, ON, REFUSED, TermRow
 from ..topology.durability import freeze_required
-from .sample import Sample, Silence
+from .sample import Sample, PollFailure
 
 HEALTHY = "healthy"
 """The primary is reachable and writable, and its heartbeat is acknowledged."""
@@ -56,7 +56,7 @@ UNKNOWN = "unknown"
 """There is not enough evidence yet."""
 
 VERDICTS = (HEALTHY, DEAD, DEAD_OR_ISOLATED, CONTROLLER_CUT, REPLICATION_CUT, DISK_FULL, DEGRADED, UNKNOWN)
-ANSWERS = (REPLICATION_CUT, DISK_FULL)
+ALIVE_BUT_BLOCKED = (REPLICATION_CUT, DISK_FULL)
 """The primary is alive, but writes are unavailable. It is replaced if the policy allows."""
 
 
@@ -113,7 +113,7 @@ def problems(timing: Timing) -> tuple[str, ...]:
     return tuple(found)
 
 
-Answer = Union[Sample, Silence]
+Answer = Union[Sample, PollFailure]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -127,7 +127,7 @@ class Tick:
 
 
 @dataclasses.dataclass(frozen=True)
-class Mark:
+class MemberState:
     """The state of one member, carried from tick to tick.
 
     * ``answer``: the newest poll result. ``sample``: the newest successful one.
@@ -154,14 +154,14 @@ class Mark:
 
 
 @dataclasses.dataclass(frozen=True)
-class Watched:
+class ClusterState:
     """The state of a cluster, carried from tick to tick.
 
     ``attached``: the members connected to the primary in the last tick in which it responded. ``suspected``: the
     verdict that the last tick would give if confirmed.
     """
 
-    marks: Mapping[str, Mark] = dataclasses.field(default_factory=dict)
+    marks: Mapping[str, MemberState] = dataclasses.field(default_factory=dict)
     term: Optional[TermRow] = None
     attached: frozenset[str] = frozenset()
     late: bool = False
@@ -170,7 +170,7 @@ class Watched:
 
 
 @dataclasses.dataclass(frozen=True)
-class Cut:
+class PartitionThreshold:
     """The threshold for ``replication_cut``: a partition between primary and replicas must last ``after`` seconds.
 
     The default is at least twice the 99.9th percentile of heartbeat stalls under load, and less than the time after
@@ -186,7 +186,7 @@ class Verdict:
     """The verdict on a cluster.
 
     * ``reasons``: sentences. ``evidence``: JSON-serializable. ``notes``: other problems, whatever the verdict.
-    * ``look_again``: seconds until an extra poll that cannot wait for the next tick, or None.
+    * ``poll_again``: seconds until an extra poll that cannot wait for the next tick, or None.
     * ``primary``: a member's name, or empty. ``suspected``: see ``ClusterState``.
     * ``closed``: the primary is reachable but not writable. ``turned``: an unfinished failover caused that.
     """
@@ -196,7 +196,7 @@ class Verdict:
     primary: str = ""
     primary_uuid: str = ""
     evidence: Mapping[str, Any] = dataclasses.field(default_factory=dict)
-    look_again: Optional[float] = None
+    poll_again: Optional[float] = None
     suspected: str = ""
     notes: tuple[str, ...] = ()
     closed: bool = False
@@ -204,7 +204,7 @@ class Verdict:
 
 
 # --- state -----------------------------------------------------------------------------------------------------------
-def note(watched: Watched, tick: Tick) -> Watched:
+def record_tick(watched: ClusterState, tick: Tick) -> ClusterState:
     """Add a tick to the cluster's state. A tick that is older than the previous one also counts as late."""
     late = tick.late or tick.asked_at < watched.asked_at
     began = tick.ended_at if late else None
@@ -243,16 +243,16 @@ _SHUTTING_DOWN = 1053
 """ER_SERVER_SHUTDOWN, which a server that is shutting down returns on an open connection."""
 
 
-def _update_member(was: Optional[Mark], answer: Answer, began: Optional[float]) -> Mark:
+def _update_member(was: Optional[MemberState], answer: Answer, began: Optional[float]) -> MemberState:
     """Update a member's state with a poll result.
 
     :param began: in a late tick, the time from which all measurements restart.
     """
     late = began is not None
-    if isinstance(answer, Silence):
+    if isinstance(answer, PollFailure):
         closes = answer.errno == _SHUTTING_DOWN
         if was is None:
-            return Mark(answer, silent_from=answer.asked_at, misses=1, closes=closes)
+            return MemberState(answer, silent_from=answer.asked_at, misses=1, closes=closes)
         going_on = was.misses and not late
         return dataclasses.replace(
             was,
@@ -276,7 +276,7 @@ def _update_member(was: Optional[Mark], answer: Answer, began: Optional[float]) 
         if answer.beat != before.beat:
             beat_from = answer.answered_at
     other = before.server_uuid if before is not None and before.server_uuid != answer.server_uuid else ""
-    return Mark(
+    return MemberState(
         answer=answer,
         sample=answer,
         quiet_from=quiet_from,
@@ -288,7 +288,7 @@ def _update_member(was: Optional[Mark], answer: Answer, began: Optional[float]) 
     )
 
 
-def primary_of(watched: Watched) -> str:
+def primary_of(watched: ClusterState) -> str:
     """Return the primary named in the newest membership record: by server_uuid, or else by its registered name."""
     if watched.term is None:
         return ""
@@ -302,12 +302,12 @@ def primary_of(watched: Watched) -> str:
     return ""
 
 
-def acknowledgers(watched: Watched) -> dict[str, Mark]:
+def reachable_semi_sync_replicas(watched: ClusterState) -> dict[str, MemberState]:
     """Return the states of the registered semi-sync replicas that responded to the last poll, each server once."""
     if watched.term is None:
         return {}
     registered_uuids = {m.server_uuid for m in watched.term.acknowledgers}
-    found: dict[str, Mark] = {}
+    found: dict[str, MemberState] = {}
     for name, mark in watched.marks.items():
         if isinstance(mark.answer, Sample) and mark.answer.server_uuid in registered_uuids:
             registered_uuids.discard(mark.answer.server_uuid)
@@ -316,7 +316,7 @@ def acknowledgers(watched: Watched) -> dict[str, Mark]:
 
 
 # --- verdicts --------------------------------------------------------------------------------------------------------
-def judge(watched: Watched, timing: Timing, cut: Cut = Cut()) -> Verdict:
+def judge(watched: ClusterState, timing: Timing, cut: PartitionThreshold = PartitionThreshold()) -> Verdict:
     """Return the verdict for the last tick."""
     term = watched.term
     if term is None:
@@ -326,7 +326,7 @@ def judge(watched: Watched, timing: Timing, cut: Cut = Cut()) -> Verdict:
     return dataclasses.replace(found, primary=name, primary_uuid=term.primary_uuid, notes=tuple(_notes(watched, term)))
 
 
-def _notes(watched: Watched, term: TermRow) -> Iterator[str]:
+def _notes(watched: ClusterState, term: TermRow) -> Iterator[str]:
     for name, mark in watched.marks.items():
         sample = mark.sample
         if sample is None:
@@ -337,21 +337,21 @@ def _notes(watched: Watched, term: TermRow) -> Iterator[str]:
             yield f"{name} is writable but is not the primary of term {term.term}"
 
 
-def settle(watched: Watched, verdict: Verdict) -> Watched:
+def store_suspicion(watched: ClusterState, verdict: Verdict) -> ClusterState:
     """Store the verdict's suspicion for the next tick to confirm. Call it before the next ``record_tick``."""
     if watched.suspected == verdict.suspected:
         return watched
     return dataclasses.replace(watched, suspected=verdict.suspected)
 
 
-def _without_term(watched: Watched) -> Verdict:
-    silent = [m.answer for m in watched.marks.values() if isinstance(m.answer, Silence)]
+def _without_term(watched: ClusterState) -> Verdict:
+    silent = [m.answer for m in watched.marks.values() if isinstance(m.answer, PollFailure)]
     if silent and len(silent) == len(watched.marks):
         return Verdict(CONTROLLER_CUT, ("no member is reachable: " + "; ".join(s.message for s in silent),))
     return Verdict(UNKNOWN, ("the primary is unknown: no reachable member has a membership record",))
 
 
-def _judge(watched: Watched, timing: Timing, cut: Cut, term: TermRow, name: str) -> Verdict:
+def _judge(watched: ClusterState, timing: Timing, cut: PartitionThreshold, term: TermRow, name: str) -> Verdict:
     if not name:
         return Verdict(UNKNOWN, (f"the primary of term {term.term} ({term.primary_uuid}) is not among the members",))
     mark = watched.marks[name]
@@ -360,7 +360,7 @@ def _judge(watched: Watched, timing: Timing, cut: Cut, term: TermRow, name: str)
     return _judge_unreachable(watched, timing, term, name, mark.answer)
 
 
-def _judge_reachable(watched: Watched, timing: Timing, cut: Cut, term: TermRow, name: str, mark: Mark) -> Verdict:
+def _judge_reachable(watched: ClusterState, timing: Timing, cut: PartitionThreshold, term: TermRow, name: str, mark: MemberState) -> Verdict:
     sample = mark.sample
     if sample is None:
         return Verdict(UNKNOWN, (f"{name} has never responded",))
@@ -376,7 +376,7 @@ def _judge_reachable(watched: Watched, timing: Timing, cut: Cut, term: TermRow, 
         if not sample.source_enabled:
             return Verdict(DEGRADED, (f"{name} does not wait for semi-sync acknowledgements",))
         return Verdict(HEALTHY, ())
-    acks = acknowledgers(watched)
+    acks = reachable_semi_sync_replicas(watched)
     required = _required(term)
     hearing = [n for n, m in acks.items() if _receives(m, term, timing)]
     # A large transaction shows no progress until all of it has arrived. A receiver that loses the primary in the middle
@@ -410,15 +410,15 @@ def _judge_reachable(watched: Watched, timing: Timing, cut: Cut, term: TermRow, 
 
 
 def _judge_persistent(
-    watched: Watched, timing: Timing, cut: Cut, what: str, reason: str, still: float, evidence: dict[str, Any]
+    watched: ClusterState, timing: Timing, cut: PartitionThreshold, what: str, reason: str, still: float, evidence: dict[str, Any]
 ) -> Verdict:
     """Return a verdict on a live primary once it has lasted as long as the policy requires, and for two polls."""
     if watched.late:
         return Verdict(UNKNOWN, (reason, _LATE), evidence=evidence)
     if still < cut.after:
-        return Verdict(DEGRADED, (reason,), evidence=evidence, look_again=cut.after - still)
+        return Verdict(DEGRADED, (reason,), evidence=evidence, poll_again=cut.after - still)
     if watched.suspected != what:
-        return Verdict(DEGRADED, (reason,), evidence=evidence, look_again=timing.confirm, suspected=what)
+        return Verdict(DEGRADED, (reason,), evidence=evidence, poll_again=timing.confirm, suspected=what)
     return Verdict(what, (reason,), evidence=evidence, suspected=what)
 
 
@@ -436,7 +436,7 @@ def _blocking_cause(sample: Sample, taking: list[str]) -> str:
 _IN_COMMIT = ("waiting for handler commit", "Waiting for Binlog Group Commit ticket")
 
 
-def _receives_large(mark: Mark, term: TermRow, timing: Timing, primary: Sample) -> bool:
+def _receives_large(mark: MemberState, term: TermRow, timing: Timing, primary: Sample) -> bool:
     """Return whether a semi-sync replica is being sent a transaction that does not show as progress yet.
 
     The primary reads a large event before it sends it: its dump threads report that they are sending, but nothing
@@ -447,17 +447,17 @@ def _receives_large(mark: Mark, term: TermRow, timing: Timing, primary: Sample) 
     return primary.sending > 0 and _receiver_running(mark) and _quiet(mark) < timing.silence
 
 
-def _queueing(mark: Mark) -> bool:
+def _queueing(mark: MemberState) -> bool:
     return isinstance(mark.answer, Sample) and bool(mark.answer.queueing)
 
 
-def _disconnected_by_failover(watched: Watched, term: TermRow, *, offline: bool) -> list[str]:
+def _disconnected_by_failover(watched: ClusterState, term: TermRow, *, offline: bool) -> list[str]:
     """Return the semi-sync replicas that a failover disconnected, if they are enough to fence the primary.
 
     This differs from an operator who stops replicas and makes the primary read-only: after a failover one of them
     replicates from another server, or the primary is also in offline mode.
     """
-    acks = acknowledgers(watched)
+    acks = reachable_semi_sync_replicas(watched)
     gone = [n for n, m in acks.items() if not _receiver_running(m) or _has_other_source(m, term)]
     enough = len(gone) >= _required(term) and (offline or any(_has_other_source(acks[n], term) for n in gone))
     return gone if enough else []
@@ -473,9 +473,9 @@ _STARTING = "no semi-sync replica has a running receiver; the primary may also s
 _LATE = "the manager's poll was delayed: measurements that span the delay are discarded"
 
 
-def _judge_unreachable(watched: Watched, timing: Timing, term: TermRow, name: str, silence: Silence) -> Verdict:
+def _judge_unreachable(watched: ClusterState, timing: Timing, term: TermRow, name: str, silence: PollFailure) -> Verdict:
     mark = watched.marks[name]
-    acks = acknowledgers(watched)
+    acks = reachable_semi_sync_replicas(watched)
     required = _required(term)
     finding = f"{name} is unreachable ({silence.kind})"
     quiet = {n: _quiet(m) for n, m in acks.items()}
@@ -495,13 +495,13 @@ def _judge_unreachable(watched: Watched, timing: Timing, term: TermRow, name: st
         return Verdict(what, (finding, *reasons), evidence=evidence, **more)
 
     if silence.errno == _SHUTTING_DOWN:
-        return verdict(UNKNOWN, silence.message, look_again=timing.fallen)
+        return verdict(UNKNOWN, silence.message, poll_again=timing.fallen)
     if silence.alive:
         return Verdict(
             UNKNOWN, (f"{name} responds, but the manager cannot query it: {silence.message}",), evidence=evidence
         )
     if watched.late:
-        return verdict(UNKNOWN, _LATE, look_again=timing.confirm)
+        return verdict(UNKNOWN, _LATE, poll_again=timing.confirm)
     heard = [n for n, m in acks.items() if _receives(m, term, timing) and m.heard_after >= mark.silent_from]
     evidence["heard_by"] = heard
     connected = heard or (mark.closes and _attached(acks, term))
@@ -512,7 +512,7 @@ def _judge_unreachable(watched: Watched, timing: Timing, term: TermRow, name: st
         only = f"{still} are still connected to it, but no commit has arrived for {closing:.1f} s"
         left = (timing.tick if mark.closes else timing.shutdown) - closing
         if left > 0:
-            return verdict(UNKNOWN, only, look_again=min(max(left, timing.fallen), timing.tick))
+            return verdict(UNKNOWN, only, poll_again=min(max(left, timing.fallen), timing.tick))
         return verdict(DEAD, f"{only}: mysqld is shutting down", suspected=DEAD)
     if heard:
         return verdict(CONTROLLER_CUT, f"{', '.join(heard)} still received from it")
@@ -527,9 +527,9 @@ def _judge_unreachable(watched: Watched, timing: Timing, term: TermRow, name: st
         if silence.kind != REFUSED or not acks or _attached(acks, term):
             return verdict(CONTROLLER_CUT, few)
         if mark.misses < 2:
-            return verdict(CONTROLLER_CUT, few, look_again=timing.fallen)
+            return verdict(CONTROLLER_CUT, few, poll_again=timing.fallen)
         if starts > 0:
-            return verdict(UNKNOWN, _STARTING, few, look_again=min(starts, timing.tick))
+            return verdict(UNKNOWN, _STARTING, few, poll_again=min(starts, timing.tick))
         # Its own host refuses the connection, so the manager is not partitioned. The failover will be refused, and the
         # operator sees that refusal.
         return verdict(DEAD, f"{', '.join(acks)} also lost the connection to it", few, suspected=DEAD)
@@ -540,7 +540,7 @@ def _judge_unreachable(watched: Watched, timing: Timing, term: TermRow, name: st
     if silence.kind == REFUSED and taking:
         # Its commit is still in progress. If the primary were gone, the receiver would detect that itself.
         return verdict(
-            UNKNOWN, f"{', '.join(taking)} are still receiving a transaction from it", look_again=timing.tick
+            UNKNOWN, f"{', '.join(taking)} are still receiving a transaction from it", poll_again=timing.tick
         )
     # The progress of a repointed replica comes from its new source.
     behind = [n for n, seconds in quiet.items() if seconds < timing.silence and not _has_other_source(acks[n], term)]
@@ -552,20 +552,20 @@ def _judge_unreachable(watched: Watched, timing: Timing, term: TermRow, name: st
         return verdict(
             UNKNOWN,
             f"{', '.join(behind)} received from it less than {timing.silence:g} s ago ({left:.1f} s left)",
-            look_again=min(soon, timing.tick),
+            poll_again=min(soon, timing.tick),
         )
     if starts > 0:
-        return verdict(UNKNOWN, _STARTING, look_again=min(starts, timing.tick))
+        return verdict(UNKNOWN, _STARTING, poll_again=min(starts, timing.tick))
     quietest = f"{', '.join(sorted(quiet))} received nothing from it for {shortest:.1f} s"
     left = timing.silence + timing.confirm - shortest
     if watched.suspected != DEAD_OR_ISOLATED or mark.misses < 2 or left > 0:
         again = max(left, timing.fallen) if left > 0 else timing.confirm
-        return verdict(UNKNOWN, quietest, "awaiting confirmation", look_again=again, suspected=DEAD_OR_ISOLATED)
+        return verdict(UNKNOWN, quietest, "awaiting confirmation", poll_again=again, suspected=DEAD_OR_ISOLATED)
     return verdict(DEAD_OR_ISOLATED, quietest, suspected=DEAD_OR_ISOLATED)
 
 
 def _shutdown_duration(
-    acks: Mapping[str, Mark], timing: Timing, term: TermRow, mark: Mark, silence: Silence
+    acks: Mapping[str, MemberState], timing: Timing, term: TermRow, mark: MemberState, silence: PollFailure
 ) -> Optional[float]:
     """Return for how long a primary that is shutting down has sent only replication heartbeats; None if it is not.
 
@@ -591,38 +591,38 @@ def _required(term: TermRow) -> int:
     return freeze_required(term.n, term.k) if term.n and term.k else len(term.members) + 1
 
 
-def _quiet(mark: Mark) -> float:
+def _quiet(mark: MemberState) -> float:
     """Return a lower bound on how long this member has received nothing."""
     return mark.answer.asked_at - mark.quiet_from
 
 
-def _on(mark: Mark, term: TermRow) -> bool:
+def _on(mark: MemberState, term: TermRow) -> bool:
     return isinstance(mark.answer, Sample) and mark.answer.attached_to(term.primary_uuid)
 
 
-def _attached(acks: Mapping[str, Mark], term: TermRow) -> bool:
+def _attached(acks: Mapping[str, MemberState], term: TermRow) -> bool:
     return any(_on(m, term) for m in acks.values())
 
 
-def _receiver_running(mark: Mark) -> bool:
+def _receiver_running(mark: MemberState) -> bool:
     """Return whether the receiver is running. A stopped receiver is no evidence about its source."""
     return isinstance(mark.answer, Sample) and mark.answer.receiver in (ON, CONNECTING)
 
 
-def _has_other_source(mark: Mark, term: TermRow) -> bool:
+def _has_other_source(mark: MemberState, term: TermRow) -> bool:
     """Return whether the replica was repointed to a server other than the primary."""
     sample = mark.answer
     return isinstance(sample, Sample) and _receiver_running(mark) and sample.source_uuid not in ("", term.primary_uuid)
 
 
-def _receives(mark: Mark, term: TermRow, timing: Timing) -> bool:
+def _receives(mark: MemberState, term: TermRow, timing: Timing) -> bool:
     return _on(mark, term) and _quiet(mark) < timing.silence
 
 
-def heard_before(watched: Watched, timing: Timing) -> dict[str, int]:
+def quiet_heartbeat_counts(watched: ClusterState, timing: Timing) -> dict[str, int]:
     """Return ``Request.quiet``: the heartbeat count, by server_uuid, of each semi-sync replica past ``silence``."""
     return {
         m.answer.server_uuid: m.answer.heartbeats
-        for m in acknowledgers(watched).values()
+        for m in reachable_semi_sync_replicas(watched).values()
         if isinstance(m.answer, Sample) and _quiet(m) >= timing.silence
     }

@@ -7,8 +7,8 @@ import dataclasses
 
 from .config import ClusterConfig
 from .policy import Decision
-from .readiness import Outlook
-from .verdict import Verdict, Watched
+from .readiness import WriteState
+from .verdict import Verdict, ClusterState
 
 
 @dataclasses.dataclass(frozen=True)
@@ -19,9 +19,9 @@ class View:
     """
 
     config: ClusterConfig
-    watched: Watched
+    watched: ClusterState
     verdict: Verdict
     decision: Decision
     since: float
     updated_at: float
-    outlook: Outlook = Outlook()
+    outlook: WriteState = WriteState()

@@ -32,13 +32,13 @@ from .config import ClusterConfig, Config
 from .connections import Links, Round, Target
 from .groups import Groups, explained
 from .history import History
-from .maintenance import Asked, IsDue, Maintain, Maintenance, by_plan, is_due
-from .policy import Act, Rest, Situation
+from .maintenance import MemberOperation, IsDue, Maintain, Maintenance, run_operation, is_due
+from .policy import Act, NoAction, Situation
 from .read_replicas import ReadReplicas
-from .recover import Cause, FailOver, Recovery, by_procedure, say
+from .recover import Cause, FailOver, Recovery, run_failover, record_dry_run
 from .status import cluster_status, explain
-from .survey import Ask, Surveys, by_asking
-from .verdict import Tick, Verdict, Watched
+from .survey import RunCheck, FullChecks, run_full_check
+from .verdict import Tick, Verdict, ClusterState
 from .view import View
 
 VERSION = "0.1.0"
@@ -46,9 +46,9 @@ VERSION = "0.1.0"
 INFO, WARNING, ERROR = 6, 4, 3
 """Syslog priorities."""
 
-Say = Callable[[int, str], None]
+Log = Callable[[int, str], None]
 
-EXTRA_APART = 0.02
+MIN_POLL_GAP = 0.02
 """Minimum seconds between two polls of one cluster, whatever triggers them."""
 
 SLOTS = 20
@@ -91,7 +91,7 @@ class _Cluster:
         """By member: the number of attempts to bring it back, and the time of the next one."""
         self.opening = (0, math.inf)
         """The same for making a restarted primary writable."""
-        self.view = View(config, Watched(), Verdict(verdict.UNKNOWN, ("not polled yet",)), Rest(), wall, wall)
+        self.view = View(config, ClusterState(), Verdict(verdict.UNKNOWN, ("not polled yet",)), NoAction(), wall, wall)
 
     def next_at(self) -> float:
         return self.due if self.extra is None else min(self.due, self.extra)
@@ -108,13 +108,13 @@ class Manager:
         self,
         config: Config,
         history: History,
-        log: Say,
+        log: Log,
         *,
         links: Optional[Links] = None,
-        do: FailOver = by_procedure,
-        maintain: Maintain = by_plan,
+        do: FailOver = run_failover,
+        maintain: Maintain = run_operation,
         is_due: IsDue = is_due,
-        survey: Ask = by_asking,
+        survey: RunCheck = run_full_check,
         backups: Optional[Backups] = None,
         clock: Callable[[], float] = time.monotonic,
         wall: Callable[[], float] = time.time,
@@ -141,7 +141,7 @@ class Manager:
         self._hooks = concurrent.futures.ThreadPoolExecutor(32, "hooks")
         self._ending = threading.Event()
         self._journals = concurrent.futures.ThreadPoolExecutor(1, "journals")
-        self._surveys = Surveys(
+        self._surveys = FullChecks(
             lambda name, error: self._log(WARNING, f"{name}: full check failed: {error}"), ask=survey
         )
         self._backups = backups or Backups(lambda name, why: self._log(WARNING, f"{name}: backups: {why}"))
@@ -247,7 +247,7 @@ class Manager:
 
     def _schedule_poll(self, cluster: _Cluster, when: float) -> None:
         """Schedule an extra poll at ``when``, but not too soon after the previous poll."""
-        when = max(when, cluster.last_asked + EXTRA_APART)
+        when = max(when, cluster.last_asked + MIN_POLL_GAP)
         if when < cluster.due and (cluster.extra is None or when < cluster.extra):
             cluster.extra = when
             self._schedule(cluster)
@@ -265,7 +265,7 @@ class Manager:
         cluster.last_asked = now
         if not self._links.ask(cluster.config.name, timing.deadline):
             # The previous round is still in progress: poll again after it.
-            self._schedule_poll(cluster, now + 2 * EXTRA_APART)
+            self._schedule_poll(cluster, now + 2 * MIN_POLL_GAP)
         self._schedule(cluster)
 
     def _on_round(self, cluster: _Cluster, ended: Round) -> None:
@@ -276,16 +276,16 @@ class Manager:
         self._tick_late, self._tick_took = lateness, took
         tick = Tick(ended.asked_at, ended.ended_at, ended.answers, late=lateness > timing.late)
         self._backups.tick(config)
-        watched = verdict.note(cluster.view.watched, tick)
+        watched = verdict.record_tick(cluster.view.watched, tick)
         found = verdict.judge(watched, timing, config.cut)
-        watched = verdict.settle(watched, found)
+        watched = verdict.store_suspicion(watched, found)
         now = self._wall()
         if found.verdict == verdict.HEALTHY:
             cluster.good_at = now
         decision = self._decide(cluster, found, watched, now)
         self._publish(cluster, watched, found, decision, now)
-        if found.look_again is not None:
-            self._schedule_poll(cluster, ended.asked_at + found.look_again)
+        if found.poll_again is not None:
+            self._schedule_poll(cluster, ended.asked_at + found.poll_again)
         # A partitioned manager must not act, and resuming can wait.
         if cluster.resume is not None and watched.term is not None and found.verdict != verdict.CONTROLLER_CUT:
             self._resume_failover(cluster, found, watched, now)
@@ -299,12 +299,12 @@ class Manager:
             self._surveys.tick(cluster.view)
 
     def _publish(
-        self, cluster: _Cluster, watched: Watched, found: Verdict, decision: policy.Decision, now: float
+        self, cluster: _Cluster, watched: ClusterState, found: Verdict, decision: policy.Decision, now: float
     ) -> None:
         before = cluster.view
         changed = before.verdict.verdict != found.verdict
         since = now if changed else before.since
-        seen = readiness.note(before.outlook, watched, found, cluster.config.timing, now)
+        seen = readiness.update_write_state(before.outlook, watched, found, cluster.config.timing, now)
         cluster.view = View(cluster.config, watched, found, decision, since, now, seen)
         if changed:
             level = INFO if found.verdict == verdict.HEALTHY else WARNING
@@ -317,13 +317,13 @@ class Manager:
             self._log(WARNING, f"{cluster.config.name}: {decision.action}: {'; '.join(decision.reasons)}")
 
     # --- decisions and actions ---------------------------------------------------------------------------------------
-    def _decide(self, cluster: _Cluster, found: Verdict, watched: Watched, now: float) -> policy.Decision:
+    def _decide(self, cluster: _Cluster, found: Verdict, watched: ClusterState, now: float) -> policy.Decision:
         quiet = found.verdict in _QUIET or (found.verdict == verdict.DEGRADED and not found.closed)
         if quiet and cluster.config.name not in self._running:
-            return Rest()
+            return NoAction()
         return policy.decide(found, cluster.config.rules, self._situation(cluster, watched), now)
 
-    def _situation(self, cluster: _Cluster, watched: Watched) -> Situation:
+    def _situation(self, cluster: _Cluster, watched: ClusterState) -> Situation:
         name = cluster.config.name
         writable = self._history.writable()
         return Situation(
@@ -335,23 +335,23 @@ class Manager:
             term=watched.term.term if watched.term else 0,
         )
 
-    def _act(self, cluster: _Cluster, act: Act, watched: Watched, found: Verdict, now: float) -> None:
+    def _act(self, cluster: _Cluster, act: Act, watched: ClusterState, found: Verdict, now: float) -> None:
         config = cluster.config
         # ``closed``: the primary is reachable, but an unfinished failover from it must be completed.
-        cut = found.verdict in verdict.ANSWERS or found.closed
+        cut = found.verdict in verdict.ALIVE_BUT_BLOCKED or found.closed
         cause = Cause(
             verdict=found.verdict,
             reasons=found.reasons,
             old_primary=found.primary,
             old_primary_uuid=found.primary_uuid,
             term=watched.term.term if watched.term else 0,
-            quiet=verdict.heard_before(watched, config.timing),
+            quiet=verdict.quiet_heartbeat_counts(watched, config.timing),
             silent=not cut,
             cut=cut,
         )
         if act.dry_run:
             try:
-                recorded = say(self._history, config, cause, now)
+                recorded = record_dry_run(self._history, config, cause, now)
             except HaError as error:
                 self._log(ERROR, f"{config.name}: {error}")
                 return
@@ -359,7 +359,7 @@ class Manager:
             return
         self._begin(cluster, cause)
 
-    def _resume_failover(self, cluster: _Cluster, found: Verdict, watched: Watched, now: float) -> None:
+    def _resume_failover(self, cluster: _Cluster, found: Verdict, watched: ClusterState, now: float) -> None:
         """Resume, once, a failover that an earlier manager or a module started.
 
         The procedure finds its journal, and rolls forward if the promotion had begun, otherwise back.
@@ -375,7 +375,7 @@ class Manager:
             old_primary=str(entry.get("old_primary") or found.primary),
             old_primary_uuid=str(entry.get("old_primary_uuid") or found.primary_uuid),
             term=int(entry.get("old_term") or (watched.term.term if watched.term else 0)),
-            cut=entry.get("verdict") in verdict.ANSWERS and entry.get("trigger") == policy.AUTOMATIC,
+            cut=entry.get("verdict") in verdict.ALIVE_BUT_BLOCKED and entry.get("trigger") == policy.AUTOMATIC,
         )
         self._begin(cluster, cause)
 
@@ -428,25 +428,25 @@ class Manager:
         if not cluster.config.rules.rejoin or self._config.dry_run:
             return
         # Registering needs a writable primary; restarting a receiver may be what lets the primary become writable.
-        came_back = () if found.closed else returning.returned(term, tick.answers, cluster.config.members)
+        came_back = () if found.closed else returning.members_to_register(term, tick.answers, cluster.config.members)
         back = dict.fromkeys(came_back, _REGISTER)
-        back.update(dict.fromkeys(returning.armed(term, tick.answers), _DISABLE_SOURCE_SEMI_SYNC))
-        back.update(dict.fromkeys(returning.ended(term, tick.answers), _START))
-        stopped = returning.stopped(term, tick.answers)
+        back.update(dict.fromkeys(returning.replicas_with_source_semi_sync(term, tick.answers), _DISABLE_SOURCE_SEMI_SYNC))
+        back.update(dict.fromkeys(returning.failed_receivers(term, tick.answers), _START))
+        stopped = returning.stopped_receivers(term, tick.answers)
         back.update(dict.fromkeys(stopped, _FORCE_START))
-        grace = dict.fromkeys(stopped, (0, self._clock() + returning.PERSON_FIRST))
+        grace = dict.fromkeys(stopped, (0, self._clock() + returning.OPERATOR_GRACE))
         cluster.returns = {name: tried for name, tried in {**grace, **cluster.returns}.items() if name in back}
         due = [name for name in back if cluster.returns.get(name, (0, 0.0))[1] <= self._clock()]
         if not due or self._current_holds(cluster, now):
             return
         if self._claim(cluster.config.name):
-            asked = Asked(due[0], *back[due[0]])
+            asked = MemberOperation(due[0], *back[due[0]])
             self._recoveries.submit(self._bring_back, cluster, asked).add_done_callback(self._on_task_done)
 
-    def _bring_back(self, cluster: _Cluster, asked: Asked) -> None:
+    def _bring_back(self, cluster: _Cluster, asked: MemberOperation) -> None:
         refused = cluster.returns.get(asked.member, (0, 0.0))[0]
         why = self._run_automatic(cluster, asked, self._is_due)
-        cluster.returns[asked.member] = (refused + 1, self._clock() + returning.pause(refused + 1))
+        cluster.returns[asked.member] = (refused + 1, self._clock() + returning.retry_delay(refused + 1))
         if why and not refused:
             self._log(WARNING, f"{cluster.config.name}: {asked.member}: {asked.reason}; not in service yet: {why}")
 
@@ -454,13 +454,13 @@ class Manager:
         """Repoint the read replicas that missed a change of primary, while the primary is healthy."""
         term, config = cluster.view.watched.term, cluster.config
         allowed = found.verdict == verdict.HEALTHY and config.rules.rejoin and not self._config.dry_run
-        names = returning.strayed(term, tick.answers) if term is not None and allowed else ()
+        names = returning.read_replicas_to_repoint(term, tick.answers) if term is not None and allowed else ()
         if names and self._current_holds(cluster, now):
             names = ()
         self._read_replicas.tick(config.name, names, functools.partial(self._follow, cluster))
 
     def _follow(self, cluster: _Cluster, member: str) -> str:
-        asked = Asked(member, FOLLOW, MANAGER, "it is a read replica and is not replicating from the primary")
+        asked = MemberOperation(member, FOLLOW, MANAGER, "it is a read replica and is not replicating from the primary")
         try:
             why = self._is_due(cluster.config, asked.request)
         except HaError as error:
@@ -472,14 +472,14 @@ class Manager:
     def _check_closed_primary(self, cluster: _Cluster, found: Verdict, tick: Tick, now: float) -> None:
         """Make a restarted primary writable, in a worker thread, if its own host has not."""
         term, config = cluster.view.watched.term, cluster.config
-        if term is None or not found.closed or found.turned or not returning.may_open(term, tick.answers):
+        if term is None or not found.closed or found.turned or not returning.can_make_writable(term, tick.answers):
             cluster.opening = (0, math.inf)
             return
         refused, due = cluster.opening
         if due == math.inf:
-            cluster.opening = (0, self._clock() + returning.HOST_FIRST)
+            cluster.opening = (0, self._clock() + returning.HOST_GRACE)
             return
-        held = policy.told_not_to(config.rules, self._situation(cluster, cluster.view.watched), now)
+        held = policy.global_holds(config.rules, self._situation(cluster, cluster.view.watched), now)
         # An interrupted failover takes precedence.
         looking = cluster.journals is not None and not cluster.journals.done()
         if looking or due > self._clock() or held or config.rules.dry_run or self._config.dry_run:
@@ -488,13 +488,13 @@ class Manager:
             self._recoveries.submit(self._reopen, cluster, found.primary, refused).add_done_callback(self._on_task_done)
 
     def _reopen(self, cluster: _Cluster, primary: str, refused: int) -> None:
-        asked = Asked(primary, REOPEN, MANAGER, "it was restarted, and no other server was promoted")
+        asked = MemberOperation(primary, REOPEN, MANAGER, "it was restarted, and no other server was promoted")
         why = self._run_automatic(cluster, asked, self._is_due)
-        cluster.opening = (refused + 1, self._clock() + returning.pause(refused + 1, returning.OPEN_AGAIN))
+        cluster.opening = (refused + 1, self._clock() + returning.retry_delay(refused + 1, returning.REOPEN_RETRY_MAX))
         if why and not refused:
             self._log(WARNING, f"{cluster.config.name}: {primary} was restarted and is not writable yet: {why}")
 
-    def _run_automatic(self, cluster: _Cluster, asked: Asked, is_due: IsDue) -> str:
+    def _run_automatic(self, cluster: _Cluster, asked: MemberOperation, is_due: IsDue) -> str:
         """Run an automatic member operation if it can start now. Return why it was not done, or an empty string."""
         name = cluster.config.name
         try:
@@ -689,7 +689,7 @@ class Manager:
                 evidence={"members": names},
                 next_step="Run mysql-ha status CLUSTER to list the members.",
             )
-        asked = Asked(member, operation, by, reason)
+        asked = MemberOperation(member, operation, by, reason)
         with self._exclusive(known) as cause:
             self._log(WARNING, f"{cluster}: {operation} of {member}, requested by {by}: {reason or 'no reason given'}")
             return Maintenance(known.config, self._history, do=self._maintain, wall=self._wall).run(asked, cause)

@@ -45,8 +45,8 @@ class MonitoredCluster:
         return self.manager.status()["clusters"]["scratch"]
 
     @property
-    def look(self) -> urgency.Look:
-        return urgency.look("scratch", self.cluster, time.time())
+    def assessment(self) -> urgency.Assessment:
+        return urgency.assess("scratch", self.cluster, time.time())
 
 
 @contextmanager
@@ -56,7 +56,7 @@ def monitoring(cluster: Any, place: Path, **config: Any) -> Iterator[MonitoredCl
     thread = threading.Thread(target=monitored.manager.run)
     thread.start()
     try:
-        eventually(lambda: monitored.look.level == "well", what="a healthy status")
+        eventually(lambda: monitored.assessment.level == "well", what="a healthy status")
         yield monitored
     finally:
         monitored.manager.stop()
@@ -84,15 +84,15 @@ def test_replica_with_full_disk_blocks_failover(small_relay_disk: Any, tmp_path:
         fill(s3)
         eventually(lambda: monitored.cluster["members"]["s3"]["stuck"], what="a receiver that waits for disk space")
         assert s3.replica()["Replica_IO_Running"] == "Yes", "the server itself reports no problem"
-        look = monitored.look
-        assert (look.level, look.headline) == ("notice", "healthy, no failover possible")
+        assessment = monitored.assessment
+        assert (assessment.level, assessment.headline) == ("notice", "healthy, no failover possible")
         assert monitored.cluster["writes"]["state"] == "open"
         explained = monitored.manager.explain("scratch")
         assert explained["would"] == "no replica would be promoted"
         assert [obstacle["code"] for obstacle in explained["obstacles"]] == ["too_few_frozen"]
         docker("exec", s3.container, "rm", f"{SMALL}/filler")
         # MySQL checks for free space once a minute.
-        eventually(lambda: monitored.look.level == "well", 2 * PATIENCE, what="a healthy status")
+        eventually(lambda: monitored.assessment.level == "well", 2 * PATIENCE, what="a healthy status")
         executed = s1.value("@@GLOBAL.gtid_executed")
         assert s3.value(f"WAIT_FOR_EXECUTED_GTID_SET('{executed}', 20)") == 0
 
@@ -101,11 +101,11 @@ def test_read_only_primary_becomes_critical(small_relay_disk: Any, tmp_path: Pat
     s1 = small_relay_disk.servers[0]
     with monitoring(small_relay_disk, tmp_path, wake_after=4.0) as monitored:
         s1.sql("SET GLOBAL super_read_only = ON")
-        eventually(lambda: monitored.look.impact == "write outage", what="no writes")
-        assert monitored.look.level == "acting"
-        eventually(lambda: monitored.look.level == "person", what="a CRITICAL status")
+        eventually(lambda: monitored.assessment.impact == "write outage", what="no writes")
+        assert monitored.assessment.level == "acting"
+        eventually(lambda: monitored.assessment.level == "person", what="a CRITICAL status")
         s1.sql("SET GLOBAL super_read_only = OFF", "SET GLOBAL read_only = OFF")
-        eventually(lambda: monitored.look.level == "well", what="a healthy status")
+        eventually(lambda: monitored.assessment.level == "well", what="a healthy status")
 
 
 @pytest.mark.long
@@ -118,7 +118,7 @@ def test_large_transaction_appears_in_headline(lossless: Any, tmp_path: Path) ->
         write = threading.Thread(target=s1.sql, args=("BEGIN", *rows, "COMMIT"))
         write.start()
         while write.is_alive():
-            seen.add(monitored.look.headline)
+            seen.add(monitored.assessment.headline)
             time.sleep(0.1)
         assert "write outage: commits wait for a large transaction" in seen, seen
-        eventually(lambda: monitored.look.level == "well", what="a healthy status")
+        eventually(lambda: monitored.assessment.level == "well", what="a healthy status")

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import verdict
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.sample import Sample, Silence
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.verdict import Tick, Watched
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.sample import Sample, PollFailure
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.verdict import Tick, ClusterState
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import TIMED_OUT, Member, TermRow
 
 from benchmarks.standstill import Seen, Standstill
@@ -37,16 +37,16 @@ def answer(name: str, at: float, progress: int = 0, beat: int = 0) -> Sample:
 
 class Watcher:
     def __init__(self) -> None:
-        self.watched = Watched()
+        self.watched = ClusterState()
         self.seen = Seen()
 
     def tick(self, at: float, beat: int, **progress: Any) -> None:
         """``db2=None``: it does not answer."""
         answers: dict[str, Any] = {"db1": answer("db1", at, beat=beat)}
         for name, value in progress.items():
-            silent = Silence(name, at, at + 0.4, TIMED_OUT, "no answer")
+            silent = PollFailure(name, at, at + 0.4, TIMED_OUT, "no answer")
             answers[name] = silent if value is None else answer(name, at, value)
-        self.watched = verdict.note(self.watched, Tick(at, at + 0.02, answers))
+        self.watched = verdict.record_tick(self.watched, Tick(at, at + 0.02, answers))
         self.seen.note(self.watched, "healthy", 0.003)
 
 

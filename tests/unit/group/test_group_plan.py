@@ -304,10 +304,10 @@ def test_manager_reports_the_shell_status_and_alerts_only_if_it_persists(snapsho
     assert status.as_shell(status.judge(snapshot))["defaultReplicaSet"]["status"] == state
     config = ClusterConfig("ledger", snapshot.members, None, None)
     first = groups.entry(config, snapshot, {}, 1000.0)
-    assert urgency.look("ledger", first, 1000.0).level != "person"
+    assert urgency.assess("ledger", first, 1000.0).level != "person"
     expected = {"manager": {"now": 2000.0}, "clusters": {"ledger": groups.entry(config, snapshot, first, 2000.0)}}
-    assert urgency.rows(expected, 2000.0)[0].look.level == later
-    assert state in page.overview(expected, [], 2000.0) and state in terminal.status(expected, terminal.Pen())
+    assert urgency.rows(expected, 2000.0)[0].assessment.level == later
+    assert state in page.overview(expected, [], 2000.0) and state in terminal.status(expected, terminal.Styler())
     assert f'needs_person{{cluster="ledger"}} {int(later == "person")}' in metrics.render(expected, [], 2000.0)
 
 

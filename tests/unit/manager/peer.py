@@ -106,7 +106,7 @@ def failure(errno: int, message: str, sequence: int = 1) -> bytes:
     return packet(sequence, b"\xff" + struct.pack("<H", errno) + b"#HY000" + message.encode())
 
 
-class Peer:
+class FakeMysqld:
     """A fake server. ``close`` simulates a killed mysqld: the port and all connections are closed."""
 
     def __init__(self, answer: Columns, *, tls: ssl.SSLContext | None = None, port: int = 0) -> None:

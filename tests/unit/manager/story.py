@@ -7,13 +7,13 @@ import dataclasses
 from typing import Any
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import verdict as verdicts
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.sample import Sample, Silence
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.sample import Sample, PollFailure
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.verdict import (
-    Cut,
+    PartitionThreshold,
     Tick,
     Timing,
     Verdict,
-    Watched,
+    ClusterState,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import (
     CONNECTING,
@@ -45,14 +45,14 @@ class Replica:
     queueing: str = ""
 
 
-class Story:
+class SimulatedCluster:
     """db1 is the primary; the others are semi-sync replicas. ``advance`` passes time; ``tick`` is one poll."""
 
-    def __init__(self, size: int = 3, k: int = 1, *, cut_after: float = Cut.after) -> None:
+    def __init__(self, size: int = 3, k: int = 1, *, cut_after: float = PartitionThreshold.after) -> None:
         self.now = 100.0
         self.timing = Timing()
-        self.cut = Cut(cut_after)
-        self.watched = Watched()
+        self.cut = PartitionThreshold(cut_after)
+        self.watched = ClusterState()
         self.verdict = Verdict("", ())
         self.state = "running"  # or killed, hung, closing
         self.reachable = True
@@ -144,8 +144,8 @@ class Story:
         common = {"clock": self.wall + self.now, "term": self.term, "beat_term": 2}
         return Sample(name, self.now, self.now + 0.001, self.uuids[name], **{**common, **values})
 
-    def _silence(self, name: str, kind: str) -> Silence:
-        return Silence(name, self.now, self.now + 0.4, kind, f"{name}: {kind}")
+    def _silence(self, name: str, kind: str) -> PollFailure:
+        return PollFailure(name, self.now, self.now + 0.4, kind, f"{name}: {kind}")
 
     def poll(self) -> dict[str, Any]:
         answers: dict[str, Any] = {}
@@ -189,9 +189,9 @@ class Story:
     def tick(self, *, late: bool = False) -> Verdict:
         self.answers = self.poll()
         ended = max(self.now, *(a.answered_at for a in self.answers.values()))
-        self.watched = verdicts.note(self.watched, Tick(self.now, ended, self.answers, late))
+        self.watched = verdicts.record_tick(self.watched, Tick(self.now, ended, self.answers, late))
         self.verdict = verdicts.judge(self.watched, self.timing, self.cut)
-        self.watched = verdicts.settle(self.watched, self.verdict)
+        self.watched = verdicts.store_suspicion(self.watched, self.verdict)
         self.seen.append((self.now, self.verdict.verdict))
         return self.verdict
 
@@ -204,7 +204,7 @@ class Story:
             verdict = self.tick()
             if self.now >= due:
                 due += self.timing.tick
-            following = due if verdict.look_again is None else min(due, self.now + max(verdict.look_again, 0.02))
+            following = due if verdict.poll_again is None else min(due, self.now + max(verdict.poll_again, 0.02))
             self.advance(following - self.now)
         return [what for _at, what in self.seen[begun:]]
 

@@ -122,7 +122,7 @@ def test_catalogue_process_serves_until_stopped(tmp_path: Path) -> None:
     with subprocess.Popen(command, env=environ, stderr=subprocess.PIPE, text=True) as program:
         assert program.stderr is not None
         assert program.stderr.readline() == f"<6>serving the catalogue of ledger on 127.0.0.1, port {port}\n"
-        assert asking.by_http(BackupHost(f"http://127.0.0.1:{port}", TOKEN))["cluster"] == "ledger"
+        assert asking.fetch_catalogue(BackupHost(f"http://127.0.0.1:{port}", TOKEN))["cluster"] == "ledger"
         program.terminate()
         assert program.wait(20) == 0
 
@@ -146,7 +146,7 @@ class Poller:
             **options,
         )
 
-    def poll(self, cluster_config: ClusterConfig) -> asking.Known:
+    def poll(self, cluster_config: ClusterConfig) -> asking.CatalogueState:
         """Trigger a request and wait for it to finish."""
         self.backups.tick(cluster_config)
         until = time.monotonic() + 20
@@ -184,9 +184,9 @@ def test_unreachable_backup_host_keeps_last_catalogue(host: Host) -> None:
         found = poller.poll(ledger)
         assert found.catalogue == first.catalogue and found.at == NOW and "is unreachable" in found.trouble
     assert len(poller.troubles) == 1, "logged once, not at every poll"
-    look = kept.look({"backups": found.as_json()}, NOW + 400)
-    assert look is not None and look.attention and "400 s old" not in look.headline
-    assert any("This backup status is 6 min old" in sentence for sentence in look.why)
+    assessment = kept.assess_backups({"backups": found.as_json()}, NOW + 400)
+    assert assessment is not None and assessment.attention and "400 s old" not in assessment.headline
+    assert any("This backup status is 6 min old" in sentence for sentence in assessment.why)
     poller.backups.close()
 
 
@@ -220,7 +220,7 @@ def test_slow_or_endless_response_is_aborted(monkeypatch: pytest.MonkeyPatch) ->
         def log_message(self, *_arguments: Any) -> None:
             """Suppress request logging."""
 
-    monkeypatch.setattr(asking, "WITHIN", 0.5)
+    monkeypatch.setattr(asking, "TIMEOUT", 0.5)
     for piece, why in ((1, "timed out"), (1 << 20, "too large")):
         ended.clear()
         server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Slow)
@@ -228,7 +228,7 @@ def test_slow_or_endless_response_is_aborted(monkeypatch: pytest.MonkeyPatch) ->
         threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
         try:
             with pytest.raises(HaError, match=why):
-                asking.by_http(BackupHost(f"http://127.0.0.1:{server.server_port}", TOKEN))
+                asking.fetch_catalogue(BackupHost(f"http://127.0.0.1:{server.server_port}", TOKEN))
         finally:
             ended.set()
             server.shutdown()
@@ -240,7 +240,7 @@ def test_backup_poll_never_blocks_loop() -> None:
     begun = time.monotonic()
     for _tick in range(100):
         poller.backups.tick(config(BackupHost("http://backup1", TOKEN)))
-    assert time.monotonic() - begun < 2 and poller.backups.of("ledger") == asking.Known()
+    assert time.monotonic() - begun < 2 and poller.backups.of("ledger") == asking.CatalogueState()
     free.set()
     poller.backups.close()
 
@@ -288,8 +288,8 @@ def test_invalid_backups_config_is_rejected(given: dict[str, str], why: str) -> 
 
 
 # --- displayed status ------------------------------------------------------------------------------------------------
-def assess(**changes: Any) -> kept.Kept:
-    found = kept.look({"backups": backups(**changes)}, NOW)
+def assess(**changes: Any) -> kept.BackupStatus:
+    found = kept.assess_backups({"backups": backups(**changes)}, NOW)
     assert found is not None
     return found
 
@@ -297,31 +297,31 @@ def assess(**changes: Any) -> kept.Kept:
 def test_only_actionable_backup_problems_need_attention() -> None:
     """A closed gap only has to age out; a warning that stays for two weeks would mask the next one."""
     over = cluster(backups=backups(15))
-    assert urgency.look("ledger", over, NOW).level == urgency.WELL
+    assert urgency.assess("ledger", over, NOW).level == urgency.WELL
     assert assess(days=15).headline == "PITR is missing 28 h of the last 15 days" and not assess(days=15).attention
     world = schedule(NOW - 7200)
     world.stop()
     world.commit(12, 600.0)
     data = backup_catalogue.catalogue(world.contents, 5, NOW).as_json()
     state = cluster(backups={"asked_at": NOW, "known_at": NOW, "trouble": "", "catalogue": data})
-    found = urgency.look("ledger", state, NOW)
+    found = urgency.assess("ledger", state, NOW)
     assert (found.level, found.headline) == (urgency.NOTICE, "healthy, backups need attention")
     assert "Get the binlog archiver running again" in found.next_step
     # While the primary is lost, backup problems are not shown.
     dead = {**state, "verdict": "dead", "writes": {"state": "closed"}}
-    assert not any("ackup" in sentence for sentence in urgency.look("ledger", dead, NOW).why)
+    assert not any("ackup" in sentence for sentence in urgency.assess("ledger", dead, NOW).why)
 
 
 def test_failed_full_backup_is_reported_with_reason() -> None:
     known = backups(5)
-    assert urgency.look("ledger", cluster(backups=known), NOW).level == urgency.WELL
+    assert urgency.assess("ledger", cluster(backups=known), NOW).level == urgency.WELL
     failure = {"schedule": "nightly", "since": NOW - 90000, "times": 2, "why": "db2 is late", "next_step": "Fix it."}
     known["catalogue"]["failed"] = [failure]
-    look = kept.look(cluster(backups=known), NOW)
-    assert look is not None and look.attention and look.next_step == "Fix it."
+    assessment = kept.assess_backups(cluster(backups=known), NOW)
+    assert assessment is not None and assessment.attention and assessment.next_step == "Fix it."
     assert (
-        look.why[0].startswith("The full backup nightly failed 2 times, first at 2026-")
-        and "db2 is late" in look.why[0]
+        assessment.why[0].startswith("The full backup nightly failed 2 times, first at 2026-")
+        and "db2 is late" in assessment.why[0]
     )
     exported = samples(metrics.render(status({"ledger": cluster(backups=known)}), (), NOW))
     assert list(exported["mysql_ha_backup_failed_schedules"].values()) == [1.0]
@@ -340,13 +340,13 @@ def test_timeline_draws_and_labels_every_element() -> None:
 
 
 def test_terminal_draws_same_timeline() -> None:
-    drawn = terminal.backups({"ledger": cluster(backups=backups(15))}, NOW, terminal.Pen(), in_full=True)
+    drawn = terminal.backups({"ledger": cluster(backups=backups(15))}, NOW, terminal.Styler(), in_full=True)
     line = next(line for line in drawn.splitlines() if line.startswith("    ["))
     assert re.fullmatch(r" {4}\[=+x+=+\]", line) and len(line) == 4 + 2 + terminal.WIDTH
     assert drawn.splitlines()[1].split() == list("FPFFPFFPFFPFFP")
     assert "20260130T024703Z-clone" in drawn
     short = terminal.backups(
-        {"ledger": cluster(), "a": cluster(backups=backups(5))}, NOW, terminal.Pen(), in_full=False
+        {"ledger": cluster(), "a": cluster(backups=backups(5))}, NOW, terminal.Styler(), in_full=False
     )
     assert short.startswith(". a  PITR covers the last 5 days\n") and "no backup host is configured" in short
 
@@ -374,7 +374,7 @@ def copied(**changes: Any) -> dict[str, Any]:
 
 def test_offsite_status_is_shown() -> None:
     def offsite_fact(**changes: Any) -> tuple[str, bool]:
-        found = kept.look({"backups": copied(**changes)}, NOW)
+        found = kept.assess_backups({"backups": copied(**changes)}, NOW)
         assert found is not None
         return dict(found.facts)["off-site"], found.attention
 
@@ -386,7 +386,7 @@ def test_offsite_status_is_shown() -> None:
     # A night without network raises no warning; a full day does.
     assert offsite_fact(trouble="no route", whole_at=NOW - 80000)[1] is False
     assert offsite_fact(trouble="no route", whole_at=NOW - 90000)[1] is True
-    found = kept.look({"backups": copied(trouble="no route", whole_at=NOW - 90000)}, NOW)
+    found = kept.assess_backups({"backups": copied(trouble="no route", whole_at=NOW - 90000)}, NOW)
     assert found is not None and "lossless-mysql-ha-offsite" in found.next_step
     assert any("no route" in sentence for sentence in found.why)
 
@@ -413,4 +413,4 @@ def test_backup_names_are_escaped() -> None:
     found = {evil: cluster(backups=data)}
     for document in (page.overview(status(found), (), NOW), page.cluster(evil, status(found), (), {}, NOW)):
         assert len(read(document).scripts) == 1 and evil in read(document).visible_text
-    assert "\x1b" not in terminal.backups(found, NOW, terminal.Pen(), in_full=True)
+    assert "\x1b" not in terminal.backups(found, NOW, terminal.Styler(), in_full=True)

@@ -25,7 +25,7 @@ from hypothesis import strategies as st
 
 from .face_samples import EXPLAINED, HISTORY, NOW, STATES, FakeApi, cluster, maintenance, many, member, status
 
-PEN = terminal.Pen()
+PEN = terminal.Styler()
 
 
 class Terminal(io.StringIO):
@@ -48,7 +48,7 @@ class Session:
 
     def run(self, *arguments: str, environ: dict[str, str] | None = None, tty: bool = False) -> int:
         kind = Terminal if tty else io.StringIO
-        world = cli.World(kind(), kind(), {"SUDO_USER": "anna"} if environ is None else environ, lambda: self.now)
+        world = cli.Environment(kind(), kind(), {"SUDO_USER": "anna"} if environ is None else environ, lambda: self.now)
         options = [] if "--socket" in arguments or "--url" in arguments else ["--socket", self.path]
         code = cli.main([*options, *arguments], world)
         self.out, self.err = world.out.getvalue(), world.err.getvalue()  # type: ignore[attr-defined]

@@ -14,8 +14,8 @@ from typing import Any
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import connections
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.connections import Links, Round, Target, Woken
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.sample import Sample, Silence
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.connections import Links, Round, Target, ConnectionChanged
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.sample import Sample, PollFailure
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import (
     FAILED,
@@ -27,7 +27,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
     Member,
 )
 
-from .peer import Peer, columns, uuid_of
+from .peer import FakeMysqld, columns, uuid_of
 
 TIMEOUT = 10.0
 """Timeout in seconds for something that takes milliseconds, allowing for a loaded machine."""
@@ -38,13 +38,13 @@ class World:
 
     def __init__(self) -> None:
         self.links = Links()
-        self.peers: list[Peer] = []
+        self.peers: list[FakeMysqld] = []
         self.targets: list[Target] = []
         self.events: list[Any] = []
 
-    def add(self, peer: Peer | int, login: Login | None = None, host: str = "127.0.0.1") -> None:
+    def add(self, peer: FakeMysqld | int, login: Login | None = None, host: str = "127.0.0.1") -> None:
         port = peer if isinstance(peer, int) else peer.port
-        if isinstance(peer, Peer):
+        if isinstance(peer, FakeMysqld):
             self.peers.append(peer)
         name = f"db{len(self.targets) + 1}"
         self.targets.append(Target(Member(name, host, port), login or Login("manager", "canary")))
@@ -61,7 +61,7 @@ class World:
 
     def connected(self, *names: str) -> None:
         def all_of_them() -> bool:
-            return set(names) <= {e.member for e in self.events if isinstance(e, Woken) and e.why == "connected"}
+            return set(names) <= {e.member for e in self.events if isinstance(e, ConnectionChanged) and e.why == "connected"}
 
         self.until(all_of_them, "connect")
 
@@ -106,7 +106,7 @@ def server_side(certificate: Path) -> ssl.SSLContext:
 
 
 @pytest.fixture(params=["clear", "tls"])
-def make(request: pytest.FixtureRequest, world: World) -> Callable[..., Peer]:
+def make(request: pytest.FixtureRequest, world: World) -> Callable[..., FakeMysqld]:
     """Create a fake server and a connection to it, in plain text or with verified TLS."""
     tls = None
     login = Login("manager", "canary")
@@ -115,15 +115,15 @@ def make(request: pytest.FixtureRequest, world: World) -> Callable[..., Peer]:
         tls = server_side(place)
         login = Login("manager", "canary", ca=str(place / "ca.pem"))
 
-    def made(number: int, **changes: Any) -> Peer:
-        peer = Peer(columns(number, **changes), tls=tls)
+    def made(number: int, **changes: Any) -> FakeMysqld:
+        peer = FakeMysqld(columns(number, **changes), tls=tls)
         world.add(peer, login)
         return peer
 
     return made
 
 
-def test_tick_polls_each_member_once_and_returns_samples(world: World, make: Callable[..., Peer]) -> None:
+def test_tick_polls_each_member_once_and_returns_samples(world: World, make: Callable[..., FakeMysqld]) -> None:
     peers = [make(1), make(2, relay_bytes="99", error="x" * 5000), make(3)]
     world.connected("db1", "db2", "db3")
     for count in range(1, 4):
@@ -142,7 +142,7 @@ def test_tick_polls_each_member_once_and_returns_samples(world: World, make: Cal
     assert world.tick()["db2"].term is changed.term, "the members are parsed in every tick"
 
 
-def test_hung_member_times_out_and_late_response_is_discarded(world: World, make: Callable[..., Peer]) -> None:
+def test_hung_member_times_out_and_late_response_is_discarded(world: World, make: Callable[..., FakeMysqld]) -> None:
     make(1)
     slow = make(2, heartbeats="1")
     world.connected("db1", "db2")
@@ -166,7 +166,7 @@ def test_hung_member_times_out_and_late_response_is_discarded(world: World, make
     assert slow.logins == 1
 
 
-def test_broken_connection_wakes_loop_and_reconnects_immediately(world: World, make: Callable[..., Peer]) -> None:
+def test_broken_connection_wakes_loop_and_reconnects_immediately(world: World, make: Callable[..., FakeMysqld]) -> None:
     make(1)
     world.connected("db1")
     world.tick()
@@ -175,16 +175,16 @@ def test_broken_connection_wakes_loop_and_reconnects_immediately(world: World, m
     time.sleep(connections.RETRY_SECONDS)
     began = time.monotonic()
     world.peers[0].close()
-    world.until(lambda: [e for e in world.events if isinstance(e, Woken)], "the wake-up")
+    world.until(lambda: [e for e in world.events if isinstance(e, ConnectionChanged)], "the wake-up")
     noticed = time.monotonic() - began
-    world.until(lambda: len([e for e in world.events if isinstance(e, Woken)]) > 1, "what is there now")
+    world.until(lambda: len([e for e in world.events if isinstance(e, ConnectionChanged)]) > 1, "what is there now")
     assert noticed < TIMEOUT / 2
     silence = world.tick()["db1"]
-    assert isinstance(silence, Silence)
+    assert isinstance(silence, PollFailure)
     assert (silence.kind, silence.alive) == (REFUSED, False)
 
 
-def test_connection_loss_during_tick_is_the_poll_result(world: World, make: Callable[..., Peer]) -> None:
+def test_connection_loss_during_tick_is_the_poll_result(world: World, make: Callable[..., FakeMysqld]) -> None:
     make(1)
     make(2)
     world.connected("db1", "db2")
@@ -196,7 +196,7 @@ def test_connection_loss_during_tick_is_the_poll_result(world: World, make: Call
     assert ended.answers["db2"].kind == TIMED_OUT and "connection lost" in ended.answers["db2"].message
 
 
-def test_link_reconnects(world: World, make: Callable[..., Peer]) -> None:
+def test_link_reconnects(world: World, make: Callable[..., FakeMysqld]) -> None:
     peer = make(1)
     world.connected("db1")
     world.events = []
@@ -207,7 +207,7 @@ def test_link_reconnects(world: World, make: Callable[..., Peer]) -> None:
 
 
 def test_connection_attempts_are_rate_limited(world: World) -> None:
-    peer = Peer(columns(1))
+    peer = FakeMysqld(columns(1))
     peer.login_error = (1040, "Too many connections")
     world.add(peer)
     began = time.monotonic()
@@ -222,12 +222,12 @@ def test_connection_attempts_are_rate_limited(world: World) -> None:
     [(1045, LOGIN_FAILED), (1040, FAILED)],
 )
 def test_server_that_rejects_login_counts_as_alive(world: World, errno: int, kind: str) -> None:
-    peer = Peer(columns(1))
+    peer = FakeMysqld(columns(1))
     peer.login_error = (errno, "no")
     world.add(peer)
     world.until(lambda: peer.logins, "a login")
 
-    def poll_failure() -> Silence | None:
+    def poll_failure() -> PollFailure | None:
         silence = world.tick()["db1"]
         return silence if silence.kind != TIMED_OUT else None
 
@@ -238,9 +238,9 @@ def test_server_that_rejects_login_counts_as_alive(world: World, errno: int, kin
 
 def test_untrusted_certificate_is_no_evidence_of_death(world: World, certificate: Path, tmp_path: Path) -> None:
     other = tmp_path / "missing.pem"
-    world.add(Peer(columns(1), tls=server_side(certificate)), Login("manager", "x", ca=str(other)))
+    world.add(FakeMysqld(columns(1), tls=server_side(certificate)), Login("manager", "x", ca=str(other)))
 
-    def poll_failure() -> Silence | None:
+    def poll_failure() -> PollFailure | None:
         silence = world.tick()["db1"]
         return silence if silence.kind != TIMED_OUT else None
 
@@ -252,11 +252,11 @@ def test_hung_host_uses_no_worker_and_causes_no_delay(world: World, monkeypatch:
     used: list[str] = []
     world.links._log_in = lambda target, sock: used.append(target.member.name)  # type: ignore[assignment,return-value]
     for number in range(1, 2 * connections.WORKERS + 1):
-        hung = Peer(columns(number))
+        hung = FakeMysqld(columns(number))
         hung.greets = False
         world.add(hung)
     world.links._log_in = connections.log_in
-    responds = Peer(columns(99))
+    responds = FakeMysqld(columns(99))
     world.add(responds)
     world.connected(f"db{2 * connections.WORKERS + 1}")
     assert used == []
@@ -269,7 +269,7 @@ def test_hung_host_uses_no_worker_and_causes_no_delay(world: World, monkeypatch:
 def test_unresolvable_host_name_is_reported(world: World) -> None:
     world.add(1, host="no-such-host.invalid")
 
-    def poll_failure() -> Silence | None:
+    def poll_failure() -> PollFailure | None:
         silence = world.tick()["db1"]
         return silence if silence.kind == UNREACHABLE else None
 
@@ -277,7 +277,7 @@ def test_unresolvable_host_name_is_reported(world: World) -> None:
 
 
 def test_host_names_are_resolved(world: World) -> None:
-    peer = Peer(columns(1))
+    peer = FakeMysqld(columns(1))
     world.add(peer, host="localhost")
     world.connected("db1")
     assert isinstance(world.tick()["db1"], Sample)
@@ -285,7 +285,7 @@ def test_host_names_are_resolved(world: World) -> None:
 
 @pytest.mark.parametrize("errno", [1146, 1193])
 def test_sql_error_counts_as_response(world: World, errno: int) -> None:
-    peer = Peer(columns(1))
+    peer = FakeMysqld(columns(1))
     world.add(peer)
     world.connected("db1")
     peer.error = (errno, "no such thing")
@@ -302,7 +302,7 @@ def test_sql_error_counts_as_response(world: World, errno: int) -> None:
 
 def test_response_received_while_manager_was_suspended_counts(world: World) -> None:
     """The deadline has passed when the process resumes, but the response arrived in time."""
-    world.add(Peer(columns(1)))
+    world.add(FakeMysqld(columns(1)))
     world.connected("db1")
     assert world.links.ask("ledger", 0.05)
     time.sleep(0.5)
@@ -312,7 +312,7 @@ def test_response_received_while_manager_was_suspended_counts(world: World) -> N
 
 
 def test_clusters_can_be_added_and_removed(world: World) -> None:
-    peer = Peer(columns(1))
+    peer = FakeMysqld(columns(1))
     world.add(peer)
     world.connected("db1")
     world.links.set("ledger", [*world.targets, Target(Member("db2", "127.0.0.1", 1), Login("x"))])
@@ -326,15 +326,15 @@ def test_clusters_can_be_added_and_removed(world: World) -> None:
 def test_unsolicited_response_closes_connection(world: World) -> None:
     held: list[socket.socket] = []
 
-    def log_in(target: Target, sock: socket.socket) -> connections.Opened:
+    def log_in(target: Target, sock: socket.socket) -> connections.Established:
         ours, theirs = socket.socketpair()
         held.append(theirs)
         sock.close()
-        return connections.Opened(ours, b"question")
+        return connections.Established(ours, b"question")
 
     world.links._log_in = log_in
-    world.add(Peer(columns(1)))
+    world.add(FakeMysqld(columns(1)))
     world.connected("db1")
     held[0].send(b"\x05\0\0\x01\xff\x53\x04no")
     world.events = []
-    world.until(lambda: [e for e in world.events if isinstance(e, Woken) and e.why == "no"], "the end")
+    world.until(lambda: [e for e in world.events if isinstance(e, ConnectionChanged) and e.why == "no"], "the end")

@@ -344,7 +344,7 @@ def test_invalid_change_request_changes_nothing(running: Running, body: Any) -> 
 @given(st.binary(max_size=200) | st.text().map(lambda text: json.dumps({"by": text, "reason": text}).encode()))
 def test_any_body_is_parsed_or_rejected(body: bytes) -> None:
     try:
-        params = routes.wish_of(body, 1000.0)
+        params = routes.parse_change_request(body, 1000.0)
     except HaError as error:
         assert error.code == "request_invalid"
     else:
@@ -590,5 +590,5 @@ def test_long_switchover_does_not_block_reads(running: Running, monkeypatch: Any
 
 def test_token_is_not_in_repr() -> None:
     api = FakeApi()
-    front = routes.Front(api, TOKEN, True, lambda _priority, _text: None, routes.Explainer(api, 1.0))
+    front = routes.Context(api, TOKEN, True, lambda _priority, _text: None, routes.Explainer(api, 1.0))
     assert TOKEN not in repr(front)

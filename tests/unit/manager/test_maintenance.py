@@ -18,7 +18,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.effects
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import maintenance, policy, status, verdict
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.config import ClusterConfig
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.history import History
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.maintenance import Asked, Maintenance
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.maintenance import MemberOperation, Maintenance
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.policy import Rules, decide
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.recover import Cause
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.view import View
@@ -31,11 +31,11 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.durabil
 from ansible_collections.lossless.mysql_ha.tests.unit.topology import situations
 
 from .peer import uuid_of
-from .story import Story
+from .story import SimulatedCluster
 from .test_watch import TIMEOUT, Site
 
 CAUSE = Cause("healthy", (), "db1", uuid_of(1), 4)
-ASKED = Asked("db3", "take_out", "ann", "new disk")
+ASKED = MemberOperation("db3", "take_out", "ann", "new disk")
 
 
 def config() -> ClusterConfig:
@@ -143,7 +143,7 @@ def test_completed_operation_is_returned_if_history_write_fails(history: History
 
 
 def test_reason_defaults_to_maintenance_with_requester() -> None:
-    assert Asked("db3", "take_out", "ann").request.reason == "maintenance (ann)"
+    assert MemberOperation("db3", "take_out", "ann").request.reason == "maintenance (ann)"
 
 
 def test_plans_get_configured_settings_and_short_timeouts(monkeypatch: Any) -> None:
@@ -155,7 +155,7 @@ def test_plans_get_configured_settings_and_short_timeouts(monkeypatch: Any) -> N
 
     monkeypatch.setattr(maintenance, "maintain", plans)
     own = dataclasses.replace(config(), effect_deadline=1.25, stall_timeout=7.0)
-    maintenance.by_plan(own, ASKED.request)
+    maintenance.run_operation(own, ASKED.request)
     assert (given["cluster"], given["connect_timeout"], given["members"]) == ("ledger", 1.25, own.members)
     assert (given["wish"].user_prefix, given["wish"].ca) == ("repl_", "/ca.pem")
     means = given["means"]
@@ -255,7 +255,7 @@ def test_policy_counts_same_outcome_of_automatic_recovery() -> None:
 
 
 # --- members out of service ------------------------------------------------------------------------------------------
-def taken_out(story: Story, name: str) -> None:
+def taken_out(story: SimulatedCluster, name: str) -> None:
     assert story.term is not None
     members = tuple(
         dataclasses.replace(m, acknowledges=False, out="new disk (ann)") if m.name == name else m
@@ -272,7 +272,7 @@ def test_verdict_does_not_count_out_of_service_member_as_semi_sync(
     out: bool, n: int, required: int, expected: str
 ) -> None:
     """db4 is always unreachable, and db3 when the primary hangs: if db4 counted, db2 alone would be too few."""
-    story = Story(size=4, k=2)
+    story = SimulatedCluster(size=4, k=2)
     if out:
         taken_out(story, "db4")
     story.replicas["db4"].reachable = False
@@ -280,7 +280,7 @@ def test_verdict_does_not_count_out_of_service_member_as_semi_sync(
         story.advance(0.5)
         story.tick()
     assert story.verdict.verdict == verdict.HEALTHY
-    assert set(verdict.acknowledgers(story.watched)) == {"db2", "db3"}
+    assert set(verdict.reachable_semi_sync_replicas(story.watched)) == {"db2", "db3"}
     story.hang()
     story.replicas["db3"].reachable = False
     for _turn in range(8):
@@ -292,7 +292,7 @@ def test_verdict_does_not_count_out_of_service_member_as_semi_sync(
 
 @pytest.mark.parametrize("reachable", [True, False])
 def test_status_shows_out_of_service_members_with_reason(reachable: bool) -> None:
-    story = Story(size=3)
+    story = SimulatedCluster(size=3)
     story.advance(0.5)
     story.tick()
     taken_out(story, "db3")
@@ -301,7 +301,7 @@ def test_status_shows_out_of_service_members_with_reason(reachable: bool) -> Non
     story.tick()
     assert story.term is not None
     own = ClusterConfig("ledger", story.term.members, Login("x"), ReplicationLogin("r", ""))
-    view = View(own, story.watched, story.verdict, policy.Rest(), 0.0, 0.0)
+    view = View(own, story.watched, story.verdict, policy.NoAction(), 0.0, 0.0)
     members = status.cluster_status(view, None, None, (), 0.0, story.now)["members"]
     out = {name: member["out_of_service"] for name, member in members.items()}
     assert out == {"db1": "", "db2": "", "db3": "new disk (ann)"}

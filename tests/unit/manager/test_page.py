@@ -78,7 +78,7 @@ def every_page() -> dict[str, str]:
         "none": page.overview(status({}), [], NOW),
         "found": page.overview(shown, HISTORY, NOW, find="refu"),
         "dry": page.overview(status({"a": STATES["would_act"]}, dry_run=True, tick_late_s=9.0), [], NOW),
-        "gone": page.nothing_there("x", shown, NOW),
+        "gone": page.not_found("x", shown, NOW),
         **{name: page.cluster(name, shown, HISTORY, EXPLAINED, NOW) for name in STATES},
     }
 
@@ -287,7 +287,7 @@ def test_every_value_is_escaped() -> None:
         page.overview(shown, history, NOW),
         page.overview(shown, history, NOW, find=EVIL),
         page.cluster(next(iter(states)), shown, history, _poisoned(EXPLAINED, EVIL), NOW),
-        page.nothing_there(EVIL, shown, NOW),
+        page.not_found(EVIL, shown, NOW),
     ):
         assert len(read(document).scripts) == 1
         assert "<script>alert" not in document

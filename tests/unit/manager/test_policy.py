@@ -263,7 +263,7 @@ def test_no_action_without_verdict_or_while_paused_or_history_unwritable(
         unwritable="full" if unwritable else "",
     )
     if isinstance(found, Act):
-        assert what in (verdict.DEAD, verdict.DEAD_OR_ISOLATED, *verdict.ANSWERS)
+        assert what in (verdict.DEAD, verdict.DEAD_OR_ISOLATED, *verdict.ALIVE_BUT_BLOCKED)
         assert not paused and not unwritable
         last = [a for a in attempts if a.trigger == AUTOMATIC and a.outcome in (PROMOTED, FAILED)][-1:]
         assert all(a.zero_loss == "proven" or a.acknowledged for a in last if a.outcome == PROMOTED)

@@ -8,21 +8,21 @@ from typing import Any
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import readiness
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.readiness import Outlook
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.readiness import WriteState
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.sample import Sample
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.verdict import Verdict
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import CONNECTING, OFF
 
 from .peer import uuid_of
-from .story import Story
+from .story import SimulatedCluster
 
 
-class Told(Story):
+class TrackedCluster(SimulatedCluster):
     """A simulation that also tracks the write state, like the loop. ``changes``: overrides for single members."""
 
     def __init__(self, size: int = 3, k: int = 1) -> None:
         super().__init__(size, k)
-        self.outlook = Outlook()
+        self.outlook = WriteState()
         self.changes: dict[str, dict[str, Any]] = {}
 
     def poll(self) -> dict[str, Any]:
@@ -35,7 +35,7 @@ class Told(Story):
 
     def tick(self, *, late: bool = False) -> Verdict:
         found = super().tick(late=late)
-        self.outlook = readiness.note(self.outlook, self.watched, found, self.timing, self.wall + self.now)
+        self.outlook = readiness.update_write_state(self.outlook, self.watched, found, self.timing, self.wall + self.now)
         return found
 
     @property
@@ -48,14 +48,14 @@ class Told(Story):
 
 
 @pytest.fixture
-def cluster() -> Told:
-    story = Told()
+def cluster() -> TrackedCluster:
+    story = TrackedCluster()
     story.watch(5)
     assert story.outlook.writes == "open" and not story.obstacles
     return story
 
 
-def test_outage_continues_when_primary_returns_read_only(cluster: Told) -> None:
+def test_outage_continues_when_primary_returns_read_only(cluster: TrackedCluster) -> None:
     cluster.kill()
     cluster.watch(3)
     assert cluster.outlook.writes == "closed"
@@ -70,13 +70,13 @@ def test_outage_continues_when_primary_returns_read_only(cluster: Told) -> None:
 
 
 @pytest.mark.parametrize("change", [{"writable": False}, {"offline": True}])
-def test_read_only_or_offline_primary_is_closed(cluster: Told, change: dict[str, Any]) -> None:
+def test_read_only_or_offline_primary_is_closed(cluster: TrackedCluster, change: dict[str, Any]) -> None:
     cluster.changes["db1"] = change
     cluster.tick()
     assert cluster.outlook.writes == "closed"
 
 
-def test_blocked_commits_mean_writes_unavailable(cluster: Told) -> None:
+def test_blocked_commits_mean_writes_unavailable(cluster: TrackedCluster) -> None:
     cluster.disk = False
     cluster.watch(4)
     assert cluster.outlook.writes == "waiting" and 3 <= cluster.lasted <= 5
@@ -88,7 +88,7 @@ def test_blocked_commits_mean_writes_unavailable(cluster: Told) -> None:
     assert cluster.outlook.writes == "waiting" and cluster.lasted > 3
 
 
-def test_missing_response_is_no_evidence_of_commit(cluster: Told) -> None:
+def test_missing_response_is_no_evidence_of_commit(cluster: TrackedCluster) -> None:
     """A primary that is busy with a large transaction responds only intermittently."""
     cluster.disk = False
     cluster.watch(4)
@@ -100,7 +100,7 @@ def test_missing_response_is_no_evidence_of_commit(cluster: Told) -> None:
 
 
 def test_commits_waiting_for_acknowledgements_mean_writes_unavailable() -> None:
-    story = Told(size=3, k=2)
+    story = TrackedCluster(size=3, k=2)
     story.watch(5)
     story.replicas["db3"].reachable = story.replicas["db3"].path = False
     story.watch(4)
@@ -108,7 +108,7 @@ def test_commits_waiting_for_acknowledgements_mean_writes_unavailable() -> None:
 
 
 @pytest.mark.parametrize("change", [{"source_enabled": False}, {"source_active": False}, {"wait_count": 0}])
-def test_unacknowledged_commits_are_unsafe(cluster: Told, change: dict[str, Any]) -> None:
+def test_unacknowledged_commits_are_unsafe(cluster: TrackedCluster, change: dict[str, Any]) -> None:
     cluster.changes["db1"] = change
     cluster.watch(1)
     assert cluster.outlook.writes == "unsafe" and cluster.lasted <= 1.5
@@ -117,7 +117,7 @@ def test_unacknowledged_commits_are_unsafe(cluster: Told, change: dict[str, Any]
     assert cluster.outlook.writes == "open"
 
 
-def test_large_transaction_is_distinguished_from_full_disk(cluster: Told) -> None:
+def test_large_transaction_is_distinguished_from_full_disk(cluster: TrackedCluster) -> None:
     cluster.disk = False
     for _number in range(12):
         received = {"queueing": f"{uuid_of(1)}:77", "relay_bytes": int(cluster.now * 1e6)}
@@ -132,7 +132,7 @@ def test_large_transaction_is_distinguished_from_full_disk(cluster: Told) -> Non
     assert (cluster.outlook.writes, cluster.outlook.large, cluster.outlook.wake_after) == ("open", "", 1)
 
 
-def test_many_small_transactions_are_not_reported_as_large(cluster: Told) -> None:
+def test_many_small_transactions_are_not_reported_as_large(cluster: TrackedCluster) -> None:
     cluster.disk = False
     for number in range(12):
         cluster.changes["db2"] = {"queueing": f"{uuid_of(1)}:{number}", "relay_bytes": number}
@@ -141,7 +141,7 @@ def test_many_small_transactions_are_not_reported_as_large(cluster: Told) -> Non
     assert cluster.outlook.writes == "waiting" and not cluster.outlook.large
 
 
-def test_application_commits_prove_availability_without_keeper(cluster: Told) -> None:
+def test_application_commits_prove_availability_without_keeper(cluster: TrackedCluster) -> None:
     cluster.disk = False
     for number in range(24):
         cluster.changes["db2"] = cluster.changes["db3"] = {
@@ -157,7 +157,7 @@ def test_application_commits_prove_availability_without_keeper(cluster: Told) ->
 
 
 def test_transactions_queued_without_enough_semi_sync_replicas_are_not_commits() -> None:
-    story = Told(size=3, k=2)
+    story = TrackedCluster(size=3, k=2)
     story.watch(5)
     story.replicas["db3"].reachable = story.replicas["db3"].path = False
     for number in range(12):
@@ -167,7 +167,7 @@ def test_transactions_queued_without_enough_semi_sync_replicas_are_not_commits()
     assert story.outlook.writes == "waiting"
 
 
-def test_partitioned_manager_infers_availability_from_replicas(cluster: Told) -> None:
+def test_partitioned_manager_infers_availability_from_replicas(cluster: TrackedCluster) -> None:
     cluster.reachable = False
     cluster.watch(6)
     assert cluster.verdict.verdict == "controller_cut"
@@ -178,7 +178,7 @@ def test_partitioned_manager_infers_availability_from_replicas(cluster: Told) ->
     assert cluster.outlook.writes == "unknown"
 
 
-def test_new_primary_is_open_at_first_commit(cluster: Told) -> None:
+def test_new_primary_is_open_at_first_commit(cluster: TrackedCluster) -> None:
     cluster.kill()
     cluster.watch(2)
     assert cluster.outlook.writes == "closed"
@@ -193,7 +193,7 @@ def test_new_primary_is_open_at_first_commit(cluster: Told) -> None:
 
 
 # --- the next failover -----------------------------------------------------------------------------------------------
-def test_replica_with_full_disk_is_connected_but_blocks_failover(cluster: Told) -> None:
+def test_replica_with_full_disk_is_connected_but_blocks_failover(cluster: TrackedCluster) -> None:
     cluster.changes["db3"] = {"no_space": True}
     cluster.tick()
     assert cluster.outlook.writes == "open"
@@ -202,13 +202,13 @@ def test_replica_with_full_disk_is_connected_but_blocks_failover(cluster: Told) 
         "the receiver of db3 cannot be stopped while it waits for disk space, and a failover must stop 2 receivers",
     )
     # With four members one is left, and k may be lowered to it.
-    story = Told(size=4, k=2)
+    story = TrackedCluster(size=4, k=2)
     story.changes["db3"] = {"no_space": True}
     story.watch(3)
     assert story.obstacles and not readiness.obstacles(story.watched, story.verdict, "to_remaining")
 
 
-def test_receiver_idle_while_others_receive_is_stuck(cluster: Told) -> None:
+def test_receiver_idle_while_others_receive_is_stuck(cluster: TrackedCluster) -> None:
     cluster.replicas["db3"].path = False
     cluster.watch(3)
     assert not readiness.stuck_members(cluster.watched, "db1")
@@ -216,27 +216,27 @@ def test_receiver_idle_while_others_receive_is_stuck(cluster: Told) -> None:
     assert readiness.stuck_members(cluster.watched, "db1") == {"db3": "its receiver gets no events or heartbeats"}
 
 
-def test_dead_primary_does_not_mark_replicas_stuck(cluster: Told) -> None:
+def test_dead_primary_does_not_mark_replicas_stuck(cluster: TrackedCluster) -> None:
     cluster.hang()
     cluster.watch(8)
     assert not readiness.stuck_members(cluster.watched, "db1") and not cluster.obstacles
 
 
-def test_unreachable_semi_sync_replica_blocks_failover(cluster: Told) -> None:
+def test_unreachable_semi_sync_replica_blocks_failover(cluster: TrackedCluster) -> None:
     cluster.replicas["db3"].reachable = False
     cluster.tick()
     assert "1 of 2 semi-sync replicas are reachable, 2 required (missing: db3)" in cluster.obstacles
 
 
 def test_four_semi_sync_replicas_tolerate_one_missing() -> None:
-    story = Told(size=5, k=2)
+    story = TrackedCluster(size=5, k=2)
     story.watch(3)
     story.replicas["db5"].reachable = False
     story.tick()
     assert not story.obstacles
 
 
-def test_disconnected_replica_is_tracked_with_time(cluster: Told) -> None:
+def test_disconnected_replica_is_tracked_with_time(cluster: TrackedCluster) -> None:
     cluster.replicas["db3"].receiver = OFF
     cluster.watch(3)
     assert (

@@ -114,17 +114,17 @@ def test_failover_completed_by_another_manager_is_no_refusal_and_runs_no_hooks(
     cluster: ClusterConfig, history: History, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     output: list[str] = []
-    monkeypatch.setattr(recover.hooks, "tell", lambda hook, _facts: output.append(hook.name) or recover.hooks.Told())
+    monkeypatch.setattr(recover.hooks, "deliver", lambda hook, _facts: output.append(hook.name) or recover.hooks.DeliveryResult())
     hooked = with_hooks(cluster, [], [Hook("after", run=("/bin/true",))])
     recovery = Recovery(hooked, history, "/journal", do=Procedure(ended_elsewhere="run-a"))
     entry = recovery.automatic(CAUSE)
     recovery.run_after_hooks()
     assert (entry["outcome"], entry["new_primary"], entry["old_primary"]) == ("superseded", "db2", CAUSE.old_primary)
     assert (entry["refusal"], entry["codes"], output) == ([], [], [])
-    assert not urgency.is_open(entry)
-    assert urgency.result_said(entry) == "already completed by another manager"
+    assert not urgency.is_unacknowledged(entry)
+    assert urgency.result_text(entry) == "already completed by another manager"
     mutant = Recovery(hooked, history, "/journal", do=Procedure())
-    assert urgency.is_open(mutant.automatic(CAUSE))
+    assert urgency.is_unacknowledged(mutant.automatic(CAUSE))
     mutant.run_after_hooks()
     assert output == ["after"]
 
@@ -152,7 +152,7 @@ def test_switchover_records_requester_and_raises_refusal(cluster: ClusterConfig,
 
 
 def test_dry_run_is_only_recorded(cluster: ClusterConfig, history: History) -> None:
-    recorded = recover.say(history, cluster, CAUSE, 5.0)
+    recorded = recover.record_dry_run(history, cluster, CAUSE, 5.0)
     assert history.entries() == [recorded] and (recorded["outcome"], recorded["ended_at"]) == ("would_act", 5.0)
 
 
@@ -269,7 +269,7 @@ def test_failover_procedure_gets_configured_arguments(cluster: ClusterConfig, mo
     wanted = inspect.signature(run.fail_over)
     called: list[Any] = []
     monkeypatch.setattr(recover, "fail_over", lambda *a, **k: called.append(wanted.bind(*a, **k).arguments))
-    recover.by_procedure(cluster, recover.request_for(cluster, CAUSE), "/journal", "run-1", "db1")
+    recover.run_failover(cluster, recover.request_for(cluster, CAUSE), "/journal", "run-1", "db1")
     (given,) = called
     assert (given["cluster"], given["journal_directory"], given["run_id"]) == ("ledger", "/journal", "run-1")
     assert (given["silent"], given["login"], given["replication"]) == ("db1", cluster.login, cluster.replication)

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.effects import ReplicationLogin
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.config import ClusterConfig
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.rehearsal import Rehearsal, rehearse
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.rehearsal import DryRunResult, simulate_failover
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.survey import risks
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import OFF, Applier, Observation
@@ -20,12 +20,12 @@ TERM = situations.term(3, 1)
 HEALTHY = situations.healthy(TERM)
 
 
-def dry_run(observation: Observation, **more: Any) -> Rehearsal:
+def dry_run(observation: Observation, **more: Any) -> DryRunResult:
     config = ClusterConfig("ledger", observation.members, Login("x"), ReplicationLogin("r", ""))
-    return rehearse(config, observation, **more)
+    return simulate_failover(config, observation, **more)
 
 
-def codes(found: Rehearsal) -> list[str]:
+def codes(found: DryRunResult) -> list[str]:
     assert not found.elected and not found.plan
     return [reason.code for reason in found.reasons]
 

@@ -8,15 +8,15 @@ from typing import Any
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.returning import (
-    FIRST,
-    LONGEST,
-    armed,
-    may_open,
-    pause,
-    returned,
-    stopped,
+    RETRY_FIRST,
+    RETRY_MAX,
+    replicas_with_source_semi_sync,
+    can_make_writable,
+    retry_delay,
+    members_to_register,
+    stopped_receivers,
 )
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.sample import Sample, Silence
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.sample import Sample, PollFailure
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import TermRow
 from ansible_collections.lossless.mysql_ha.tests.unit.topology.situations import member, registered, uuid
 
@@ -31,7 +31,7 @@ OTHERS = {
 
 
 def found(answer: Any = BACK, term: TermRow = TERM, members: Any = MEMBERS) -> tuple[str, ...]:
-    return returned(term, {"db1": answer, **OTHERS}, members)
+    return members_to_register(term, {"db1": answer, **OTHERS}, members)
 
 
 def test_rejoined_old_primary_is_registered_again() -> None:
@@ -41,7 +41,7 @@ def test_rejoined_old_primary_is_registered_again() -> None:
 @pytest.mark.parametrize(
     "answer",
     [
-        Silence("db1", 0.0, 0.1, "refused", "connection refused"),
+        PollFailure("db1", 0.0, 0.1, "refused", "connection refused"),
         dataclasses.replace(BACK, receiver="CONNECTING"),
         dataclasses.replace(BACK, receiver="OFF"),
         dataclasses.replace(BACK, source_uuid=uuid(3)),
@@ -67,10 +67,10 @@ def test_member_not_configured_as_semi_sync_is_not_registered() -> None:
 
 
 def test_refused_repair_is_retried_with_backoff() -> None:
-    waits = [pause(n) for n in range(1, 12)]
-    assert waits[0] == FIRST
+    waits = [retry_delay(n) for n in range(1, 12)]
+    assert waits[0] == RETRY_FIRST
     assert waits == sorted(waits)
-    assert waits[-1] == LONGEST
+    assert waits[-1] == RETRY_MAX
 
 
 # --- a primary that was restarted ------------------------------------------------------------------------------------
@@ -84,7 +84,7 @@ FOLLOWS = Sample("db3", 0.0, 0.1, uuid(3), False, receiver="ON", source_uuid=uui
         (CLOSED, FOLLOWS, True),
         (dataclasses.replace(CLOSED, writable=True), FOLLOWS, False),
         (dataclasses.replace(CLOSED, offline=True), FOLLOWS, False),
-        (Silence("db2", 0.0, 0.1, "refused", "connection refused"), FOLLOWS, False),
+        (PollFailure("db2", 0.0, 0.1, "refused", "connection refused"), FOLLOWS, False),
         (CLOSED, dataclasses.replace(FOLLOWS, replica_enabled=False), False),
         (CLOSED, dataclasses.replace(FOLLOWS, receiver="CONNECTING"), False),
         (CLOSED, dataclasses.replace(FOLLOWS, source_uuid=uuid(1)), False),
@@ -92,7 +92,7 @@ FOLLOWS = Sample("db3", 0.0, 0.1, uuid(3), False, receiver="ON", source_uuid=uui
     ],
 )
 def test_read_only_primary_may_become_writable_with_k_replicas(primary: Any, replica: Any, opens: bool) -> None:
-    assert may_open(TERM, {"db2": primary, "db3": replica}) is opens
+    assert can_make_writable(TERM, {"db2": primary, "db3": replica}) is opens
 
 
 # --- manually stopped receivers --------------------------------------------------------------------------------------
@@ -113,7 +113,7 @@ STOPPED = dataclasses.replace(FOLLOWS, receiver="OFF")
 def test_stopped_receiver_is_started_when_writes_are_unavailable(replica: Any, others: Any, started: Any) -> None:
     everybody = dataclasses.replace(TERM, members=tuple(registered(n) for n in (1, 2, 3)))
     primary = dataclasses.replace(CLOSED, writable=True)
-    assert stopped(everybody, {"db2": primary, "db3": replica, **others}) == started
+    assert stopped_receivers(everybody, {"db2": primary, "db3": replica, **others}) == started
 
 
 # --- replicas with source-side semi-sync enabled ---------------------------------------------------------------------
@@ -133,4 +133,4 @@ ARMED = dataclasses.replace(FOLLOWS, source_enabled=True, wait_count=1, clients=
 )
 def test_replica_with_source_semi_sync_is_selected_for_repair(replica: Any, freed: Any) -> None:
     primary = dataclasses.replace(CLOSED, writable=True, source_enabled=True, wait_count=1, clients=0)
-    assert armed(TERM, {"db2": primary, "db3": replica}) == freed
+    assert replicas_with_source_semi_sync(TERM, {"db2": primary, "db3": replica}) == freed

@@ -23,7 +23,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.policy i
     decide,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.status import cluster_status
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.survey import Survey
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.survey import FullCheck
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.verdict import Verdict
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.view import View
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.refusal import Reason
@@ -32,10 +32,10 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
 
 from .face_samples import maintenance, recovery, refused
 from .peer import uuid_of
-from .test_readiness import Told
+from .test_readiness import TrackedCluster
 
 
-class Scene(Told):
+class Scene(TrackedCluster):
     """A simulated cluster, the manager's actions on it, and the status that the UI shows."""
 
     def __init__(self, size: int = 3, k: int = 1) -> None:
@@ -45,7 +45,7 @@ class Scene(Told):
         self.last: Optional[Mapping[str, Any]] = None
         self.running = False
         self.attempts: tuple[Attempt, ...] = ()
-        self.survey: Optional[Survey] = None
+        self.survey: Optional[FullCheck] = None
         self.watch(5)
 
     @property
@@ -85,9 +85,9 @@ class Scene(Told):
         )
         # Every part of the UI must be able to render every state.
         state = {"manager": {"now": self.clock, "tick_s": 0.5, "tick_late_s": 0.0}, "clusters": {"ledger": found}}
-        assert page.overview(state, [], self.clock) and terminal.status(state, terminal.Pen())
+        assert page.overview(state, [], self.clock) and terminal.status(state, terminal.Styler())
         text = metrics.render(state, [], self.clock)
-        level = urgency.look("ledger", found, self.clock).level
+        level = urgency.assess("ledger", found, self.clock).level
         assert f'mysql_ha_cluster_needs_person{{cluster="ledger"}} {int(level == "person")}\n' in text
         return found
 
@@ -169,7 +169,7 @@ def all_unreachable(scene: Scene) -> None:
 
 def surveyed(scene: Scene, **found: Any) -> None:
     assert scene.term is not None
-    scene.survey = Survey(scene.clock - 20, scene.term.revision, **found)
+    scene.survey = FullCheck(scene.clock - 20, scene.term.revision, **found)
 
 
 def doing(change: Callable[[Scene], None], entry: Mapping[str, Any]) -> Callable[[Scene], None]:
@@ -348,14 +348,14 @@ TABLE: Sequence[tuple[str, Callable[[Scene], None], str, str]] = (
 def test_state(what: str, happens: Callable[[Scene], None], level: str, headline: str) -> None:
     scene = Scene()
     happens(scene)
-    look = urgency.look("ledger", scene.status(), scene.clock)
-    assert (look.level, look.headline) == (level, headline), look.why
+    assessment = urgency.assess("ledger", scene.status(), scene.clock)
+    assert (assessment.level, assessment.headline) == (level, headline), assessment.why
 
 
 def why(happens: Callable[[Scene], Any]) -> str:
     scene = Scene()
     happens(scene)
-    return "\n".join(urgency.look("ledger", scene.status(), scene.clock).why)
+    return "\n".join(urgency.assess("ledger", scene.status(), scene.clock).why)
 
 
 def test_rejoining_server_needs_no_operator_at_first() -> None:

@@ -10,10 +10,10 @@ import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.effects import ReplicationLogin
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.config import ClusterConfig
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.face import metrics, page
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.policy import Rest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.sample import Sample, Silence
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.policy import NoAction
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.sample import Sample, PollFailure
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.status import cluster_status
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.verdict import Mark, Verdict, Watched
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.verdict import MemberState, Verdict, ClusterState
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.view import View
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import TIMED_OUT, Member, TermRow
@@ -42,7 +42,7 @@ def sample(number: int, **changes: Any) -> Sample:
     return Sample(f"db{number}", NOW - 0.6, NOW - 0.5, writable=primary, **{**values, **changes})
 
 
-def shown(*marks: Mark, term: bool = True, registered: tuple[int, ...] = (1, 2, 3)) -> dict[str, Any]:
+def shown(*marks: MemberState, term: bool = True, registered: tuple[int, ...] = (1, 2, 3)) -> dict[str, Any]:
     """Return the cluster's status as the UI receives it."""
     members = tuple(Member(f"db{n}", f"10.0.0.{n}") for n in (1, 2, 3))
     row = TermRow(
@@ -53,23 +53,23 @@ def shown(*marks: Mark, term: bool = True, registered: tuple[int, ...] = (1, 2, 
         1,
     )
     config = ClusterConfig("ledger", members, Login("x"), ReplicationLogin("r", ""))
-    watched = Watched({m.answer.name: m for m in marks}, row if term else None)
-    view = View(config, watched, Verdict("healthy", (), "db1", uuid_of(1)), Rest(), 0.0, 0.0)
+    watched = ClusterState({m.answer.name: m for m in marks}, row if term else None)
+    view = View(config, watched, Verdict("healthy", (), "db1", uuid_of(1)), NoAction(), 0.0, 0.0)
     return cluster_status(view, None, None, (), 1_763_700_000.0, NOW)
 
 
-def mark(number: int, **changes: Any) -> Mark:
+def mark(number: int, **changes: Any) -> MemberState:
     found = sample(number, **changes)
-    return Mark(found, found)
+    return MemberState(found, found)
 
 
-def unreachable(number: int, **changes: Any) -> Mark:
+def unreachable(number: int, **changes: Any) -> MemberState:
     """Build the state of a member that responded once and is now unreachable."""
-    return Mark(Silence(f"db{number}", NOW - 0.4, NOW - 0.1, TIMED_OUT, "no answer"), sample(number, **changes))
+    return MemberState(PollFailure(f"db{number}", NOW - 0.4, NOW - 0.1, TIMED_OUT, "no answer"), sample(number, **changes))
 
 
-def never(number: int) -> Mark:
-    return Mark(Silence(f"db{number}", NOW - 0.4, NOW - 0.1, TIMED_OUT, "no answer"))
+def never(number: int) -> MemberState:
+    return MemberState(PollFailure(f"db{number}", NOW - 0.4, NOW - 0.1, TIMED_OUT, "no answer"))
 
 
 ALL = (mark(1), mark(2), mark(3))

@@ -12,23 +12,23 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import Ha
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.effects import ReplicationLogin
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.config import ClusterConfig
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.face import metrics, urgency
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.policy import Rest
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.policy import NoAction
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.status import cluster_status
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.survey import SOON, Survey, Surveys
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.survey import MIN_INTERVAL, FullCheck, FullChecks
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.view import View
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.refusal import Reason
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member
 
-from .test_readiness import Told
+from .test_readiness import TrackedCluster
 
 TIMEOUT = 10.0
 
 
-def view_of(story: Told, **config: Any) -> View:
+def view_of(story: TrackedCluster, **config: Any) -> View:
     members = tuple(Member(name, "10.0.0.1") for name in story.uuids)
     known = ClusterConfig("ledger", members, Login("x"), ReplicationLogin("r", ""), **config)
-    return View(known, story.watched, story.verdict, Rest(), 0.0, 0.0, story.outlook)
+    return View(known, story.watched, story.verdict, NoAction(), 0.0, 0.0, story.outlook)
 
 
 class Checker:
@@ -39,20 +39,20 @@ class Checker:
         self.found: dict[str, Any] = {"elected": "db2"}
         self.looks: list[float] = []
         self.trouble: list[str] = []
-        self.story = Told()
+        self.story = TrackedCluster()
         self.story.watch(3)
-        self.surveys = Surveys(
+        self.surveys = FullChecks(
             lambda _name, error: self.trouble.append(str(error)),
             ask=self._ask,
             clock=lambda: self.now,
             chance=lambda: 1.0,
         )
 
-    def _ask(self, _config: ClusterConfig, _stuck: Mapping[str, str]) -> Survey:
+    def _ask(self, _config: ClusterConfig, _stuck: Mapping[str, str]) -> FullCheck:
         self.looks.append(self.now)
         if "error" in self.found:
             raise HaError("failed", self.found["error"])
-        return Survey(self.now, 3, **self.found)
+        return FullCheck(self.now, 3, **self.found)
 
     def pass_time(self, seconds: float, **config: Any) -> int:
         """Tick for that long and return the number of full checks."""
@@ -102,11 +102,11 @@ def test_finding_needs_confirmation_and_clears_soon() -> None:
     checker = Checker()
     checker.found = {"reasons": (Reason("unsafe_settings", "x"),)}
     assert checker.pass_time(10) == 1 and checker.surveys.of("ledger") is None, "a busy moment"
-    assert checker.pass_time(SOON) == 1
+    assert checker.pass_time(MIN_INTERVAL) == 1
     found = checker.surveys.of("ledger")
     assert found is not None and found.reasons
     checker.found = {"elected": "db2"}
-    assert checker.pass_time(3 * SOON + 1) == 1
+    assert checker.pass_time(3 * MIN_INTERVAL + 1) == 1
     found = checker.surveys.of("ledger")
     assert found is not None and not found.reasons
 
@@ -116,7 +116,7 @@ def test_failed_check_is_logged_and_retried() -> None:
     checker.found = {"error": "no"}
     assert checker.pass_time(10) == 1 and checker.trouble == ["no [failed]"]
     assert checker.surveys.of("ledger") is None
-    assert checker.pass_time(SOON) == 1
+    assert checker.pass_time(MIN_INTERVAL) == 1
 
 
 def test_no_check_while_primary_is_unreachable_or_checks_are_disabled() -> None:
@@ -136,20 +136,20 @@ def test_client_routing_outage_is_critical_within_30_seconds_and_clears() -> Non
     checker.story.tick()
     checker.pass_time(20)
 
-    def shown() -> tuple[urgency.Look, str]:
+    def shown() -> tuple[urgency.Assessment, str]:
         survey = dataclasses.replace(checker.surveys.of("ledger"), revision=checker.story.watched.term.revision)
         cluster = cluster_status(view_of(checker.story), None, None, (), checker.now, 0.0, survey=survey)
         cluster["updated_at"] = checker.now
         text = metrics.render({"clusters": {"ledger": cluster}}, (), checker.now)
-        return urgency.look("ledger", cluster, checker.now), text
+        return urgency.assess("ledger", cluster, checker.now), text
 
     checker.found["outages"] = ("db1: write port 3307: `nft` failed",)
     checker.story.changes["db1"] = {"keeper_ok": False}
     checker.story.tick()
-    checker.pass_time(2 * SOON)
-    look, text = shown()
-    assert (look.level, look.headline) == (urgency.PERSON, "write outage: clients cannot reach the primary")
-    assert "db1: write port 3307: `nft` failed." in look.why and "mysql-ha switchover" in look.next_step
+    checker.pass_time(2 * MIN_INTERVAL)
+    assessment, text = shown()
+    assert (assessment.level, assessment.headline) == (urgency.PERSON, "write outage: clients cannot reach the primary")
+    assert "db1: write port 3307: `nft` failed." in assessment.why and "mysql-ha switchover" in assessment.next_step
     assert 'mysql_ha_cluster_writable{cluster="ledger"} 0' in text
     since = checker.surveys.of("ledger").outage_since
     assert checker.pass_time(90) and checker.surveys.of("ledger").outage_since == since
@@ -157,5 +157,5 @@ def test_client_routing_outage_is_critical_within_30_seconds_and_clears() -> Non
     del checker.found["outages"]
     checker.story.changes["db1"] = {"keeper_ok": True}
     checker.story.tick()
-    checker.pass_time(SOON + 1)
+    checker.pass_time(MIN_INTERVAL + 1)
     assert shown()[0].level == urgency.WELL

@@ -70,9 +70,9 @@ SEEN = {"by": "anna", "at": NOW}
     ],
 )
 def test_level(found: dict[str, Any], level: str) -> None:
-    look = urgency.look("ledger", found, NOW)
-    assert look.level == level
-    assert look.needs_attention == (level in ("person", "acting", "notice"))
+    assessment = urgency.assess("ledger", found, NOW)
+    assert assessment.level == level
+    assert assessment.needs_attention == (level in ("person", "acting", "notice"))
 
 
 @pytest.mark.parametrize(
@@ -90,7 +90,7 @@ def test_level(found: dict[str, Any], level: str) -> None:
     ],
 )
 def test_action_text(found: dict[str, Any], doing: str) -> None:
-    assert urgency.look("ledger", found, NOW).doing == doing
+    assert urgency.assess("ledger", found, NOW).doing == doing
 
 
 def test_hold_reason_is_not_repeated() -> None:
@@ -100,24 +100,24 @@ def test_hold_reason_is_not_repeated() -> None:
 
 def test_pause_does_not_hide_dead_primary() -> None:
     """A pause explains why the manager does not act; it does not make the cluster healthy."""
-    assert urgency.look("a", {**STATES["dead"], "action": "held", "paused": SEEN}, NOW).level == "person"
+    assert urgency.assess("a", {**STATES["dead"], "action": "held", "paused": SEEN}, NOW).level == "person"
 
 
 def test_unreachable_member_of_paused_cluster_is_expected() -> None:
     members = {"db1": member(1), "db2": member(2, "db1", answer="refused")}
-    assert urgency.look("a", cluster(members=members, paused={"by": "anna"}), NOW).level == "quiet"
+    assert urgency.assess("a", cluster(members=members, paused={"by": "anna"}), NOW).level == "quiet"
 
 
 def test_refusal_and_next_step_are_in_status() -> None:
-    look = urgency.look("orders", STATES["refused"], NOW)
-    assert "Too few semi-sync replicas are reachable: 1 of 2. db3 is unreachable." in look.why
-    assert look.next_step == "Bring back db3, then run mysql-ha explain."
-    assert look.commands == ("mysql-ha explain orders", "mysql-ha ack r-42")
+    assessment = urgency.assess("orders", STATES["refused"], NOW)
+    assert "Too few semi-sync replicas are reachable: 1 of 2. db3 is unreachable." in assessment.why
+    assert assessment.next_step == "Bring back db3, then run mysql-ha explain."
+    assert assessment.commands == ("mysql-ha explain orders", "mysql-ha ack r-42")
 
 
 def test_commands_quote_cluster_name() -> None:
-    look = urgency.look("a; rm -rf /", STATES["held"], NOW)
-    assert look.commands == ("mysql-ha explain 'a; rm -rf /'", "mysql-ha resume 'a; rm -rf /'")
+    assessment = urgency.assess("a; rm -rf /", STATES["held"], NOW)
+    assert assessment.commands == ("mysql-ha explain 'a; rm -rf /'", "mysql-ha resume 'a; rm -rf /'")
 
 
 def test_clusters_sort_by_severity_then_naturally() -> None:
@@ -198,18 +198,18 @@ def test_stale_status_is_never_titled_ok() -> None:
     ],
 )
 def test_delayed_or_stalled_loop_is_reported(changes: Any, later: float, late: bool) -> None:
-    assert bool(urgency.trouble(status({"a": STATES["healthy"]}, **changes), NOW + later)) is late
+    assert bool(urgency.manager_problem(status({"a": STATES["healthy"]}, **changes), NOW + later)) is late
 
 
 def test_a_manager_that_has_not_ticked_yet_is_not_healthy() -> None:
-    assert urgency.trouble(status({}, tick_late_s=None), NOW) == "no poll has completed yet"
+    assert urgency.manager_problem(status({}, tick_late_s=None), NOW) == "no poll has completed yet"
 
 
 def test_one_stale_cluster_does_not_mark_loop_stalled() -> None:
     """The loop is judged by the newest update; a stale cluster is flagged in its own status."""
     found = {"a": STATES["healthy"], "b": cluster(updated_at=NOW - 100)}
-    assert urgency.trouble(status(found), NOW) == ""
-    assert urgency.look("b", found["b"], NOW).level == "notice"
+    assert urgency.manager_problem(status(found), NOW) == ""
+    assert urgency.assess("b", found["b"], NOW).level == "notice"
 
 
 # --- formatting ------------------------------------------------------------------------------------------------------
@@ -256,8 +256,8 @@ _ANYTHING = st.recursive(
 @given(st.dictionaries(st.sampled_from(sorted(cluster())), _ANYTHING))
 def test_malformed_cluster_still_gets_level(changes: dict[str, Any]) -> None:
     """The UI must not fail: operators rely on it exactly when something is wrong."""
-    look = urgency.look("ledger", cluster(**changes), NOW)
-    assert look.level in urgency.LEVELS and look.headline
+    assessment = urgency.assess("ledger", cluster(**changes), NOW)
+    assert assessment.level in urgency.LEVELS and assessment.headline
 
 
 # --- operations on a member ------------------------------------------------------------------------------------------
@@ -275,22 +275,22 @@ def test_malformed_cluster_still_gets_level(changes: dict[str, Any]) -> None:
     ],
 )
 def test_history_entry_result_text(found: dict[str, Any], words: str) -> None:
-    assert urgency.result_said(found) == words
+    assert urgency.result_text(found) == words
 
 
 def test_member_operation_shows_requester_and_needs_no_acknowledgement() -> None:
     line = urgency.recovery_line(maintenance())
     assert line == "2026-01-31 03:02:04 UTC: db3 taken out of service, new disk (anna)."
-    assert not urgency.is_open(maintenance(outcome="failed"))
-    assert urgency.asked_for(maintenance(reason="")) == "requested by anna"
+    assert not urgency.is_unacknowledged(maintenance(outcome="failed"))
+    assert urgency.request_text(maintenance(reason="")) == "requested by anna"
 
 
 def test_out_of_service_member_is_shown_with_consequence_and_command() -> None:
     found = cluster(n=1, members={"db1": member(1), "db2": member(2, "db1"), "db3": member(3, out_of_service="disk")})
-    look = urgency.look("the ledger", found, NOW)
-    assert look.why == (
+    assessment = urgency.assess("the ledger", found, NOW)
+    assert assessment.why == (
         "db3 is out of service: disk.",
         "No failover until then: a new primary would have 0 semi-sync replicas and need 1.",
     )
-    assert look.commands == ("mysql-ha member bring-back 'the ledger' db3",)
-    assert len(urgency.look("ledger", {**found, "n": 2}, NOW).why) == 1
+    assert assessment.commands == ("mysql-ha member bring-back 'the ledger' db3",)
+    assert len(urgency.assess("ledger", {**found, "n": 2}, NOW).why) == 1

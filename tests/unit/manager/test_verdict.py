@@ -36,15 +36,15 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from .peer import uuid_of
-from .story import Story
+from .story import SimulatedCluster
 
 DEATHS = (DEAD, DEAD_OR_ISOLATED)
 ACTED_ON = (*DEATHS, REPLICATION_CUT, DISK_FULL)
 
 
-def healthy_cluster(size: int = 3, k: int = 1, **options: Any) -> Story:
+def healthy_cluster(size: int = 3, k: int = 1, **options: Any) -> SimulatedCluster:
     """Return a healthy cluster that has been polled for a while."""
-    story = Story(size, k, **options)
+    story = SimulatedCluster(size, k, **options)
     assert set(story.watch(3.0)) == {HEALTHY}
     return story
 
@@ -64,7 +64,7 @@ def test_receivers_still_connected_trigger_early_poll() -> None:
     story.kill()
     story.replicas["db3"].receiver = ON
     found = story.tick()
-    assert (found.verdict, found.look_again) == (UNKNOWN, Timing().fallen)
+    assert (found.verdict, found.poll_again) == (UNKNOWN, Timing().fallen)
     story.replicas["db3"].receiver = CONNECTING
     story.advance(0.05)
     assert story.tick().verdict == DEAD
@@ -98,7 +98,7 @@ def test_hang_is_detected_after_silence_threshold_and_not_before(size: int, k: i
 
 
 def test_crash_before_manager_start_is_detected_after_silence_threshold() -> None:
-    story = Story()
+    story = SimulatedCluster()
     story.kill()
     assert 2.0 <= story.until(DEAD_OR_ISOLATED, 4.0) <= 3.0
 
@@ -146,7 +146,7 @@ def test_primary_refusing_connections_is_dead_even_with_too_few_replicas() -> No
     story.tick()
     story.kill()
     first = story.tick()
-    assert (first.verdict, first.look_again) == (CONTROLLER_CUT, Timing().fallen)
+    assert (first.verdict, first.poll_again) == (CONTROLLER_CUT, Timing().fallen)
     story.advance(0.05)
     assert story.tick().verdict == DEAD
     assert "1 of 2 semi-sync replicas are reachable, 2 are required" in " ".join(story.verdict.reasons)
@@ -201,9 +201,9 @@ def test_stopped_receivers_are_not_a_partition() -> None:
     assert "bring back" in story.verdict.reasons[0]
 
 
-@pytest.mark.parametrize(("gone", "how", "verdict"), [((), Story.hang, DEAD_OR_ISOLATED), (("db2",), Story.kill, DEAD)])
+@pytest.mark.parametrize(("gone", "how", "verdict"), [((), SimulatedCluster.hang, DEAD_OR_ISOLATED), (("db2",), SimulatedCluster.kill, DEAD)])
 def test_primary_gets_limited_time_to_start_after_power_failure(
-    gone: tuple[str, ...], how: Callable[[Story], None], verdict: str
+    gone: tuple[str, ...], how: Callable[[SimulatedCluster], None], verdict: str
 ) -> None:
     """No receiver is running. That ends when the primary is back, and writes are unavailable until then."""
     story = healthy_cluster()
@@ -228,7 +228,7 @@ def test_reachable_primary_is_not_replaced_for_stopped_receivers() -> None:
         (lambda s: setattr(s, "writable", False), "read-only"),
     ],
 )
-def test_malfunctioning_primary_is_degraded(damage: Callable[[Story], None], expected: str) -> None:
+def test_malfunctioning_primary_is_degraded(damage: Callable[[SimulatedCluster], None], expected: str) -> None:
     story = healthy_cluster()
     damage(story)
     seen = story.watch(20.0)
@@ -271,7 +271,7 @@ def test_second_writable_server_is_reported(monkeypatch: pytest.MonkeyPatch) -> 
 
 
 def test_primary_is_unknown_without_membership_record() -> None:
-    story = Story()
+    story = SimulatedCluster()
     story.term = None
     assert set(story.watch(5.0)) == {UNKNOWN}
     story.reachable = False
@@ -502,7 +502,7 @@ def test_hang_of_replica_does_not_count_as_silence() -> None:
 
 
 # --- random event sequences ------------------------------------------------------------------------------------------
-def wrong(story: Story, late: bool) -> str:
+def wrong(story: SimulatedCluster, late: bool) -> str:
     """Return how the last verdict contradicts the simulated truth, or an empty string."""
     found = story.verdict.verdict
     if found not in ACTED_ON or story.term is None:
@@ -532,7 +532,7 @@ def wrong(story: Story, late: bool) -> str:
     return ""
 
 
-def inject_event(story: Story, chance: random.Random) -> bool:
+def inject_event(story: SimulatedCluster, chance: random.Random) -> bool:
     """Inject a random event, then poll. Return whether that poll was late."""
     replica = chance.choice(list(story.replicas.values()))
     what = chance.randrange(16)
@@ -573,7 +573,7 @@ def inject_event(story: Story, chance: random.Random) -> bool:
 def violations(seed: int, steps: int = 120) -> str:
     chance = random.Random(seed)
     size = chance.choice([2, 3, 4, 5])
-    story = Story(size, chance.randint(1, size - 1))
+    story = SimulatedCluster(size, chance.randint(1, size - 1))
     for _step in range(steps):
         late = inject_event(story, chance)
         found = wrong(story, late)
@@ -599,7 +599,7 @@ def test_random_sequences_include_deaths() -> None:
     seen: set[str] = set()
     for seed in range(60):
         chance = random.Random(seed)
-        story = Story(3, 1)
+        story = SimulatedCluster(3, 1)
         for _step in range(120):
             inject_event(story, chance)
             for _look in range(chance.choice([0, 0, 1, 6])):
@@ -626,8 +626,8 @@ def test_mutant_with_broken_rule_is_detected(mutant: str, monkeypatch: pytest.Mo
 
 
 def test_mutant_counting_late_ticks_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
-    note = verdicts.note
-    monkeypatch.setattr(verdicts, "note", lambda watched, tick: note(watched, dataclasses.replace(tick, late=False)))
+    note = verdicts.record_tick
+    monkeypatch.setattr(verdicts, "record_tick", lambda watched, tick: note(watched, dataclasses.replace(tick, late=False)))
     assert any("late" in violations(seed) for seed in range(300))
 
 
@@ -658,8 +658,8 @@ def test_default_thresholds_are_consistent_and_bad_ones_are_reported() -> None:
 
 def test_heartbeat_counts_are_passed_to_failover() -> None:
     story = healthy_cluster()
-    assert verdicts.heard_before(story.watched, story.timing) == {}
+    assert verdicts.quiet_heartbeat_counts(story.watched, story.timing) == {}
     story.hang()
     story.until(DEAD_OR_ISOLATED, 4.0)
-    heard = verdicts.heard_before(story.watched, story.timing)
+    heard = verdicts.quiet_heartbeat_counts(story.watched, story.timing)
     assert heard == {uuid_of(i): story.replicas[f"db{i}"].heartbeats for i in (2, 3)}

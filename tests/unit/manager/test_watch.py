@@ -24,7 +24,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import a
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.config import ClusterConfig, Config, Hook
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.history import History
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.policy import Rules, Window
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.returning import HOST_FIRST
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.returning import HOST_GRACE
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.status import explain
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.verdict import Timing
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.view import View
@@ -33,7 +33,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session i
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member
 from ansible_collections.lossless.mysql_ha.tests.unit.topology import situations
 
-from .peer import Peer, columns, uuid_of
+from .peer import FakeMysqld, columns, uuid_of
 from .samples import manager_file
 
 TIMEOUT = 15.0
@@ -72,7 +72,7 @@ class Site:
     def __init__(self, place: Path, *, timing: Timing = TIMING, **rules: Any) -> None:
         self.place = place
         self.timing = timing
-        self.peers = {n: Peer(columns(n)) for n in (1, 2, 3)}
+        self.peers = {n: FakeMysqld(columns(n)) for n in (1, 2, 3)}
         self.lines: list[str] = []
         self.failover = Failover(self)
         self.beat = 17
@@ -215,7 +215,7 @@ def test_restarted_primary_is_made_writable_if_its_host_does_not(site: Site) -> 
     closed(site)
     site.until(lambda: operations.done, "the operation")
     assert operations.done == [("reopen", "db1")]
-    assert time.monotonic() - began >= HOST_FIRST, "its own host gets the first attempt"
+    assert time.monotonic() - began >= HOST_GRACE, "its own host gets the first attempt"
     site.change(1, read_only="0")
     entry = site.until(lambda: site.manager.recoveries("ledger"), "its entry")[0]
     assert (entry["trigger"], entry["operation"], entry["member"]) == ("maintenance", "reopen", "db1")
@@ -234,7 +234,7 @@ def test_failed_receiver_is_restarted(site: Site) -> None:
 
 
 def test_stopped_receivers_are_started_when_writes_are_unavailable(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(returning, "PERSON_FIRST", 1.0)
+    monkeypatch.setattr(returning, "OPERATOR_GRACE", 1.0)
     operations = Operations()
     site.start(maintain=operations, is_due=operations.is_due)
     site.wait_until_healthy()
@@ -254,7 +254,7 @@ def test_primary_is_not_made_writable_with_too_few_semi_sync_replicas(site: Site
     for number in (2, 3):
         site.change(number, receiver="CONNECTING")
     closed(site)
-    time.sleep(HOST_FIRST + 1.0)
+    time.sleep(HOST_GRACE + 1.0)
     assert not operations.asked
 
 
@@ -264,7 +264,7 @@ def test_paused_manager_does_not_make_primary_writable(site: Site) -> None:
     site.wait_until_healthy()
     site.manager.pause("ledger", "ann", "work on its disk", None)
     closed(site)
-    time.sleep(HOST_FIRST + 1.0)
+    time.sleep(HOST_GRACE + 1.0)
     assert not operations.asked
     site.manager.resume("ledger", "ann")
     site.until(lambda: operations.done, "the operation")
@@ -577,7 +577,7 @@ def test_status_has_documented_shape(tmp_path: Path) -> None:
 def test_explain_runs_failover_dry_run() -> None:
     healthy = situations.healthy(situations.term(3, 1))
     config = ClusterConfig("ledger", healthy.members, Login("x"), ReplicationLogin("r", ""))
-    view = View(config, watch.Watched(), watch.Verdict("healthy", ()), watch.Rest(), 0.0, 0.0)
+    view = View(config, watch.ClusterState(), watch.Verdict("healthy", ()), watch.NoAction(), 0.0, 0.0)
     found = explain(view, healthy, ())
     assert found["would"] == "a semi-sync replica would be promoted"
     assert found["plan"] and not found["obstacles"] and found["durability"]
@@ -649,7 +649,7 @@ def test_the_process_serves_reloads_and_ends(tmp_path: Path) -> None:
     import subprocess
     import sys
 
-    peer = Peer(columns(1))
+    peer = FakeMysqld(columns(1))
     path = tmp_path / "manager.json"
     values = manager_file(state_directory=str(tmp_path / "state"), journal_directory=str(tmp_path / "journal"))
     values["clusters"][0]["members"] = [{"name": "db1", "host": "127.0.0.1", "port": peer.port}]

@@ -153,7 +153,7 @@ def _by(to: argparse.ArgumentParser) -> None:
     to.add_argument("--by", metavar="NAME", help="the operator's name, for the history (default: the login user)")
 
 
-class World:
+class Environment:
     """A command's streams, environment and clock, injectable so that tests need no terminal."""
 
     def __init__(
@@ -168,8 +168,8 @@ class World:
         self.environ = os.environ if environ is None else environ
         self.clock = clock
 
-    def pen(self, stream: TextIO) -> terminal.Pen:
-        return terminal.Pen(colour=stream.isatty() and not self.environ.get("NO_COLOR"))
+    def pen(self, stream: TextIO) -> terminal.Styler:
+        return terminal.Styler(colour=stream.isatty() and not self.environ.get("NO_COLOR"))
 
     def user(self) -> str:
         """Return the operator's login name: under sudo, the invoking user instead of root."""
@@ -190,7 +190,7 @@ Answer = tuple[Any, str, int]
 class Commands:
     """One method for each command: it calls the manager and formats the response."""
 
-    def __init__(self, options: argparse.Namespace, manager: client.Client, world: World) -> None:
+    def __init__(self, options: argparse.Namespace, manager: client.Client, world: Environment) -> None:
         self._options = options
         self._manager = manager
         self._pen = world.pen(world.out)
@@ -203,8 +203,8 @@ class Commands:
             return found, terminal.cluster(found, self._pen), ATTENTION if found["needs_attention"] else DONE
         response = self._manager.get("api", "status")
         now = real(mapping(response.get("manager")).get("now")) or self._world.clock()
-        attention = any(row.look.needs_attention for row in urgency.rows(response, now)) or bool(
-            urgency.trouble(response, now)
+        attention = any(row.assessment.needs_attention for row in urgency.rows(response, now)) or bool(
+            urgency.manager_problem(response, now)
         )
         return response, terminal.status(response, self._pen), ATTENTION if attention else DONE
 
@@ -244,14 +244,14 @@ class Commands:
             *("api", "clusters", chosen.cluster, "members", chosen.member, chosen.operation),
             body={"by": self._by(), "reason": chosen.reason},
         )
-        return response, terminal.maintained(response, self._pen), DONE
+        return response, terminal.member_operation(response, self._pen), DONE
 
     def backups(self) -> Answer:
         name = self._options.cluster
         response = self._manager.get("api", "backups", *([name] if name else []))
         clusters = {str(key): {"backups": value} for key, value in mapping(response.get("clusters")).items()}
         now = real(response.get("now")) or self._world.clock()
-        assessments = [kept.look(cluster, now) for cluster in clusters.values()]
+        assessments = [kept.assess_backups(cluster, now) for cluster in clusters.values()]
         attention = any(backup is not None and backup.attention for backup in assessments)
         text = terminal.backups(clusters, now, self._pen, in_full=bool(name) or len(clusters) == 1)
         return response, text, ATTENTION if attention else DONE
@@ -292,7 +292,7 @@ def _manager(options: argparse.Namespace) -> client.Client:
     )
 
 
-def run(options: argparse.Namespace, world: World) -> tuple[TextIO, str, int]:
+def run(options: argparse.Namespace, world: Environment) -> tuple[TextIO, str, int]:
     """Run the command and return the output stream, the text and the exit code."""
     as_json = getattr(options, "json", False)
     try:
@@ -314,9 +314,9 @@ def _as_json(value: Any) -> str:
     return json.dumps(value, indent=2) + "\n"
 
 
-def main(arguments: Optional[Sequence[str]] = None, world: Optional[World] = None) -> int:
+def main(arguments: Optional[Sequence[str]] = None, world: Optional[Environment] = None) -> int:
     options = parser().parse_args(arguments)
-    stream, text, code = run(options, world or World())
+    stream, text, code = run(options, world or Environment())
     try:
         stream.write(text)
         stream.flush()

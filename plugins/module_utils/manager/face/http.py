@@ -21,11 +21,11 @@ from . import routes
 THREADS, SOCKET_THREADS = 16, 8
 """Concurrent requests over TCP and over the Unix socket. Separate, so TCP clients cannot lock out the operator."""
 
-EXPLAINED_S = 10.0
+EXPLAIN_CACHE_S = 10.0
 """Seconds for which an ``explain`` result is cached for TCP clients. The Unix socket always gets a fresh one."""
 
 
-def _site(front: routes.Front, *, trusted: bool, threads: int, read_s: float) -> Site:
+def _site(front: routes.Context, *, trusted: bool, threads: int, read_s: float) -> Site:
     def answer(request: Request) -> Reply:
         return routes.answer(front, request, time.time())
 
@@ -47,13 +47,13 @@ class Server:
         except OSError as error:
             raise listen_error(f"{address}, port {port}", error.strerror or str(error)) from error
         loopback = ipaddress.ip_address(str(target[0]).partition("%")[0]).is_loopback
-        front = routes.Front(api, token, loopback, self._log, routes.Explainer(api, EXPLAINED_S))
+        front = routes.Context(api, token, loopback, self._log, routes.Explainer(api, EXPLAIN_CACHE_S))
         site = _site(front, trusted=False, threads=THREADS, read_s=read_s)
         self.port = self._listeners.listen(address, port, site)
         self._log(6, f"HTTP on {address}, port {self.port}" + ("" if token else ", read-only: no token is configured"))
 
     def listen_socket(self, api: Api, path: str, read_s: float) -> None:
-        front = routes.Front(api, "", False, self._log, routes.Explainer(api, 0.0))
+        front = routes.Context(api, "", False, self._log, routes.Explainer(api, 0.0))
         site = _site(front, trusted=True, threads=SOCKET_THREADS, read_s=read_s)
         _remove_stale_socket(path)
         # Create the socket with its final mode: permissions are checked at connect time, so a later chmod would race.

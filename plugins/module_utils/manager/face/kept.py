@@ -26,7 +26,7 @@ OFFSITE_AFTER = 86400.0
 
 
 @dataclasses.dataclass(frozen=True)
-class Kept:
+class BackupStatus:
     """A cluster's backup status.
 
     ``attention``: whether an operator is needed. ``headline``: a sentence without its full stop. ``why``: one sentence
@@ -46,7 +46,7 @@ def catalogue(cluster: Fields) -> Fields:
     return mapping(mapping(cluster.get("backups")).get("catalogue"))
 
 
-def look(cluster: Fields, now: float) -> Optional[Kept]:
+def assess_backups(cluster: Fields, now: float) -> Optional[BackupStatus]:
     """Assess the cluster's backups. Return None if it has no backup host configured."""
     known = mapping(cluster.get("backups"))
     if not known:
@@ -56,19 +56,19 @@ def look(cluster: Fields, now: float) -> Optional[Kept]:
     unreachable = bool(trouble) and (old is None or old > UNKNOWN_AFTER)
     if not data:
         if not trouble:
-            return Kept(False, "backup host not polled yet")
-        return Kept(True, "backup status unknown", (f"{trouble}.",), _UNREACHABLE_HINT)
+            return BackupStatus(False, "backup host not polled yet")
+        return BackupStatus(True, "backup status unknown", (f"{trouble}.",), _UNREACHABLE_HINT)
     window = mapping(data.get("promise"))
     state = str(window.get("state"))
     why = [f"{trouble}. This backup status is {seconds(old)} old."] if trouble else []
     why += [f"{_capitalize(window.get('why'))}."] if state == BROKEN and window.get("why") else []
-    why += [f"{sentence}." for sentence in map(_failure, failed(data))]
+    why += [f"{sentence}." for sentence in map(_failure, failed_schedules(data))]
     damages = [mapping(damage) for damage in sequence(data.get("damages"))]
     why += [f"Unreadable: {damage.get('message')}." for damage in damages]
     why += [
         f"{full.get('name')} cannot be restored: {full.get('problem')}." for full in fulls(data) if full.get("problem")
     ]
-    why += [f"{full.get('name')} failed restore verification: {full.get('verdict')}." for full in unrestored(data)]
+    why += [f"{full.get('name')} failed restore verification: {full.get('verdict')}." for full in failed_verifications(data)]
     offsite = mapping(data.get("offsite"))
     lacking = age(offsite.get("whole_at"), now)
     lacks_copies = lacking is not None and lacking > OFFSITE_AFTER
@@ -78,13 +78,13 @@ def look(cluster: Fields, now: float) -> Optional[Kept]:
         _UNREACHABLE_HINT if unreachable else "",
         _OFFSITE_HINT if lacks_copies else "",
     ]
-    steps += [each.get("next_step") for each in (*failed(data), *damages)]
-    return Kept(
+    steps += [each.get("next_step") for each in (*failed_schedules(data), *damages)]
+    return BackupStatus(
         # A problem that only time can fix does not ask for attention, so that it cannot mask the next problem.
         attention=_needs_operator(window, state)
         or unreachable
         or lacks_copies
-        or bool(damages or failed(data) or unrestored(data)),
+        or bool(damages or failed_schedules(data) or failed_verifications(data)),
         headline=_headline(data, window, state),
         why=tuple(why),
         next_step=" ".join(dict.fromkeys(str(step) for step in steps if step)),
@@ -117,7 +117,7 @@ def _headline(data: Fields, window: Fields, state: str) -> str:
         return f"PITR covers the time since {since}; the full {days} from {until}"
     if not sequence(data.get("covered")):
         return "nothing can be restored"
-    lost = missing(data)
+    lost = missing_seconds(data)
     return (
         f"PITR is missing {seconds(lost)} of the last {days}"
         if lost
@@ -125,7 +125,7 @@ def _headline(data: Fields, window: Fields, state: str) -> str:
     )
 
 
-def missing(data: Fields) -> float:
+def missing_seconds(data: Fields) -> float:
     """Return the number of seconds in the PITR window that cannot be restored."""
     at = real(data.get("at")) or 0.0
     begin = at - (real(mapping(data.get("promise")).get("days")) or 0.0) * DAY
@@ -147,7 +147,7 @@ def fulls(data: Fields) -> tuple[Mapping[str, Any], ...]:
     return tuple(map(mapping, sequence(data.get("fulls"))))
 
 
-def failed(data: Fields) -> tuple[Mapping[str, Any], ...]:
+def failed_schedules(data: Fields) -> tuple[Mapping[str, Any], ...]:
     """Return the schedules whose last full backup failed."""
     return tuple(map(mapping, sequence(data.get("failed"))))
 
@@ -158,12 +158,12 @@ def _failure(failure: Fields) -> str:
     return f"The full backup {failure.get('schedule')} {often} at {utc(failure.get('since'))}: {failure.get('why')}"
 
 
-def damaged(data: Fields) -> int:
+def count_damaged(data: Fields) -> int:
     """Count the repository parts that cannot be read or restored."""
     return len(sequence(data.get("damages"))) + sum(bool(full.get("problem")) for full in fulls(data))
 
 
-def unrestored(data: Fields) -> tuple[Mapping[str, Any], ...]:
+def failed_verifications(data: Fields) -> tuple[Mapping[str, Any], ...]:
     """Return the full backups whose last restore verification did not pass."""
     return tuple(full for full in fulls(data) if full.get("verdict") not in ("", None, PASS))
 
@@ -174,13 +174,13 @@ def last_full(data: Fields) -> Optional[float]:
     return max((at for at in done if at is not None), default=None)
 
 
-def last_proven(data: Fields) -> Optional[float]:
+def last_verified(data: Fields) -> Optional[float]:
     """Return when a backup last passed restore verification."""
     proven = [real(full.get("proven_at")) for full in fulls(data)]
     return max((at for at in proven if at is not None), default=None)
 
 
-def behind(cluster: Fields, now: float) -> Optional[float]:
+def archiver_lag(cluster: Fields, now: float) -> Optional[float]:
     """Return the binlog archiver's lag in seconds, plus the time for which the backup host has been unreachable."""
     known = mapping(cluster.get("backups"))
     given = real(mapping(catalogue(cluster).get("stream")).get("behind_s"))
@@ -189,11 +189,11 @@ def behind(cluster: Fields, now: float) -> Optional[float]:
 
 
 def _facts(cluster: Fields, data: Fields, now: float) -> Iterator[tuple[str, str]]:
-    taken, proven = last_full(data), last_proven(data)
+    taken, proven = last_full(data), last_verified(data)
     yield "last full backup", f"{seconds(age(taken, now))} ago" if taken is not None else "none"
     yield "last verified", f"{seconds(age(proven, now))} ago" if proven is not None else "never"
     stream = mapping(data.get("stream"))
-    late = behind(cluster, now)
+    late = archiver_lag(cluster, now)
     state = str(stream.get("state") or "")
     state_suffix = "" if state in ("", "streaming") else f", {state}"
     yield "binlog archiver", f"lag {seconds(late)}{state_suffix}" if late is not None else "none"

@@ -40,7 +40,7 @@ def _manager(status: standing.Fields, now: float) -> Iterator[Family]:
         "mysql_ha_manager_up",
         "gauge",
         "1 while the manager polls on schedule, as /health reports.",
-        [((), float(not urgency.trouble(status, now)))],
+        [((), float(not urgency.manager_problem(status, now)))],
     )
     for name, kind, help_text, value in (
         ("mysql_ha_manager_start_time_seconds", "gauge", "Start time of the manager, since the epoch.", "started_at"),
@@ -80,13 +80,13 @@ def _clusters(rows: Sequence[urgency.Row], now: float) -> Iterator[Family]:
         "mysql_ha_cluster_needs_attention",
         "gauge",
         "1 when the status is WARNING or CRITICAL, including while the manager is acting.",
-        [(_cluster_labels(row), float(row.look.needs_attention)) for row in rows],
+        [(_cluster_labels(row), float(row.assessment.needs_attention)) for row in rows],
     )
     yield (
         "mysql_ha_cluster_needs_person",
         "gauge",
         "1 when the status is CRITICAL: writes are unavailable or unsafe, and an operator is needed now.",
-        [(_cluster_labels(row), float(row.look.level == urgency.PERSON)) for row in rows],
+        [(_cluster_labels(row), float(row.assessment.level == urgency.PERSON)) for row in rows],
     )
     yield (
         "mysql_ha_cluster_writable",
@@ -142,7 +142,7 @@ def _clusters(rows: Sequence[urgency.Row], now: float) -> Iterator[Family]:
         "gauge",
         "Members that responded to the last poll.",
         [
-            (_cluster_labels(row), float(sum(standing.answers(m) for _name, m in standing.members(row.cluster))))
+            (_cluster_labels(row), float(sum(standing.is_reachable(m) for _name, m in standing.members(row.cluster))))
             for row in rows
         ],
     )
@@ -158,7 +158,7 @@ def _members(rows: Sequence[urgency.Row]) -> Iterator[Family]:
         "mysql_ha_member_up",
         "gauge",
         "1 when the member responded to the last poll.",
-        [(labels, float(standing.answers(member))) for labels, member, _primary in every],
+        [(labels, float(standing.is_reachable(member))) for labels, member, _primary in every],
     )
     yield (
         "mysql_ha_member_primary",
@@ -195,7 +195,7 @@ def _members(rows: Sequence[urgency.Row]) -> Iterator[Family]:
 def _replicas(rows: Sequence[urgency.Row]) -> Iterator[tuple[Labels, standing.Fields, standing.Fields]]:
     for row in rows:
         for name, member in standing.members(row.cluster):
-            if name != row.cluster.get("primary") and standing.answers(member):
+            if name != row.cluster.get("primary") and standing.is_reachable(member):
                 yield (("cluster", row.name), ("member", name)), member, row.cluster
 
 
@@ -237,16 +237,16 @@ def _backups(rows: Sequence[urgency.Row], now: float) -> Iterator[Family]:
         (
             "mysql_ha_backup_last_restored_time_seconds",
             "When a full backup last passed restore verification, since the epoch.",
-            kept.last_proven,
+            kept.last_verified,
         ),
-        ("mysql_ha_backup_missing_seconds", "Seconds in the PITR window that cannot be restored.", kept.missing),
+        ("mysql_ha_backup_missing_seconds", "Seconds in the PITR window that cannot be restored.", kept.missing_seconds),
     ):
         yield name, "gauge", about, [(_cluster_labels(row), read(catalogue)) for row, catalogue in catalogues]
     yield (
         "mysql_ha_backup_behind_seconds",
         "gauge",
         "Lag of the binlog archiver, plus the time for which the backup host has been unreachable.",
-        [(_cluster_labels(row), kept.behind(row.cluster, now)) for row, _catalogue in catalogues],
+        [(_cluster_labels(row), kept.archiver_lag(row.cluster, now)) for row, _catalogue in catalogues],
     )
     copied = [(row, mapping(catalogue["offsite"])) for row, catalogue in catalogues if catalogue.get("offsite")]
     for name, about, key in (
@@ -267,19 +267,19 @@ def _backups(rows: Sequence[urgency.Row], now: float) -> Iterator[Family]:
         "mysql_ha_backup_damaged_parts",
         "gauge",
         "Unreadable parts of the repository, and full backups with missing files.",
-        [(_cluster_labels(row), float(kept.damaged(catalogue))) for row, catalogue in catalogues],
+        [(_cluster_labels(row), float(kept.count_damaged(catalogue))) for row, catalogue in catalogues],
     )
     yield (
         "mysql_ha_backup_failed_restores",
         "gauge",
         "Full backups whose last restore verification failed.",
-        [(_cluster_labels(row), float(len(kept.unrestored(catalogue)))) for row, catalogue in catalogues],
+        [(_cluster_labels(row), float(len(kept.failed_verifications(catalogue)))) for row, catalogue in catalogues],
     )
     yield (
         "mysql_ha_backup_failed_schedules",
         "gauge",
         "Schedules whose last full backup failed.",
-        [(_cluster_labels(row), float(len(kept.failed(catalogue)))) for row, catalogue in catalogues],
+        [(_cluster_labels(row), float(len(kept.failed_schedules(catalogue)))) for row, catalogue in catalogues],
     )
 
 
@@ -316,7 +316,7 @@ def _recoveries(rows: Sequence[urgency.Row], recoveries: Sequence[standing.Field
         "mysql_ha_last_recovery_unacknowledged",
         "gauge",
         "1 until an operator acknowledges the last recovery.",
-        [(labels, float(urgency.is_open(recovery))) for labels, recovery in last if recovery],
+        [(labels, float(urgency.is_unacknowledged(recovery))) for labels, recovery in last if recovery],
     )
 
 

@@ -52,7 +52,7 @@ _OUTCOME_SIGNS: Mapping[str, str] = {
 
 
 def _since(row: urgency.Row) -> str:
-    at = utc(urgency.since(row.look, row.cluster))
+    at = utc(urgency.since(row.assessment, row.cluster))
     return "" if at == "-" else f'<span class="soft since">since {text(at)}</span>'
 
 
@@ -93,7 +93,7 @@ def cluster(
 ) -> str:
     """Render one cluster: status, failover dry run and history. ``explained``: the result of ``Api.explain``."""
     found = mapping(mapping(status.get("clusters")).get(name))
-    row = urgency.Row(name, found, urgency.look(name, found, now))
+    row = urgency.Row(name, found, urgency.assess(name, found, now))
     body = "".join(
         (
             '<nav><a href="/">&larr; All clusters</a></nav>',
@@ -104,10 +104,10 @@ def cluster(
             _history(recoveries, now, False),
         )
     )
-    return _document(f"{name}: {row.look.headline}", body, (row,))
+    return _document(f"{name}: {row.assessment.headline}", body, (row,))
 
 
-def nothing_there(name: str, status: standing.Fields, now: float) -> str:
+def not_found(name: str, status: standing.Fields, now: float) -> str:
     body = (
         '<nav><a href="/">&larr; All clusters</a></nav>'
         f"{_header('', {}, status, now)}<h1>No cluster {text(name)}</h1>"
@@ -117,7 +117,7 @@ def nothing_there(name: str, status: standing.Fields, now: float) -> str:
 
 
 def _document(title: str, body: str, rows: Sequence[urgency.Row]) -> str:
-    urgent = sum(row.look.needs_attention for row in rows)
+    urgent = sum(row.assessment.needs_attention for row in rows)
     mark = f"({urgent}) " if urgent else ""
     return (
         '<!DOCTYPE html>\n<html lang="en"><head><meta charset="utf-8">'
@@ -134,7 +134,7 @@ def _header(summary: str, totals: Mapping[str, int], status: standing.Fields, no
     """Render the header: the overall status, the cluster counts by severity, and the manager's own health."""
     manager = mapping(status.get("manager"))
     late = urgency.lateness(status, now)
-    trouble = urgency.trouble(status, now)
+    trouble = urgency.manager_problem(status, now)
     started = phrases.age(manager.get("started_at"), now)
     facts = (
         f"<b>{text(manager.get('host'))}</b>",
@@ -184,7 +184,7 @@ def _levels(rows: Sequence[urgency.Row], now: float) -> str:
     parts = []
     few = len(rows) <= OPENED
     for level, words in urgency.LEVELS.items():
-        inside = [row for row in rows if row.look.level == level]
+        inside = [row for row in rows if row.assessment.level == level]
         if not inside:
             continue
         opened = inside[:cards_left] if few or level in urgency.ATTENTION else []
@@ -203,12 +203,12 @@ def _levels(rows: Sequence[urgency.Row], now: float) -> str:
 def _tile(row: urgency.Row, now: float) -> str:
     """Render a cluster as a small tile: its name, its primary and the number of reachable members."""
     members = standing.members(row.cluster)
-    up = sum(standing.answers(member) for _name, member in members)
-    label = row.cluster.get("primary") if row.look.level == urgency.WELL else row.look.headline
-    headline = urgency.for_long(row.look, row.cluster, now)
+    up = sum(standing.is_reachable(member) for _name, member in members)
+    label = row.cluster.get("primary") if row.assessment.level == urgency.WELL else row.assessment.headline
+    headline = urgency.headline_with_duration(row.assessment, row.cluster, now)
     title = text(f"{row.name}: {headline}; {up} of {len(members)} members reachable")
     return (
-        f'<li class="{row.look.level}"><a href="{_cluster_url(row.name)}" title="{title}">{_sign(row.look.level)}'
+        f'<li class="{row.assessment.level}"><a href="{_cluster_url(row.name)}" title="{title}">{_sign(row.assessment.level)}'
         f"<b>{text(row.name)}</b><small><span>{text(label)}</span><span>{up}/{len(members)}</span></small></a></li>"
     )
 
@@ -219,25 +219,25 @@ def _card(row: urgency.Row, now: float) -> str:
     facts = "".join(f"<div><dt>{title}</dt><dd>{text(value)}</dd></div>" for title, value in urgency.figures(found))
     recovery = mapping(found.get("last_recovery"))
     return (
-        f'<article class="card {row.look.level}">'
-        f'<header><h3>{_sign(row.look.level)}<a href="{_cluster_url(row.name)}">{text(row.name)}</a></h3>'
+        f'<article class="card {row.assessment.level}">'
+        f'<header><h3>{_sign(row.assessment.level)}<a href="{_cluster_url(row.name)}">{text(row.name)}</a></h3>'
         f"<dl>{facts}</dl>"
-        f"<p><b>{text(urgency.for_long(row.look, found, now))}</b> {_since(row)}</p></header>"
+        f"<p><b>{text(urgency.headline_with_duration(row.assessment, found, now))}</b> {_since(row)}</p></header>"
         f"{_reasons(row)}{_topology(found)}{timeline.strip(found, now)}{_last_recovery(recovery, row)}</article>"
     )
 
 
 def _reasons(row: urgency.Row) -> str:
     parts = []
-    reasons = phrases.sentences(row.cluster.get("reasons")) + row.look.why
+    reasons = phrases.sentences(row.cluster.get("reasons")) + row.assessment.why
     if reasons:
         parts.append(f'<div class="why"><h4>Why</h4>{_list(reasons)}</div>')
-    if row.look.next_step:
-        parts.append(f'<div class="why"><h4>What to do</h4><p>{text(row.look.next_step)}</p></div>')
+    if row.assessment.next_step:
+        parts.append(f'<div class="why"><h4>What to do</h4><p>{text(row.assessment.next_step)}</p></div>')
     held = urgency.holds(row.cluster)
     if held:
         parts.append(f'<div class="why"><h4>Why automatic failover is on hold</h4>{_list(held)}</div>')
-    commands = row.look.commands
+    commands = row.assessment.commands
     if commands:
         lines = "".join(f"<li><code>{text(command)}</code></li>" for command in commands)
         parts.append(f'<div class="why"><h4>Run on the manager\'s host</h4><ul class="plain">{lines}</ul></div>')
@@ -273,7 +273,7 @@ def _topology(found: standing.Fields) -> str:
 
 def _node(name: str, member: standing.Fields, role: str, attached: bool = True) -> str:
     """Render one server: name, location, poll result and replication lag."""
-    up = standing.answers(member)
+    up = standing.is_reachable(member)
     out = standing.is_out(member)
     state = "quiet" if out else "person" if not up else "well" if attached else "notice"
     where = " / ".join(text(part) for part in (member.get("city"), member.get("zone")) if part)
@@ -299,7 +299,7 @@ def _last_recovery(recovery: standing.Fields, row: urgency.Row) -> str:
     if not recovery:
         return ""
     line = urgency.recovery_line(recovery)
-    return "" if line in row.look.why else f'<p class="last soft">Last recovery: {text(line)}</p>'
+    return "" if line in row.assessment.why else f'<p class="last soft">Last recovery: {text(line)}</p>'
 
 
 # --- failover dry run ------------------------------------------------------------------------------------------------
@@ -348,7 +348,7 @@ def _entry(recovery: standing.Fields, now: float, with_cluster: bool) -> str:
     cells = (
         f"<td><time>{text(utc(recovery.get('at')))}</time>"
         f"<small>{text(gone)} ago, {text(recovery.get('trigger'))}</small></td>{where}",
-        f"<td class=outcome>{sign}<b>{text(urgency.result_said(recovery))}</b>{_details(recovery)}</td>",
+        f"<td class=outcome>{sign}<b>{text(urgency.result_text(recovery))}</b>{_details(recovery)}</td>",
         f"<td class=move data-label=Primary>{_primary_change(recovery)}</td>",
         f"<td data-label='Zero loss'>{text(recovery.get('zero_loss'))}</td>",
         f"<td class=number data-label='Write outage'>{text(phrases.milliseconds(recovery.get('outage_ms')))}</td>",
@@ -367,7 +367,7 @@ def _acknowledged(recovery: standing.Fields) -> str:
     seen = mapping(recovery.get("acknowledged"))
     if seen:
         return f"{text(seen.get('by'))}<small>{text(utc(seen.get('at')))}</small>"
-    if urgency.is_open(recovery):
+    if urgency.is_unacknowledged(recovery):
         return f"<b>not yet</b><small><code>mysql-ha ack {text(recovery.get('id'))}</code></small>"
     return "&ndash;"
 
@@ -380,7 +380,7 @@ def _details(recovery: standing.Fields) -> str:
     failed = [hook for hook in hooks if not hook.get("ok")]
     parts = []
     if urgency.is_maintenance(recovery):
-        parts.append(f"<h4>Request</h4><p>{text(urgency.asked_for(recovery))}</p>")
+        parts.append(f"<h4>Request</h4><p>{text(urgency.request_text(recovery))}</p>")
         for title, key in (("Steps", "plan"), ("Fault tolerance", "survives"), ("Notes", "notes")):
             label = phrases.sentences(recovery.get(key))
             parts.append(f"<h4>{title}</h4>{_list(label)}" if label else "")
@@ -409,7 +409,7 @@ def _details(recovery: standing.Fields) -> str:
     parts.append(f"<p class=soft>{', '.join(marks)}</p>" if marks else "")
     count = f", {len(failed)} hook{'s' if len(failed) > 1 else ''} failed" if failed else ""
     key = text(recovery.get("id"))
-    opened = " open" if refusal and urgency.is_open(recovery) else ""
+    opened = " open" if refusal and urgency.is_unacknowledged(recovery) else ""
     return f'<details data-key="{key}"{opened}><summary>details{count}</summary>{"".join(parts)}</details>'
 
 

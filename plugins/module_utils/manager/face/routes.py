@@ -68,7 +68,7 @@ class Explainer:
 
 
 @dataclasses.dataclass(frozen=True)
-class Front:
+class Context:
     """State shared by all requests. ``loopback``: the service is bound to loopback, so the Host header is checked.
 
     :param log: logs each requested change; takes a syslog priority and a line.
@@ -85,10 +85,10 @@ class Front:
 
 
 Query = Mapping[str, str]
-Read = Callable[[Front, Sequence[str], Query, float], Reply]
+Read = Callable[[Context, Sequence[str], Query, float], Reply]
 
 
-def answer(front: Front, request: Request, now: float) -> Reply:
+def answer(front: Context, request: Request, now: float) -> Reply:
     """Return the response to a request. An ``HaError`` becomes an error response; any other exception is a bug."""
     try:
         return _answer(front, request, now)
@@ -96,7 +96,7 @@ def answer(front: Front, request: Request, now: float) -> Reply:
         return http_service.failure(error, _STATUS.get(error.code))
 
 
-def _answer(front: Front, request: Request, now: float) -> Reply:
+def _answer(front: Context, request: Request, now: float) -> Reply:
     if front.loopback and not request.trusted:
         _check_host(request.host)
     path, _mark, query = request.target.partition("?")
@@ -163,7 +163,7 @@ def _check_host(host: str) -> None:
     )
 
 
-def _check_token(front: Front, request: Request) -> None:
+def _check_token(front: Context, request: Request) -> None:
     if request.trusted:
         return
     if not front.token:
@@ -186,12 +186,12 @@ def _check_token(front: Front, request: Request) -> None:
 
 
 # --- reading ---------------------------------------------------------------------------------------------------------
-def _status(front: Front, _names: Sequence[str], _query: Query, _now: float) -> Reply:
+def _status(front: Context, _names: Sequence[str], _query: Query, _now: float) -> Reply:
     with front.turn:
         return as_json(front.api.status())
 
 
-def _clusters(front: Front, _names: Sequence[str], _query: Query, now: float) -> Reply:
+def _clusters(front: Context, _names: Sequence[str], _query: Query, now: float) -> Reply:
     """Return ``{clusters: [...]}``: a summary of each cluster, most severe first."""
     with front.turn:
         return as_json({"clusters": [_summary(row) for row in urgency.rows(front.api.status(), now)]})
@@ -206,12 +206,12 @@ def _summary(row: urgency.Row) -> dict[str, Any]:
         "paused": bool(row.cluster.get("paused")),
         "maintenance": bool(row.cluster.get("maintenance")),
         "members": len(members),
-        "members_answering": sum(standing.answers(member) for _name, member in members),
+        "members_answering": sum(standing.is_reachable(member) for _name, member in members),
     }
 
 
 def _severity_fields(row: urgency.Row) -> dict[str, Any]:
-    assessment = row.look
+    assessment = row.assessment
     return {
         "name": row.name,
         "level": assessment.level,
@@ -220,16 +220,16 @@ def _severity_fields(row: urgency.Row) -> dict[str, Any]:
     }
 
 
-def _cluster(front: Front, names: Sequence[str], _query: Query, now: float) -> Reply:
+def _cluster(front: Context, names: Sequence[str], _query: Query, now: float) -> Reply:
     """Return a cluster as in ``status()``, plus its name, the time and its severity."""
     with front.turn:
         cluster = _find(front, names[0])
-    row = urgency.Row(names[0], cluster, urgency.look(names[0], cluster, now))
-    more = {"now": now, "why": row.look.why, "next_step": row.look.next_step, "commands": row.look.commands}
+    row = urgency.Row(names[0], cluster, urgency.assess(names[0], cluster, now))
+    more = {"now": now, "why": row.assessment.why, "next_step": row.assessment.next_step, "commands": row.assessment.commands}
     return as_json({**cluster, **_severity_fields(row), **more})
 
 
-def _find(front: Front, name: str) -> standing.Fields:
+def _find(front: Context, name: str) -> standing.Fields:
     clusters = mapping(front.api.status().get("clusters"))
     if name not in clusters:
         raise HaError(
@@ -241,7 +241,7 @@ def _find(front: Front, name: str) -> standing.Fields:
     return mapping(clusters[name])
 
 
-def _backups(front: Front, names: Sequence[str], _query: Query, now: float) -> Reply:
+def _backups(front: Context, names: Sequence[str], _query: Query, now: float) -> Reply:
     """Return ``{now, clusters: {name: backups}}`` as in ``status()``, for one cluster or all that have backups."""
     with front.turn:
         found = {names[0]: _find(front, names[0])} if names else mapping(front.api.status().get("clusters"))
@@ -251,7 +251,7 @@ def _backups(front: Front, names: Sequence[str], _query: Query, now: float) -> R
     )
 
 
-def _recoveries(front: Front, _names: Sequence[str], query: Query, _now: float) -> Reply:
+def _recoveries(front: Context, _names: Sequence[str], query: Query, _now: float) -> Reply:
     limit = _limit(query.get("limit", "100"))
     with front.turn:
         return as_json({"recoveries": front.api.recoveries(query.get("cluster", ""), limit)})
@@ -263,20 +263,20 @@ def _limit(text: str) -> int:
     return int(text)
 
 
-def _explain(front: Front, names: Sequence[str], _query: Query, now: float) -> Reply:
+def _explain(front: Context, names: Sequence[str], _query: Query, now: float) -> Reply:
     return as_json(front.explainer.explain(names[0], now))
 
 
-def _metrics(front: Front, _names: Sequence[str], _query: Query, now: float) -> Reply:
+def _metrics(front: Context, _names: Sequence[str], _query: Query, now: float) -> Reply:
     with front.turn:
         text = metrics.render(front.api.status(), front.api.recoveries("", HISTORY_LIMIT), now)
     return Reply(200, CONTENT_TYPE, text.encode())
 
 
-def _health(front: Front, _names: Sequence[str], _query: Query, now: float) -> Reply:
+def _health(front: Context, _names: Sequence[str], _query: Query, now: float) -> Reply:
     """Return 200 while polling is on schedule, else 503 with the reason. The body also counts running failovers."""
     status = front.api.status()
-    trouble = urgency.trouble(status, now)
+    trouble = urgency.manager_problem(status, now)
     clusters = mapping(status.get("clusters")).values()
     body = {
         "healthy": not trouble,
@@ -289,7 +289,7 @@ def _health(front: Front, _names: Sequence[str], _query: Query, now: float) -> R
     return as_json(body, 503 if trouble else 200)
 
 
-def _page(front: Front, _names: Sequence[str], query: Query, now: float) -> Reply:
+def _page(front: Context, _names: Sequence[str], query: Query, now: float) -> Reply:
     name = query.get("cluster", "")
     if name:
         return _cluster_page(front, name, now)
@@ -300,7 +300,7 @@ def _page(front: Front, _names: Sequence[str], query: Query, now: float) -> Repl
     return Reply(200, HTML, view.encode())
 
 
-def _cluster_page(front: Front, name: str, now: float) -> Reply:
+def _cluster_page(front: Context, name: str, now: float) -> Reply:
     try:
         explained = front.explainer.explain(name, now)
     except HaError as error:
@@ -308,14 +308,14 @@ def _cluster_page(front: Front, name: str, now: float) -> Reply:
     with front.turn:
         status = front.api.status()
         if name not in mapping(status.get("clusters")):
-            return Reply(404, HTML, page.nothing_there(name, status, now).encode())
+            return Reply(404, HTML, page.not_found(name, status, now).encode())
         view = page.cluster(name, status, front.api.recoveries(name, 100), explained, now)
     return Reply(200, HTML, view.encode())
 
 
 # --- changing --------------------------------------------------------------------------------------------------------
 @dataclasses.dataclass(frozen=True)
-class Wish:
+class ChangeRequest:
     """The body of a change request: operator, reason, end time (epoch seconds) and switchover target."""
 
     by: str
@@ -324,7 +324,7 @@ class Wish:
     to: str = "auto"
 
 
-Change = Callable[[Api, Sequence[str], Wish], Mapping[str, Any]]
+Change = Callable[[Api, Sequence[str], ChangeRequest], Mapping[str, Any]]
 
 
 def _maintain(operation: str) -> Change:
@@ -341,9 +341,9 @@ _CHANGES: Mapping[str, Change] = {
 }
 
 
-def _change(front: Front, change: str, names: Sequence[str], request: Request, now: float) -> Reply:
+def _change(front: Context, change: str, names: Sequence[str], request: Request, now: float) -> Reply:
     """Apply a change. ``names``: the cluster, the cluster and member, or the recovery; empty for all clusters."""
-    params = wish_of(request.body, now)
+    params = parse_change_request(request.body, now)
     if change == "pause" and not params.reason:
         _invalid("a pause needs a reason, for the on-call operator")
     way = "the socket" if request.trusted else "a token"
@@ -357,7 +357,7 @@ def _change(front: Front, change: str, names: Sequence[str], request: Request, n
     return as_json(done)
 
 
-def wish_of(body: bytes, now: float) -> Wish:
+def parse_change_request(body: bytes, now: float) -> ChangeRequest:
     """Parse and validate the body of a change request. Pure.
 
     :raises HaError: ``request_invalid``, with the cause.
@@ -368,7 +368,7 @@ def wish_of(body: bytes, now: float) -> Wish:
         _invalid("the body is not valid JSON")
     if not isinstance(given, dict):
         _invalid("the body must be one JSON object")
-    known = [field.name for field in dataclasses.fields(Wish)]
+    known = [field.name for field in dataclasses.fields(ChangeRequest)]
     unknown = sorted(set(given) - set(known))
     if unknown:
         _invalid(f"unknown keys: {', '.join(unknown)[:200]}; valid keys are {', '.join(known)}")
@@ -381,7 +381,7 @@ def wish_of(body: bytes, now: float) -> Wish:
         if moment is None or moment <= now:
             _invalid("until must be a future time, in seconds since the epoch")
         until = moment
-    return Wish(by=words["by"], reason=words.get("reason", ""), until=until, to=words.get("to") or "auto")
+    return ChangeRequest(by=words["by"], reason=words.get("reason", ""), until=until, to=words.get("to") or "auto")
 
 
 def _text(key: str, value: Any) -> str:

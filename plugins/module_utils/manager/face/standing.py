@@ -11,13 +11,13 @@ from .phrases import age, natural, seconds
 
 Fields = Mapping[str, Any]
 
-SETTLES = 60.0
+RECONNECT_GRACE_S = 60.0
 """Seconds in which a restarted, repointed or demoted server should replicate again. No advice is given earlier."""
 
 
-def silent_members(cluster: Fields) -> tuple[str, ...]:
+def unreachable_members(cluster: Fields) -> tuple[str, ...]:
     """Return the unreachable members, except those out of service, which are expected to be unreachable."""
-    return tuple(name for name, member in members(cluster) if not answers(member) and not is_out(member))
+    return tuple(name for name, member in members(cluster) if not is_reachable(member) and not is_out(member))
 
 
 def is_out(member: Fields) -> bool:
@@ -30,7 +30,7 @@ def out_of_service(cluster: Fields) -> dict[str, str]:
     return {name: str(member.get("out_of_service")) for name, member in members(cluster) if is_out(member)}
 
 
-def loose_members(cluster: Fields) -> tuple[str, ...]:
+def disconnected_members(cluster: Fields) -> tuple[str, ...]:
     """Return the reachable in-service replicas that receive nothing from the primary, and so cannot acknowledge."""
     primary = cluster.get("primary")
     if not primary:
@@ -38,11 +38,11 @@ def loose_members(cluster: Fields) -> tuple[str, ...]:
     return tuple(
         name
         for name, member in members(cluster)
-        if name != primary and answers(member) and not is_out(member) and link(member, cluster)[0] != "on"
+        if name != primary and is_reachable(member) and not is_out(member) and link(member, cluster)[0] != "on"
     )
 
 
-def answers(member: Fields) -> bool:
+def is_reachable(member: Fields) -> bool:
     return member.get("answer") == "ok"
 
 
@@ -79,20 +79,20 @@ def link(member: Fields, cluster: Fields) -> tuple[str, str]:
         return "trying", "connecting"
     if receiver == "OFF":
         return "off", "stopped"
-    return "none", "no source" if answers(member) else "unknown"
+    return "none", "no source" if is_reachable(member) else "unknown"
 
 
-def idle(cluster: Fields) -> dict[str, float]:
+def stalled_appliers(cluster: Fields) -> dict[str, float]:
     """Return the members whose applier makes no progress, with the duration in seconds."""
     still = {name: real(member.get("applies_nothing_s")) for name, member in members(cluster) if not is_out(member)}
     return {name: lasted for name, lasted in still.items() if lasted is not None}
 
 
-def loose(cluster: Fields, now: float) -> Iterator[str]:
+def describe_replication_problems(cluster: Fields, now: float) -> Iterator[str]:
     """Yield a sentence for each replica with a replication problem: what is in progress, or what to do."""
     found = dict(members(cluster))
     advised = []
-    for name in loose_members(cluster):
+    for name in disconnected_members(cluster):
         member = found[name]
         lasted = age(member.get("loose_since"), now)
         since = f" for {seconds(lasted)}" if lasted is not None else ""
@@ -102,7 +102,7 @@ def loose(cluster: Fields, now: float) -> Iterator[str]:
             yield f"Read replica {name} has errant transactions ({member['errant']}). Run: {rejoin_command(name)}"
         elif member.get("stuck"):
             yield f"{name} is connected to the primary but not receiving: {member['stuck']}."
-        elif lasted is not None and lasted < SETTLES:
+        elif lasted is not None and lasted < RECONNECT_GRACE_S:
             yield f"{name} is not replicating from the primary{since}" + (
                 ": its host is rejoining it automatically." if member.get("returning") else ": it may be reconnecting."
             )
@@ -118,7 +118,7 @@ def loose(cluster: Fields, now: float) -> Iterator[str]:
             f"{', '.join(advised)} {'is' if len(advised) == 1 else 'are'} not replicating from the primary: run the"
             " playbook lossless.mysql_ha.site."
         )
-    for name, still in idle(cluster).items():
+    for name, still in stalled_appliers(cluster).items():
         yield (
             f"{name} is receiving but has applied nothing for {seconds(still)}: its disk may be full, or a lock or a"
             " long transaction is blocking the applier."

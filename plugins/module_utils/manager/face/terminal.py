@@ -23,7 +23,7 @@ _COLOURS = {
 
 
 @dataclasses.dataclass(frozen=True)
-class Pen:
+class Styler:
     """Applies ANSI styles if ``colour`` is set. Signs and labels carry the same information without colour."""
 
     colour: bool = False
@@ -49,22 +49,22 @@ def clean(value: Any) -> str:
 
 
 # --- status ----------------------------------------------------------------------------------------------------------
-def status(data: standing.Fields, pen: Pen) -> str:
+def status(data: standing.Fields, pen: Styler) -> str:
     """Format the status of all clusters: healthy ones by name, the others in full."""
     manager = mapping(data.get("manager"))
     now = real(manager.get("now")) or 0.0
     rows = urgency.rows(data, now)
     lines = [pen.bold(urgency.title(data, rows, now)), pen.faint(_manager(manager, data, now))]
-    trouble = urgency.trouble(data, now)
+    trouble = urgency.manager_problem(data, now)
     if trouble:
         lines.append(pen.level(urgency.PERSON, f"x Polling is delayed: {trouble}."))
     if manager.get("dry_run"):
         lines.append(pen.level(urgency.QUIET, "= Dry run: this manager only logs what it would do."))
     for level in (urgency.PERSON, urgency.ACTING, urgency.NOTICE, urgency.QUIET):
         for row in rows:
-            if row.look.level == level:
+            if row.assessment.level == level:
                 lines += ["", *_row(row, now, pen)]
-    well = [row for row in rows if row.look.level == urgency.WELL]
+    well = [row for row in rows if row.assessment.level == urgency.WELL]
     if len(rows) == 1 and well:
         lines += ["", *_row(well[0], now, pen)]
     elif well:
@@ -85,7 +85,7 @@ def _manager(manager: standing.Fields, data: standing.Fields, now: float) -> str
     )
 
 
-def _healthy_list(rows: Sequence[urgency.Row], pen: Pen) -> Iterator[str]:
+def _healthy_list(rows: Sequence[urgency.Row], pen: Styler) -> Iterator[str]:
     """List the healthy clusters, several per line."""
     sign = pen.level(urgency.WELL, _SIGNS[urgency.WELL])
     yield f"{sign} {pen.bold(f'{len(rows)} healthy')}"
@@ -99,18 +99,18 @@ def _healthy_list(rows: Sequence[urgency.Row], pen: Pen) -> Iterator[str]:
     yield f"    {line}"
 
 
-def cluster(found: standing.Fields, pen: Pen) -> str:
+def cluster(found: standing.Fields, pen: Styler) -> str:
     """Format one cluster from the response of ``/api/clusters/NAME``."""
     now = real(found.get("now")) or 0.0
     name = str(found.get("name"))
-    return _text(_row(urgency.Row(name, found, urgency.look(name, found, now)), now, pen))
+    return _text(_row(urgency.Row(name, found, urgency.assess(name, found, now)), now, pen))
 
 
-def _row(row: urgency.Row, now: float, pen: Pen) -> Iterator[str]:
-    found, assessment = row.cluster, row.look
+def _row(row: urgency.Row, now: float, pen: Styler) -> Iterator[str]:
+    found, assessment = row.cluster, row.assessment
     yield (
         f"{pen.level(assessment.level, f'{_SIGNS[assessment.level]} {clean(row.name)}')}  "
-        f"{pen.level(assessment.level, urgency.for_long(assessment, found, now))}"
+        f"{pen.level(assessment.level, urgency.headline_with_duration(assessment, found, now))}"
         + pen.faint("".join(f"  {title} {clean(value)}" for title, value in urgency.figures(found)))
     )
     yield from _members(found, pen)
@@ -123,18 +123,18 @@ def _row(row: urgency.Row, now: float, pen: Pen) -> Iterator[str]:
         yield from _labelled("last", [urgency.recovery_line(recovery)], pen)
 
 
-def _labelled(word: str, lines: Iterable[str], pen: Pen) -> Iterator[str]:
+def _labelled(word: str, lines: Iterable[str], pen: Styler) -> Iterator[str]:
     for line in lines:
         yield f"    {pen.faint(f'{word:<5}')}{clean(line)}"
         word = ""
 
 
-def _members(found: standing.Fields, pen: Pen) -> Iterator[str]:
+def _members(found: standing.Fields, pen: Styler) -> Iterator[str]:
     """Format the primary, and below it each replica with the state of its replication link."""
     primary = found.get("primary")
     cells = []
     for name, member in standing.members(found):
-        up = standing.answers(member)
+        up = standing.is_reachable(member)
         first = name == primary
         kind, words = ("", "primary") if first else standing.link(member, found)
         lag = real(member.get("lag_s"))
@@ -161,7 +161,7 @@ def _members(found: standing.Fields, pen: Pen) -> Iterator[str]:
 
 
 # --- lists -----------------------------------------------------------------------------------------------------------
-def clusters(found: Sequence[standing.Fields], now: float, pen: Pen) -> str:
+def clusters(found: Sequence[standing.Fields], now: float, pen: Styler) -> str:
     """Format one line for each cluster from the response of ``/api/clusters``."""
     rows = [("", "CLUSTER", "STATE", "FOR", "PRIMARY", "UP", "TERM")]
     rows += [
@@ -184,7 +184,7 @@ def clusters(found: Sequence[standing.Fields], now: float, pen: Pen) -> str:
     )
 
 
-def history(found: Sequence[standing.Fields], pen: Pen) -> str:
+def history(found: Sequence[standing.Fields], pen: Styler) -> str:
     """Format the history, newest first, with the refusal and next step below each entry."""
     if not found:
         return "No failovers or switchovers recorded.\n"
@@ -194,7 +194,7 @@ def history(found: Sequence[standing.Fields], pen: Pen) -> str:
             utc(entry.get("at")),
             clean(entry.get("id")),
             clean(entry.get("cluster")),
-            clean(urgency.result_said(entry)),
+            clean(urgency.result_text(entry)),
             _primary_change(entry),
             clean(entry.get("zero_loss")),
             phrases.milliseconds(entry.get("outage_ms")),
@@ -205,10 +205,10 @@ def history(found: Sequence[standing.Fields], pen: Pen) -> str:
     lines = _columns(rows)
     out = [pen.faint(lines[0])]
     for entry, line in zip(found, lines[1:]):
-        bad = entry.get("outcome") in ("refused", "failed") and urgency.is_open(entry)
+        bad = entry.get("outcome") in ("refused", "failed") and urgency.is_unacknowledged(entry)
         out.append(pen.level(urgency.PERSON, line) if bad else line)
         if urgency.is_maintenance(entry):
-            out += _labelled("for", [urgency.asked_for(entry)], pen)
+            out += _labelled("for", [urgency.request_text(entry)], pen)
         out += _labelled("why", phrases.sentences(entry.get("refusal")), pen)
         out += _labelled("next", [str(entry["next_step"])] if entry.get("next_step") else [], pen)
     return _text(out)
@@ -221,10 +221,10 @@ def _primary_change(entry: standing.Fields) -> str:
 
 def _acknowledged_by(entry: standing.Fields) -> str:
     seen = mapping(entry.get("acknowledged"))
-    return clean(seen.get("by")) if seen else "not yet" if urgency.is_open(entry) else "-"
+    return clean(seen.get("by")) if seen else "not yet" if urgency.is_unacknowledged(entry) else "-"
 
 
-def recovery(entry: standing.Fields, pen: Pen) -> str:
+def recovery(entry: standing.Fields, pen: Styler) -> str:
     """Format one recovery in full, such as the result of a switchover."""
     lines = [pen.bold(f"{clean(entry.get('cluster'))}: {clean(urgency.recovery_line(entry))}")]
     lines += _labelled("run", [f"{entry['run_id']}, recovery {entry.get('id')}"] if entry.get("run_id") else [], pen)
@@ -238,10 +238,10 @@ def recovery(entry: standing.Fields, pen: Pen) -> str:
     return _text(lines)
 
 
-def maintained(entry: standing.Fields, pen: Pen) -> str:
+def member_operation(entry: standing.Fields, pen: Styler) -> str:
     """Format a member operation: its result, its steps, and the fault tolerance if n may have changed."""
-    lines = [pen.bold(f"{clean(entry.get('cluster'))}: {clean(urgency.result_said(entry))}")]
-    lines += _labelled("for", [urgency.asked_for(entry)], pen)
+    lines = [pen.bold(f"{clean(entry.get('cluster'))}: {clean(urgency.result_text(entry))}")]
+    lines += _labelled("for", [urgency.request_text(entry)], pen)
     lines += _labelled("did", phrases.sentences(entry.get("plan")), pen)
     if entry.get("operation") in ("take_out", "bring_back"):
         lines += _labelled("now", phrases.sentences(entry.get("survives")), pen)
@@ -249,7 +249,7 @@ def maintained(entry: standing.Fields, pen: Pen) -> str:
     return _text(lines)
 
 
-def explained(data: standing.Fields, pen: Pen) -> str:
+def explained(data: standing.Fields, pen: Styler) -> str:
     """Format what would happen if the primary failed now."""
     lines = [
         pen.bold(f"{clean(data.get('cluster'))}: {urgency.verdict_text(data.get('verdict'))}"),
@@ -277,11 +277,11 @@ WIDTH = 60
 """Width of the timeline, in characters."""
 
 
-def backups(clusters: Mapping[str, standing.Fields], now: float, pen: Pen, *, in_full: bool) -> str:
+def backups(clusters: Mapping[str, standing.Fields], now: float, pen: Styler, *, in_full: bool) -> str:
     """Format the backup status: a summary for each cluster, or all details."""
     lines: list[str] = []
     for name in sorted(clusters, key=phrases.natural):
-        assessment = kept.look(clusters[name], now)
+        assessment = kept.assess_backups(clusters[name], now)
         if assessment is None:
             lines.append(f"{clean(name)}  no backup host is configured: see docs/backup-catalogue.md")
             continue
@@ -302,7 +302,7 @@ def backups(clusters: Mapping[str, standing.Fields], now: float, pen: Pen, *, in
     return _text(lines or ["No cluster has a backup host configured: see docs/backup-catalogue.md."])
 
 
-def _timeline(data: standing.Fields, pen: Pen) -> Iterator[str]:
+def _timeline(data: standing.Fields, pen: Styler) -> Iterator[str]:
     """Draw the PITR timeline: ``=`` restorable, ``x`` has a gap; above it full backups (``F``, ``P`` if verified)."""
     end, days = real(data.get("at")), real(mapping(data.get("promise")).get("days"))
     if end is None or not days or not 0 < days < 1e5:
@@ -331,7 +331,7 @@ def _timeline(data: standing.Fields, pen: Pen) -> Iterator[str]:
     yield pen.faint("     = restorable, x has a gap, F full backup, P full backup that passed verification")
 
 
-def _gaps_and_fulls(data: standing.Fields, now: float, pen: Pen) -> Iterator[str]:
+def _gaps_and_fulls(data: standing.Fields, now: float, pen: Styler) -> Iterator[str]:
     gaps = [f"{utc(start)} to {utc(end)}: {why}" for start, end, why in kept.gaps(data)]
     yield from _labelled("gap", gaps, pen)
     rows = [("FULL BACKUP", "SOURCE", "PITR FROM", "TO", "LAST VERIFIED")]
@@ -346,7 +346,7 @@ def _gaps_and_fulls(data: standing.Fields, now: float, pen: Pen) -> Iterator[str
         yield from ("", pen.faint(f"  {head}"), *(f"  {line}" for line in others))
 
 
-def error(code: str, message: str, reasons: Sequence[Any], next_step: str, pen: Pen) -> str:
+def error(code: str, message: str, reasons: Sequence[Any], next_step: str, pen: Styler) -> str:
     """Format an error or a refusal, with all its reasons and the next step."""
     more = [mapping(reason) for reason in reasons]
     if len(more) > 1:

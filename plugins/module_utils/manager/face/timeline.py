@@ -27,7 +27,7 @@ _MONTHS = ("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct",
 
 def strip(cluster: Fields, now: float) -> str:
     """Render the PITR status and the timeline, or nothing if the cluster has no backup host configured."""
-    assessment = kept.look(cluster, now)
+    assessment = kept.assess_backups(cluster, now)
     if assessment is None:
         return ""
     catalogue = kept.catalogue(cluster)

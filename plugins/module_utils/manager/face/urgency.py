@@ -12,10 +12,10 @@ from typing import Any, Iterable, Iterator, Mapping, Optional, Sequence
 
 from ...plain_words import mapping, real, utc
 from .. import readiness
-from ..verdict import ANSWERS, DEAD, DEAD_OR_ISOLATED
+from ..verdict import ALIVE_BUT_BLOCKED, DEAD, DEAD_OR_ISOLATED
 from . import kept
 from .phrases import age, milliseconds, natural, seconds, sentences
-from .standing import Fields, answers, idle, loose, loose_members, members, out_of_service, silent_members
+from .standing import Fields, is_reachable, stalled_appliers, describe_replication_problems, disconnected_members, members, out_of_service, unreachable_members
 
 ACTIONS = ("none", "waiting", "acting", "held")
 OUTCOMES = ("running", "promoted", "refused", "failed", "yielded", "superseded", "would_act")
@@ -33,7 +33,7 @@ LEVELS: Mapping[str, str] = {
 _SEVERITIES: Mapping[str, str] = {PERSON: "CRITICAL", ACTING: "WARNING", NOTICE: "WARNING", QUIET: "OK", WELL: "OK"}
 ATTENTION = (PERSON, ACTING, NOTICE)
 
-_LOST = (DEAD, DEAD_OR_ISOLATED, *ANSWERS)
+_LOST = (DEAD, DEAD_OR_ISOLATED, *ALIVE_BUT_BLOCKED)
 _VERDICT_TEXT: Mapping[str, str] = {
     "healthy": "healthy",
     "dead": "primary dead",
@@ -64,12 +64,12 @@ OPERATIONS: Mapping[str, str] = {operation.replace("_", "-"): operation for oper
 """Member operations: the name in routes and the CLI, mapped to the name in the API."""
 _AUTOMATIC_OPERATIONS: Mapping[str, str] = {"reopen": "made writable again", "follow": "reconciled with the primary"}
 """Operations that only the manager starts."""
-NOT_LOOKED_AT_S = 10.0
+STALE_AFTER_S = 10.0
 """Seconds after the last poll at which a cluster's status is flagged as stale."""
 
 
 @dataclasses.dataclass(frozen=True)
-class Look:
+class Assessment:
     """The severity of a cluster, and the reasons for it.
 
     ``level``: one of LEVELS. ``state``: the verdict as text. ``doing``: the manager's response, or what prevents the
@@ -105,12 +105,12 @@ def verdict_text(verdict: Any) -> str:
     return _VERDICT_TEXT.get(str(verdict), str(verdict or "unknown"))
 
 
-def outcome_said(outcome: Any) -> str:
+def outcome_text(outcome: Any) -> str:
     return _OUTCOMES.get(str(outcome), str(outcome or "unknown"))
 
 
 def _any_member_reachable(cluster: Fields) -> bool:
-    return any(answers(mapping(member)) for member in mapping(cluster.get("members")).values())
+    return any(is_reachable(mapping(member)) for member in mapping(cluster.get("members")).values())
 
 
 def is_maintenance(recovery: Fields) -> bool:
@@ -118,11 +118,11 @@ def is_maintenance(recovery: Fields) -> bool:
     return recovery.get("trigger") == "maintenance"
 
 
-def result_said(recovery: Fields) -> str:
+def result_text(recovery: Fields) -> str:
     """Describe the result of a history entry in a few words."""
     outcome = str(recovery.get("outcome"))
     if not is_maintenance(recovery):
-        return outcome_said(outcome)
+        return outcome_text(outcome)
     operation = str(recovery.get("operation"))
     done = {**_MANUAL_OPERATIONS, **_AUTOMATIC_OPERATIONS}.get(operation, operation)
     words = {
@@ -134,21 +134,21 @@ def result_said(recovery: Fields) -> str:
     return f"{recovery.get('member')} {words.get(outcome, outcome)}"
 
 
-def asked_for(recovery: Fields) -> str:
+def request_text(recovery: Fields) -> str:
     """Describe why an operation was requested, and by whom."""
     by, reason = recovery.get("by"), recovery.get("reason")
     return f"{reason} ({by})" if reason else f"requested by {by}"
 
 
-def look(name: str, cluster: Fields, now: float) -> Look:
+def assess(name: str, cluster: Fields, now: float) -> Assessment:
     """Assess one cluster, an entry of ``status()["clusters"]``."""
     if "group" in cluster:
         return _assess_group(cluster, now)
     recovery = mapping(cluster.get("last_recovery"))
-    open_recovery = recovery if is_open(recovery) else {}
+    open_recovery = recovery if is_unacknowledged(recovery) else {}
     backup_problem = _backup_problem(cluster, now)
     level = _level(cluster, open_recovery, backup_problem, now)
-    return Look(
+    return Assessment(
         level,
         _state(cluster),
         _action_text(cluster, level, backup_problem),
@@ -159,12 +159,12 @@ def look(name: str, cluster: Fields, now: float) -> Look:
     )
 
 
-def _assess_group(cluster: Fields, now: float) -> Look:
+def _assess_group(cluster: Fields, now: float) -> Assessment:
     """Assess an InnoDB Cluster. It elects and recovers by itself, so it is CRITICAL only if that takes too long."""
     wake_at = real(mapping(cluster.get("writes")).get("wake_at"))
     well = cluster.get("verdict") == "healthy" and not _is_stale(cluster, now)
     level = WELL if well else PERSON if wake_at is not None and now >= wake_at else NOTICE
-    return Look(
+    return Assessment(
         level,
         f"InnoDB Cluster {mapping(cluster['group']).get('status', 'not polled yet')}",
         next_step=""
@@ -196,7 +196,7 @@ _IMPACT: Mapping[str, str] = {
 }
 
 
-def _level(cluster: Fields, open_recovery: Fields, backup_problem: Optional[kept.Kept], now: float) -> str:
+def _level(cluster: Fields, open_recovery: Fields, backup_problem: Optional[kept.BackupStatus], now: float) -> str:
     """Return the level: first by write availability and outage duration, then by failover readiness."""
     verdict, action = str(cluster.get("verdict") or "unknown"), cluster.get("action")
     impacted = bool(_IMPACT.get(writes(cluster)))
@@ -220,7 +220,7 @@ def _level(cluster: Fields, open_recovery: Fields, backup_problem: Optional[kept
         return QUIET
     failover = mapping(cluster.get("failover"))
     out = out_of_service(cluster)
-    if silent_members(cluster) or loose_members(cluster) or idle(cluster) or failover.get("risks"):
+    if unreachable_members(cluster) or disconnected_members(cluster) or stalled_appliers(cluster) or failover.get("risks"):
         return NOTICE
     if failover.get("possible") is False and not out:
         return NOTICE
@@ -236,7 +236,7 @@ def _no_replica_receives(cluster: Fields) -> bool:
 
 
 def _is_stale(cluster: Fields, now: float) -> bool:
-    return (age(cluster.get("updated_at"), now) or 0.0) > NOT_LOOKED_AT_S
+    return (age(cluster.get("updated_at"), now) or 0.0) > STALE_AFTER_S
 
 
 def _state(cluster: Fields) -> str:
@@ -258,7 +258,7 @@ def _state(cluster: Fields) -> str:
 
 
 def _why(
-    cluster: Fields, open_recovery: Fields, level: str, backup_problem: Optional[kept.Kept], now: float
+    cluster: Fields, open_recovery: Fields, level: str, backup_problem: Optional[kept.BackupStatus], now: float
 ) -> Iterator[str]:
     if _is_stale(cluster, now):
         stale = seconds(age(cluster.get("updated_at"), now))
@@ -275,9 +275,9 @@ def _why(
             " to fail over."
         )
     if level not in (WELL, QUIET) and cluster.get("verdict") not in _LOST:
-        silent = silent_members(cluster)
+        silent = unreachable_members(cluster)
         yield from [f"Unreachable: {', '.join(silent)}."] if silent else []
-        yield from loose(cluster, now)
+        yield from describe_replication_problems(cluster, now)
     out = out_of_service(cluster)
     yield from (f"{member} is out of service: {reason}." for member, reason in out.items())
     yield from _failover_reasons(cluster, bool(out))
@@ -286,9 +286,9 @@ def _why(
         yield from backup_problem.why
 
 
-def _backup_problem(cluster: Fields, now: float) -> Optional[kept.Kept]:
+def _backup_problem(cluster: Fields, now: float) -> Optional[kept.BackupStatus]:
     """Return the backup status if it needs attention. While the primary is lost, backups can wait."""
-    found = kept.look(cluster, now) if cluster.get("verdict") not in _LOST else None
+    found = kept.assess_backups(cluster, now) if cluster.get("verdict") not in _LOST else None
     return found if found is not None and found.attention else None
 
 
@@ -312,7 +312,7 @@ def _write_reasons(cluster: Fields, level: str, now: float) -> Iterator[str]:
         yield f"Since {utc(found.get('since'))}. It has not recovered automatically."
 
 
-def _next_step(cluster: Fields, backup_problem: Optional[kept.Kept]) -> str:
+def _next_step(cluster: Fields, backup_problem: Optional[kept.BackupStatus]) -> str:
     """Return the operator's next step when no refusal gives one. The manager itself handles a dead primary."""
     if cluster.get("verdict") in _LOST or is_acting(cluster):
         return ""
@@ -349,7 +349,7 @@ def _failover_reasons(cluster: Fields, any_out_of_service: bool) -> Iterator[str
     yield from (f"Risk: {risk}." for risk in sentences(failover.get("risks")))
 
 
-def is_open(recovery: Fields) -> bool:
+def is_unacknowledged(recovery: Fields) -> bool:
     """Return whether this is an automatic recovery that this manager ended and no operator has acknowledged."""
     return (
         bool(recovery)
@@ -359,13 +359,13 @@ def is_open(recovery: Fields) -> bool:
     )
 
 
-def _action_text(cluster: Fields, level: str, backup_problem: Optional[kept.Kept]) -> str:
+def _action_text(cluster: Fields, level: str, backup_problem: Optional[kept.BackupStatus]) -> str:
     verdict, action = str(cluster.get("verdict") or "unknown"), cluster.get("action")
     if is_acting(cluster):
         return _operation_text(cluster)
     if verdict != "healthy":
         if action == "waiting":
-            refused = is_open(mapping(cluster.get("last_recovery"))) and verdict in _LOST
+            refused = is_unacknowledged(mapping(cluster.get("last_recovery"))) and verdict in _LOST
             return "failover unsuccessful, will retry" if level == PERSON or refused else "confirming the failure"
         if action == "held":
             return "failover on hold"
@@ -387,7 +387,7 @@ def _operation_text(cluster: Fields) -> str:
     entry = mapping(cluster.get("last_recovery"))
     if entry.get("outcome") == "running":
         if is_maintenance(entry):
-            return result_said(entry)
+            return result_text(entry)
         return "switchover in progress" if entry.get("trigger") == "switchover" else "failover in progress"
     if cluster.get("verdict") in _LOST:
         return "failover in progress"
@@ -397,12 +397,12 @@ def _operation_text(cluster: Fields) -> str:
     return f"checking whether {', '.join(back)} can be a semi-sync replica again" if back else "operation starting"
 
 
-def since(assessment: Look, cluster: Fields) -> Any:
+def since(assessment: Assessment, cluster: Fields) -> Any:
     """Return when the condition that leads the headline began."""
     return (mapping(cluster.get("writes")).get("since") if assessment.impact else None) or cluster.get("since")
 
 
-def for_long(assessment: Look, cluster: Fields, now: float) -> str:
+def headline_with_duration(assessment: Assessment, cluster: Fields, now: float) -> str:
     """Return the headline with severity and duration: ``CRITICAL: write outage for 95 s: primary dead``."""
     lasted = age(since(assessment, cluster), now)
     if assessment.impact:
@@ -456,7 +456,7 @@ def holds(cluster: Fields) -> tuple[str, ...]:
 def recovery_line(recovery: Fields) -> str:
     """Summarize a recovery in one sentence."""
     if is_maintenance(recovery):
-        return f"{utc(recovery.get('at'))}: {result_said(recovery)}, {asked_for(recovery)}."
+        return f"{utc(recovery.get('at'))}: {result_text(recovery)}, {request_text(recovery)}."
     old, new = recovery.get("old_primary"), recovery.get("new_primary")
     what = {
         "promoted": f"{old} to {new}",
@@ -464,12 +464,12 @@ def recovery_line(recovery: Fields) -> str:
         "would_act": f"dry run: would have replaced {old}",
         "yielded": f"the failover from {old} was left to another run, which holds the lock",
         "superseded": f"another manager had already replaced {old} with {new}",
-    }.get(str(recovery.get("outcome")), f"{old} was not replaced: {outcome_said(recovery.get('outcome'))}")
+    }.get(str(recovery.get("outcome")), f"{old} was not replaced: {outcome_text(recovery.get('outcome'))}")
     parts = [f"{utc(recovery.get('at'))}: {what}"]
     if recovery.get("outcome") == "promoted":
         parts += [f"zero loss {recovery['zero_loss']}"] if recovery.get("zero_loss") else []
         parts += [f"outage {milliseconds(recovery['outage_ms'])}"] if recovery.get("outage_ms") is not None else []
-    if is_open(recovery):
+    if is_unacknowledged(recovery):
         parts.append("not yet acknowledged")
     return ", ".join(parts) + "."
 
@@ -478,7 +478,7 @@ def recovery_line(recovery: Fields) -> str:
 class Row:
     name: str
     cluster: Fields
-    look: Look
+    assessment: Assessment
 
 
 def rows(status: Fields, now: float) -> tuple[Row, ...]:
@@ -487,15 +487,15 @@ def rows(status: Fields, now: float) -> tuple[Row, ...]:
     found = []
     for name, entry in mapping(status.get("clusters")).items():
         cluster = mapping(entry)
-        found.append(Row(str(name), cluster, look(str(name), cluster, now)))
-    return tuple(sorted(found, key=lambda row: (order.index(row.look.level), natural(row.name))))
+        found.append(Row(str(name), cluster, assess(str(name), cluster, now)))
+    return tuple(sorted(found, key=lambda row: (order.index(row.assessment.level), natural(row.name))))
 
 
 def count(found: Iterable[Row]) -> dict[str, int]:
     """Count the clusters at each level, including the empty levels."""
     totals = dict.fromkeys(LEVELS, 0)
     for row in found:
-        totals[row.look.level] += 1
+        totals[row.assessment.level] += 1
     return totals
 
 
@@ -526,7 +526,7 @@ def _of(number: int, many: str, verb: str) -> str:
 
 def title(status: Fields, found: Sequence[Row], now: float) -> str:
     """Return the top headline: the summary, unless polling is delayed and the summary may be stale."""
-    return "WARNING: polling is delayed, this status may be stale" if trouble(status, now) else summary(found)
+    return "WARNING: polling is delayed, this status may be stale" if manager_problem(status, now) else summary(found)
 
 
 # --- health of the manager -------------------------------------------------------------------------------------------
@@ -551,7 +551,7 @@ def late_limit(status: Fields) -> float:
     return max(1.0, 2 * (real(mapping(status.get("manager")).get("tick_s")) or 0.0))
 
 
-def trouble(status: Fields, now: float) -> str:
+def manager_problem(status: Fields, now: float) -> str:
     """Return why the manager itself is unhealthy, or an empty string."""
     late, limit = lateness(status, now), late_limit(status)
     if late is None:
