@@ -4,12 +4,12 @@
 
 from __future__ import annotations
 
-from ansible_collections.lossless.mysql_ha.plugins.plugin_utils.followed import Followed
+from ansible_collections.lossless.mysql_ha.plugins.plugin_utils.followed import ProgressAction
 
 
-class ActionModule(Followed):
+class ActionModule(ProgressAction):
     """Calls the module repeatedly until the clone has finished."""
 
-    WORD = "clone"
-    FIRST = ("passed_over", "diff")
-    ADDED = ("plan", "warnings")
+    PROGRESS_LABEL = "clone"
+    FIRST_CALL_KEYS = ("passed_over", "diff")
+    ACCUMULATED_KEYS = ("plan", "warnings")

@@ -4,10 +4,10 @@
 
 from __future__ import annotations
 
-from ansible_collections.lossless.mysql_ha.plugins.plugin_utils.followed import Followed
+from ansible_collections.lossless.mysql_ha.plugins.plugin_utils.followed import ProgressAction
 
 
-class ActionModule(Followed):
+class ActionModule(ProgressAction):
     """Calls the module repeatedly until everything is compared."""
 
-    WORD = "consistency"
+    PROGRESS_LABEL = "consistency"

@@ -14,16 +14,16 @@ from ansible.plugins.action import ActionBase
 from ansible.utils.display import Display
 
 
-class Followed(ActionBase):
+class ProgressAction(ActionBase):
     """Action plugin that calls the task's module repeatedly until it has finished.
 
     ``PROGRESS_LABEL`` starts each progress line. ``FIRST_CALL_KEYS`` are the result keys kept from the first call,
     because the last call reports only the outcome. ``ACCUMULATED_KEYS`` are the lists that every call appends to.
     """
 
-    WORD = ""
-    FIRST = ()
-    ADDED = ("warnings",)
+    PROGRESS_LABEL = ""
+    FIRST_CALL_KEYS = ()
+    ACCUMULATED_KEYS = ("warnings",)
     _supports_check_mode = True
     _supports_async = True
 
@@ -34,26 +34,26 @@ class Followed(ActionBase):
         if wrap_async:
             result.update(self._execute_module(task_vars=task_vars, wrap_async=True))
             return result
-        result.update(self._followed(task_vars))
+        result.update(self._run_until_finished(task_vars))
         self._remove_tmp_path(self._connection._shell.tmpdir)
         return result
 
-    def _followed(self, task_vars):
+    def _run_until_finished(self, task_vars):
         arguments = dict(self._task.args)
         arguments["pause_after"] = self._progress_interval(arguments)
         result = self._execute_module(module_args=arguments, task_vars=task_vars)
         first = result
-        added = {name: list(result.get(name, [])) for name in self.ADDED}
+        added = {name: list(result.get(name, [])) for name in self.ACCUMULATED_KEYS}
         while result.get("under_way") and not result.get("failed"):
             self._show_progress(result, task_vars)
             result = self._execute_module(
                 module_args={**arguments, "under_way": result["under_way"]}, task_vars=task_vars
             )
-            for name in self.ADDED:
+            for name in self.ACCUMULATED_KEYS:
                 added[name] += result.get(name, [])
         if result is first:
             return result
-        kept = {name: first[name] for name in self.FIRST if name in first}
+        kept = {name: first[name] for name in self.FIRST_CALL_KEYS if name in first}
         return {**result, **kept, **added}
 
     @staticmethod
@@ -66,4 +66,4 @@ class Followed(ActionBase):
 
     def _show_progress(self, result, task_vars):
         host = (task_vars or {}).get("inventory_hostname", "?")
-        Display().display(f"{self.WORD}: [{host}]: {result['progress']['line']}")
+        Display().display(f"{self.PROGRESS_LABEL}: [{host}]: {result['progress']['line']}")

@@ -33,7 +33,7 @@ class Task:
         return dict(self.answers.pop(0))
 
     def run(self) -> Any:
-        return self.plugin._followed({"inventory_hostname": "control1"})
+        return self.plugin._run_until_finished({"inventory_hostname": "control1"})
 
 
 def test_module_is_called_until_finished_and_progress_is_printed(monkeypatch: pytest.MonkeyPatch) -> None:
