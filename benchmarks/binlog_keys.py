@@ -25,7 +25,7 @@ from typing import Any
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog import touched
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.events import Kind
-from ansible_collections.lossless.mysql_ha.tests.unit.binlog import filesmith, rowsmith
+from ansible_collections.lossless.mysql_ha.tests.unit.binlog import file_builder, row_builder
 
 from benchmarks.figures import HIGHER, Series
 from benchmarks.result import Result, table
@@ -41,14 +41,14 @@ _EVENT = 8192
 _KEY_BYTES = 150
 """Memory of one key, about."""
 _OPERATIONS = (Kind.WRITE_ROWS, Kind.UPDATE_ROWS, Kind.DELETE_ROWS)
-_UTF8 = rowsmith.optional(2, rowsmith.packed(255))
+_UTF8 = row_builder.optional(2, row_builder.packed(255))
 
 
 @dataclasses.dataclass(frozen=True)
 class Shape:
     """A table, its key by the columns' places, its rows by their number, and whether each is a transaction."""
 
-    fields: Sequence[rowsmith.Field]
+    fields: Sequence[row_builder.Field]
     key: Sequence[int]
     row: Callable[[int], Sequence[Any]]
     single: bool = False
@@ -58,17 +58,17 @@ def _narrow(number: int) -> Sequence[Any]:
     return number, number % 1000, number * 7, (2026, 11, 28, 1, 2, number % 60, 0)
 
 
-_NARROW = (rowsmith.integer(8, 8), rowsmith.integer(3, 4), rowsmith.number(18, 2), rowsmith.datetime2(0))
-_ACCOUNT = rowsmith.varchar(34)
+_NARROW = (row_builder.integer(8, 8), row_builder.integer(3, 4), row_builder.number(18, 2), row_builder.datetime2(0))
+_ACCOUNT = row_builder.varchar(34)
 _TWENTY = (
     _ACCOUNT,
-    rowsmith.integer(3, 4),
-    *(rowsmith.integer(8, 8) for _number in range(5)),
-    *(rowsmith.number(18, 2) for _number in range(3)),
-    *(rowsmith.datetime2(6) for _number in range(3)),
-    *(rowsmith.varchar(60) for _number in range(5)),
-    rowsmith.ENUM,
-    rowsmith.integer(1, 1),
+    row_builder.integer(3, 4),
+    *(row_builder.integer(8, 8) for _number in range(5)),
+    *(row_builder.number(18, 2) for _number in range(3)),
+    *(row_builder.datetime2(6) for _number in range(3)),
+    *(row_builder.varchar(60) for _number in range(5)),
+    row_builder.ENUM,
+    row_builder.integer(1, 1),
 )
 
 
@@ -82,12 +82,12 @@ def _twenty(number: int) -> Sequence[Any]:
 
 
 _WIDE = (
-    rowsmith.integer(8, 8),
-    rowsmith.varchar(255),
-    rowsmith.varchar(1000),
-    rowsmith.blob(2),
-    rowsmith.integer(8, 8),
-    rowsmith.JSON,
+    row_builder.integer(8, 8),
+    row_builder.varchar(255),
+    row_builder.varchar(1000),
+    row_builder.blob(2),
+    row_builder.integer(8, 8),
+    row_builder.JSON,
 )
 
 
@@ -125,10 +125,10 @@ class Measured:
 def write(path: Path, shape: Shape, rows: int) -> None:
     """The file. An update is of a row's other columns: its key stays."""
     width = len(shape.fields)
-    named = rowsmith.names(*(f"column_{number}" for number in range(width)))
-    key = rowsmith.optional(8, b"".join(rowsmith.packed(place) for place in shape.key))
-    table_map = (int(Kind.TABLE_MAP), rowsmith.table_map(shape.fields, _UTF8 + named + key))
-    log = filesmith.Log()
+    named = row_builder.names(*(f"column_{number}" for number in range(width)))
+    key = row_builder.optional(8, b"".join(row_builder.packed(place) for place in shape.key))
+    table_map = (int(Kind.TABLE_MAP), row_builder.table_map(shape.fields, _UTF8 + named + key))
+    log = file_builder.Log()
     kinds = itertools.cycle(_OPERATIONS)
     numbers = iter(range(rows))
     with path.open("wb") as stream:
@@ -148,13 +148,13 @@ def _event(shape: Shape, kind: int, numbers: Iterator[int]) -> tuple[bytes, int]
     images, count = bytearray(), 0
     update = kind == Kind.UPDATE_ROWS
     for number in numbers:
-        image = rowsmith.image(shape.fields, shape.row(number))
+        image = row_builder.image(shape.fields, shape.row(number))
         images += image * 2 if update else image
         count += 1
         if shape.single or len(images) > _EVENT:
             break
     width = len(shape.fields)
-    return rowsmith.rows(width, bytes(images), held=[[True] * width] * (2 if update else 1)), count
+    return row_builder.rows(width, bytes(images), held=[[True] * width] * (2 if update else 1)), count
 
 
 def read(path: Path, rows: int) -> Measured:

@@ -9,10 +9,10 @@ from contextlib import ExitStack, contextmanager
 from typing import Any
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.statement_names import TableName
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import recheck, tables, whole
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import chunk_compare, recheck, tables
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.findings import TableResult
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import Key, Table
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.barrier import reading
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.session_settings import reading
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login, Session
 
 from harness.errors import HarnessError
@@ -89,8 +89,10 @@ def timed(work: Callable[[], object]) -> float:
 
 def compare(servers: Servers, name: str, with_whom: Session) -> TableResult:
     """The whole table, on the primary and there, with the limits that a module's run has."""
-    limits = whole.Limits()
-    found = whole.WholeTable(servers.table(name), servers.primary, {"there": with_whom}, limits, reveal=True).run()
+    limits = chunk_compare.Limits()
+    found = chunk_compare.WholeTable(
+        servers.table(name), servers.primary, {"there": with_whom}, limits, reveal=True
+    ).run()
     return found["there"]
 
 

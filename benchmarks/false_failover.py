@@ -6,7 +6,8 @@ Load: twenty clients write through the virtual address from the application host
 cores only count. The service on the control host watches with what is deployed, and acts if it is sure of a death.
 
 Beside it a second process stands at the same place in the network, with the same priority and the same code (links,
-questions, ``verdict.record_tick``, ``verdict.judge``), and never acts. It watches the cluster twice: with the manager's ticks,
+questions, ``verdict.record_tick``, ``verdict.judge``), and never acts. It watches the cluster twice: with the
+manager's ticks,
 which shows what a verdict compares with its threshold, and ten times a second, which shows the gaps themselves, those
 that lie between two ticks as well (``standstill.py``).
 

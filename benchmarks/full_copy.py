@@ -19,8 +19,8 @@ from typing import Any
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full import run
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.plan import BackupOptions
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.own_server import RESTART, ScratchMysqld
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.programs import find, option_file
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.scratch_mysqld import RESTART, ScratchMysqld
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member

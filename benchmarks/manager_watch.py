@@ -3,9 +3,10 @@
     python -m benchmarks.manager_watch [--clusters 300] [--seconds 10] [--samples 3] [--clear] [--profile]
 
 The manager is a process of its own with nothing but its loop; so is what it watches: three peers on loopback that speak
-the protocol (``tests/unit/manager/peer.py``), with TLS, each standing for one member of every cluster. All members
+the protocol (``tests/unit/manager/fake_mysqld.py``), with TLS, each standing for one member of every cluster. All
+members
 answer in every tick and the primary's heartbeat goes on, so this is the price of a quiet site, which is what a manager
-pays all day. What real servers spend on the answers is not in it, nor are the full looks (``manager/survey.py``).
+pays all day. What real servers spend on the answers is not in it, nor are the full looks (``manager/full_check.py``).
 
 One more cluster has peers of its own. When everything else has been measured its primary is killed: the time from then
 to the failover's first step is the verdict's latency, with all the others being watched.
@@ -37,7 +38,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.history 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.watch import Manager
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member
-from ansible_collections.lossless.mysql_ha.tests.unit.manager.peer import FakeMysqld, columns
+from ansible_collections.lossless.mysql_ha.tests.unit.manager.fake_mysqld import FakeMysqld, columns
 
 from benchmarks.figures import Series
 from benchmarks.result import Result, table

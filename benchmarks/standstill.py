@@ -11,12 +11,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.sample import Sample, PollFailure
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.sample import PollFailure, Sample
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.verdict import (
-    MemberState,
     ClusterState,
-    reachable_semi_sync_replicas,
+    MemberState,
     primary_of,
+    reachable_semi_sync_replicas,
 )
 
 

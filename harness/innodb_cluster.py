@@ -6,8 +6,12 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import run, status
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.desired_state import (
+    PRESENT,
+    RECOVERED,
+    DesiredState,
+)
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.effects import ExecutionOptions
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.wish import PRESENT, RECOVERED, DesiredState
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.config import GROUP_CONFIG_PATH
 
 from harness import access

@@ -10,7 +10,7 @@ from unittest import mock
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream import (
     contents,
     copier,
-    part,
+    partial_binlog,
     service,
     source,
 )
@@ -26,7 +26,7 @@ def _never_cut() -> Any:
         found.size = max(sum(map(len, held)), found.size)
         return found
 
-    return mock.patch.object(part, "read", all_of_it)
+    return mock.patch.object(partial_binlog, "read", all_of_it)
 
 
 def _never_synced() -> Any:

@@ -21,7 +21,7 @@ DESCRIPTION = (
     " up"
 )
 TO_BE_CLONED = "to_be_cloned"
-NOTHING_WAITS = "nothing of its own waits in its log"
+NOTHING_WAITS = "this server was a replica: no unacknowledged transactions in the binlog"
 _A_FEW = 20
 _HEARD = 30.0
 """Seconds in which the testimony that semi-sync is off has to reach the replicas."""

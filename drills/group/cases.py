@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import status
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.wish import RECOVERED
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.desired_state import RECOVERED
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Session, StatementFailed
 
 from drills.comeback.judge import Check
@@ -133,7 +133,7 @@ def cloned(cluster: InnoDBCluster, _writer: Writer) -> Sequence[Check]:
     cluster.converge(remove=frozenset({name}))
     cluster.hosts.inject(name, "errant_transaction")
     plan = cluster.converge(expendable=frozenset({name})).plan
-    return [equal("cloned", sum("by a clone" in each for each in plan), 1)]
+    return [equal("cloned", sum("with a clone" in each for each in plan), 1)]
 
 
 def router_killed(cluster: InnoDBCluster, writer: Writer) -> Sequence[Check]:

@@ -16,24 +16,24 @@ from typing import Any
 from unittest import mock
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import (
-    multiset,
-    one_table,
+    chunk_compare,
+    keyless_compare,
     preflight,
     recheck,
     run,
     snapshot,
-    whole,
+    table_check,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent import activity
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent import prepare as recent
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows import canonical, settle
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows import canonical, confirmation
 
 Patch = tuple[Any, str, Any]
 """Of what, which attribute, and what is there instead."""
 
 _LAST_IS_NULL = re.compile(r", ISNULL\(`[^`]+`\)")
-_WAITS: tuple[ModuleType, ...] = (recheck, whole, multiset, one_table, run)
+_WAITS: tuple[ModuleType, ...] = (recheck, chunk_compare, keyless_compare, table_check, run)
 HELD = 5.0
 """Seconds for which a lock is held that may be held for two."""
 
@@ -49,7 +49,10 @@ class Mutant:
 
 
 def _at_once() -> list[Patch]:
-    return [(settle, "CONFIRMED_BY", 1), *((module, "ROW_CONFIRMED_BY", 1) for module in (recheck, multiset))]
+    return [
+        (confirmation, "CONFIRMED_BY", 1),
+        *((module, "ROW_CONFIRMED_BY", 1) for module in (recheck, keyless_compare)),
+    ]
 
 
 def _no_barrier() -> list[Patch]:
@@ -57,12 +60,12 @@ def _no_barrier() -> list[Patch]:
 
 
 def _one_way() -> list[Patch]:
-    original = settle.MismatchTracker.see
+    original = confirmation.MismatchTracker.see
 
     def see(self: Any, there: Mapping[Any, str], here: Mapping[Any, str]) -> None:
         original(self, there, {identity: value for identity, value in here.items() if identity in there})
 
-    return [(settle.MismatchTracker, "see", see)]
+    return [(confirmation.MismatchTracker, "see", see)]
 
 
 def _no_lengths() -> list[Patch]:
@@ -212,7 +215,7 @@ MUTANTS: Mapping[str, Mutant] = {
         "definitions are not compared",
         "schema",
         frozenset({"schema", "verdicts", "verdict"}),
-        lambda: [(one_table, "layout_difference", lambda *_layouts: ("", ()))],
+        lambda: [(table_check, "layout_difference", lambda *_layouts: ("", ()))],
     ),
 }
 

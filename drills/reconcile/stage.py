@@ -12,7 +12,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency impo
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import run as comparing
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.findings import SNAPSHOT, WHOLE
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.prepare import Wish
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.settle import ROW_PAUSES
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.confirmation import ROW_PAUSES
 
 from drills.comeback import clients
 from drills.errors import DrillError

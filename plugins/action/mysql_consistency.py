@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-from ansible_collections.lossless.mysql_ha.plugins.plugin_utils.followed import ProgressAction
+from ansible_collections.lossless.mysql_ha.plugins.plugin_utils.progress_action import ProgressAction
 
 
 class ActionModule(ProgressAction):

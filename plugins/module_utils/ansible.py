@@ -78,7 +78,7 @@ _OPTION_HINTS = {
 _LOCAL_MODULE_HINT = "this module acts as root on the host where it runs; select the host with delegate_to"
 
 UNLOGGED_OPTIONS = frozenset({"under_way"})
-"""Options that carry state from one call of a long task to the next (``plugin_utils/followed.py``).
+"""Options that carry state from one call of a long task to the next (``plugin_utils/progress_action.py``).
 
 They contain row keys, and row values where those may be shown, so they are kept out of the host's log. ``no_log`` is
 unsuitable: it would mask the same keys in the result.

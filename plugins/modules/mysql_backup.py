@@ -225,9 +225,9 @@ next_step:
 """
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import ansible as glue
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import stored
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import file_codec
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full import run
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.copied import Timeouts
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.backup_job import Timeouts
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.plan import BackupOptions
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.copy import Throttle
 
@@ -267,7 +267,7 @@ def work(params, check_mode, warn):
             params["directory"],
             params["cluster"],
             BackupOptions(params["method"], params["source"] or "", params["compress"]),
-            key=stored.read_key(params["key_file"]) if params["key_file"] else None,
+            key=file_codec.read_key(params["key_file"]) if params["key_file"] else None,
             checksums=params["checksums"],
             threads=params["threads"],
             program=params["program"] or "",

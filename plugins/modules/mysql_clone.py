@@ -308,7 +308,7 @@ next_step:
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import ansible as glue
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone import directory as clone_directory
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.copy import PreparedClone, Throttle
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.foretold import PredictedDonor
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.predicted_donor import PredictedDonor
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication import seed
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import ExecutionOptions
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.situation import DesiredState

@@ -344,7 +344,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.rece
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.window import Policy
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.report import files as report_file
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.report.as_failure import failure
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.report.words import lines
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.report.formatting import lines
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.run import Limits, Request, run
 
 SPEC = dict(

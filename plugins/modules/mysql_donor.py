@@ -193,8 +193,8 @@ next_step:
 """
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import ansible as glue
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import stored
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import lend, run
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import file_codec
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import donor, run
 
 SPEC = {
     "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
@@ -223,8 +223,8 @@ def work(params, check_mode, _warn):
     if params["state"] == "absent":
         gone = run.remove_copy(params["into"], check_only=check_mode, within=params["start_timeout"])
         return glue.Outcome(gone, {"finished": True, "progress": {"line": ""}})
-    report = lend.report(
-        lend.Request(
+    report = donor.report(
+        donor.Request(
             params["directory"],
             params["into"],
             params["port"],
@@ -233,7 +233,7 @@ def work(params, check_mode, _warn):
             params["ca"],
             cluster=params["cluster"] or "",
             backup=params["backup"] or "",
-            key=stored.read_key(params["key_file"]) if params["key_file"] else None,
+            key=file_codec.read_key(params["key_file"]) if params["key_file"] else None,
             workers=params["workers"],
             program=params["program"] or "",
             timeouts=run.Timeouts(params["statement_timeout"], params["start_timeout"], params["still_timeout"]),

@@ -232,7 +232,7 @@ next_step:
 """
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import ansible as glue
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import stored
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import file_codec
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import run, search, target
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.plan import RestoreSpec
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.request import parse_target
@@ -278,7 +278,7 @@ def work(params, check_mode, warn):
             cluster=params["cluster"] or "",
             without=target.expand_gtids(params["without"]),
             tables=[search.parse_table_name(table) for table in params["tables"]],
-            key=stored.read_key(params["key_file"]) if params["key_file"] else None,
+            key=file_codec.read_key(params["key_file"]) if params["key_file"] else None,
             workers=params["workers"],
             program=params["program"] or "",
             timeouts=run.Timeouts(params["statement_timeout"], params["start_timeout"], params["still_timeout"]),

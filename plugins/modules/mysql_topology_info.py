@@ -160,7 +160,10 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils import ansible a
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import run as group
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import status
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import keeper_report
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.diagnose import diagnose, group_replication_refusals
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.diagnose import (
+    diagnose,
+    group_replication_refusals,
+)
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.observe import Members
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.render import as_result
 

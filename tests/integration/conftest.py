@@ -101,7 +101,9 @@ class Cluster:
 
     def converge(self, servers: list[scratch.Server] | None = None, *, check: bool = False, **desired: Any) -> Report:
         members = desired.pop("members", None) or self.members(servers)
-        options = dataclasses.replace(EXECUTION_OPTIONS, replication_password=desired.pop("password", EXECUTION_OPTIONS.replication_password))
+        options = dataclasses.replace(
+            EXECUTION_OPTIONS, replication_password=desired.pop("password", EXECUTION_OPTIONS.replication_password)
+        )
         return converge(
             members, self.login, DesiredState(members, ca=CA, **desired), options, cluster="scratch", check_only=check
         )
@@ -110,7 +112,9 @@ class Cluster:
         """Run an operation on one member; see ``replication/member.py``."""
         members = self.members()
         request, desired = Request(operation, name, reason), DesiredState(members, ca=CA)
-        return maintain(members, self.login, request, desired, EXECUTION_OPTIONS, cluster="scratch", connect_timeout=1.0)
+        return maintain(
+            members, self.login, request, desired, EXECUTION_OPTIONS, cluster="scratch", connect_timeout=1.0
+        )
 
 
 @pytest.fixture(scope="session")

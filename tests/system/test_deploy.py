@@ -73,7 +73,7 @@ def test_an_option_file_that_mysqld_would_pass_over_is_refused() -> None:
     finally:
         for host in modes:
             playbooks.on_host(host, "chmod", "0644", "/etc/mysql/my.cnf")
-    named = re.findall(r"mysqld on (\S+) passes over /etc/mysql/my.cnf", done.stdout)
+    named = re.findall(r"mysqld on (\S+) ignores /etc/mysql/my.cnf", done.stdout)
     assert done.returncode and set(map(own, named)) == set(modes), playbooks.end(done.stdout)
 
 

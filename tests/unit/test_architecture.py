@@ -21,7 +21,7 @@ COLLECTION = "ansible_collections.lossless.mysql_ha."
 GLUE = "ansible"
 # Plugins that run on the controller, inside Ansible itself.
 CONTROLLER = ("plugins/lookup/", "plugins/action/", "plugins/filter/", "plugins/plugin_utils/")
-GROUND = frozenset({"gtid", "errors", "refusal", "plain_words"})
+GROUND = frozenset({"gtid", "errors", "refusal", "coerce"})
 
 _READING = frozenset({"ground", "server", "topology"})
 _SERVICE = frozenset({"config_file", "durable_file", "fault_points"})
@@ -55,26 +55,28 @@ ROOMS: dict[str, frozenset[str]] = {
     "router": frozenset({"ground", "server"}) | _SERVICE,
     "manager": _SEMI_SYNC | _SERVICE | {"http_service", "prometheus", "journal", "failover", "group"},
 }
-DECIDERS = frozenset({"plan", "policy", "verdict", "lease", "fence", "witness", "durability", "proof", "diagnose"})
+DECIDERS = frozenset(
+    {"plan", "policy", "verdict", "election", "lease", "fence_plan", "lease_quorum", "durability", "proof", "diagnose"}
+)
 """Files of these names say that they are pure, and so are checked."""
 
 # What is used of these is pure in itself and lives in a file that is not.
 PURE_BUT_FOR = {
     ("rejoin/plan.py", "binlog/tail.py"): "Tail",
     ("rejoin/plan.py", "binlog/transactions.py"): "Transaction",
-    ("backup/offsite/choice.py", "backup/repository.py"): "FULL, STREAM",
+    ("backup/offsite/download_plan.py", "backup/repository.py"): "FULL, STREAM",
     ("rows/lookup.py", "server/session.py"): "identifier",
     ("consistency/repair.py", "server/session.py"): "identifier",
     ("consistency/recent/time_column.py", "server/session.py"): "identifier",
     ("rejoin/compare_plan.py", "binlog/rows_json.py"): "value_of",
-    ("binlog/statement_reach.py", "binlog/events.py"): "Query",
+    ("binlog/statement_scope.py", "binlog/events.py"): "Query",
     ("replication/situation.py", "server/accounts.py"): "replication_user",
     ("group/metadata_model.py", "server/accounts.py"): "METADATA",
     ("binlog/events.py", "uuid"): "UUID",
-    ("manager/rehearsal.py", "manager/config.py"): "ClusterConfig",
-    ("manager/rehearsal.py", "manager/recover.py"): "Cause, request_for",
+    ("manager/failover_dry_run.py", "manager/config.py"): "ClusterConfig",
+    ("manager/failover_dry_run.py", "manager/recover.py"): "Cause, request_for",
     ("manager/status.py", "manager/config.py"): "ClusterConfig",
-    ("manager/status.py", "manager/survey.py"): "Survey",
+    ("manager/status.py", "manager/full_check.py"): "FullCheck",
     ("manager/status.py", "manager/view.py"): "View",
 }
 # The clock, chance, the network, files and other processes: for a decider they are arguments.
@@ -113,7 +115,7 @@ MAY_SLEEP = {
     ("roles/haproxy/files/control.py", "verify"): "HAProxy's next health check",
     ("plugins/module_utils/keeper/health_service.py", "main"): "the interval of systemd's watchdog",
     ("plugins/module_utils/backup/stream/control.py", "start"): "a service that connects",
-    ("plugins/module_utils/backup/repository.py", "_turn"): "another process that writes there",
+    ("plugins/module_utils/backup/repository.py", "_acquire_lock"): "another process that writes there",
     ("plugins/module_utils/backup/full/service.py", "take"): "handed in, so that tests do not wait",
     ("plugins/module_utils/failover/effects.py", "wait"): "the window in which silence is evidence",
     ("plugins/module_utils/failover/effects.py", "connected"): "receivers that connect",
@@ -126,9 +128,9 @@ MAY_SLEEP = {
     ("plugins/module_utils/rejoin/reopen.py", "__init__"): "handed in, so that tests do not wait",
     ("plugins/module_utils/rejoin/compare.py", "compare"): "a row in flight on the primary that comes to rest",
     ("plugins/module_utils/consistency/recheck.py", "__init__"): "handed in, so that tests do not wait",
-    ("plugins/module_utils/consistency/whole.py", "__init__"): "handed in, so that tests do not wait",
-    ("plugins/module_utils/consistency/multiset.py", "__init__"): "handed in, so that tests do not wait",
-    ("plugins/module_utils/consistency/pace.py", "__init__"): "handed in, so that tests do not wait",
+    ("plugins/module_utils/consistency/chunk_compare.py", "__init__"): "handed in, so that tests do not wait",
+    ("plugins/module_utils/consistency/keyless_compare.py", "__init__"): "handed in, so that tests do not wait",
+    ("plugins/module_utils/consistency/throttle.py", "__init__"): "handed in, so that tests do not wait",
     ("plugins/module_utils/consistency/run.py", "run"): "handed in, so that tests do not wait",
     ("plugins/module_utils/consistency/snapshot.py", "at_one_gtid"): "handed in, so that tests do not wait",
     ("plugins/module_utils/consistency/recent/by_time.py", "__init__"): "handed in, so that tests do not wait",
@@ -138,15 +140,15 @@ MAY_SLEEP = {
         "plugins/module_utils/clone/copy.py",
         "follow",
     ): "a copy that is at work, and a server that starts again after it",
-    ("plugins/module_utils/backup/background.py", "part"): "a backup that another process takes",
-    ("plugins/module_utils/backup/background.py", "end"): "a process that was killed",
+    ("plugins/module_utils/backup/background.py", "follow_in_background"): "a backup that another process takes",
+    ("plugins/module_utils/backup/background.py", "kill_running"): "a process that was killed",
     ("plugins/module_utils/backup/full/logical.py", "pause"): "no more bytes a second than are allowed",
-    ("plugins/module_utils/backup/full/running.py", "rest"): "likewise",
+    ("plugins/module_utils/backup/full/tool_process.py", "suspend"): "likewise",
     ("plugins/module_utils/backup/full/snapshot.py", "open_together"): "handed in, so that tests do not wait",
-    ("plugins/module_utils/restore/settled.py", "read"): "until the stream has compressed a file",
+    ("plugins/module_utils/restore/wait_for_archiver.py", "read"): "until the stream has compressed a file",
     ("plugins/module_utils/restore/instance.py", "start"): "a server that starts",
     ("plugins/module_utils/restore/instance.py", "stop"): "a server that ends",
-    ("plugins/module_utils/restore/table/followers.py", "__init__"): "handed in, so that tests do not wait",
+    ("plugins/module_utils/restore/table/replica_throttle.py", "__init__"): "handed in, so that tests do not wait",
     ("plugins/module_utils/restore/table/merge.py", "__init__"): "handed in, so that tests do not wait",
     ("plugins/module_utils/replication/repoint.py", "_wait"): "threads of a replica start and stop by themselves",
     ("plugins/module_utils/replication/repoint.py", "wait_executed"): "an applier that works",
@@ -162,7 +164,7 @@ MAY_SLEEP = {
 }
 # Where every error is caught: (file, function): why.
 MAY_CATCH_ALL = {
-    ("plugins/module_utils/server/pool.py", "_settle"): "handed on to whoever asks for the thread's result",
+    ("plugins/module_utils/server/pool.py", "_run_into_future"): "handed on to whoever asks for the thread's result",
 }
 # What a module imports besides its glue and the rooms: (file, module): why.
 MODULE_EXTRAS = {

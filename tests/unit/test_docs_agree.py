@@ -169,8 +169,8 @@ def codes_in(path: Path) -> set[str]:
 def reasons_of_testimony() -> set[str]:
     """The codes against a testimony: what is appended to ``reasons``, or given to ``Testimony`` at once."""
     found = set()
-    for node in ast.walk(tree_of(PLUGINS / "module_utils/topology/testimony.py")):
-        if isinstance(node, ast.Call) and _called(node) in ("append", "Testimony"):
+    for node in ast.walk(tree_of(PLUGINS / "module_utils/topology/semi_sync_report.py")):
+        if isinstance(node, ast.Call) and _called(node) in ("append", "SemiSyncReport"):
             for part in ast.walk(node):
                 if isinstance(part, ast.Constant) and isinstance(part.value, str) and _is_code(part.value):
                     found.add(part.value)
@@ -223,7 +223,7 @@ def source_codes() -> dict[str, set[str]]:
     for kind in known["connect_*"]:
         found.setdefault(kind, set()).add("plugins/module_utils/server/session.py")
     for reason in reasons_of_testimony():
-        found.setdefault(reason, set()).add("plugins/module_utils/topology/testimony.py")
+        found.setdefault(reason, set()).add("plugins/module_utils/topology/semi_sync_report.py")
     # ConnectFailed is given a kind; its code is made of it.
     for kind in (k.removeprefix("connect_") for k in known["connect_*"]):
         if found.get(kind) == {"plugins/module_utils/server/session.py"}:
@@ -295,7 +295,7 @@ def test_every_asserted_setting_has_a_row() -> None:
 def test_the_time_after_which_a_dead_runs_lock_falls_is_the_same_everywhere(page: str) -> None:
     source = (PLUGINS / "module_utils/server/locks.py").read_text(encoding="utf-8")
     (seconds,) = re.findall(r"^LOCK_SECONDS = (\d+)$", source, re.MULTILINE)
-    said = re.findall(r"dead run(?:'s)?\s+(?:lock )?falls?\s+after\s+(\d+)\s+s", text_of(page))
+    said = re.findall(r"dead\s+run's\s+lock\s+expires\s+after\s+(\d+)\s+s", text_of(page))
     assert said == [seconds]
 
 

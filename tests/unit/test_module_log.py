@@ -80,7 +80,9 @@ def test_carried_state_is_returned_but_not_logged(
 
 def test_every_module_with_carried_state_is_covered() -> None:
     every = {path.stem for path in MODULES.glob("mysql_*.py")}
-    assert {name for name in every if not glue.UNLOGGED_OPTIONS.isdisjoint(getattr(module(name), "SPEC", {}))} == set(NEEDED)
+    assert {name for name in every if not glue.UNLOGGED_OPTIONS.isdisjoint(getattr(module(name), "SPEC", {}))} == set(
+        NEEDED
+    )
 
 
 def test_other_lines_are_logged_as_they_are(logged: list[str], capsys: pytest.CaptureFixture[str]) -> None:

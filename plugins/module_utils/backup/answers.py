@@ -15,11 +15,11 @@ import time
 from typing import Any, Callable, Optional, Sequence
 
 from ..errors import HaError
-from ..http_service import HEADERS, Listeners, Reply, Request, LogFunction, Site, as_json, check_token, failure
+from ..http_service import HEADERS, Listeners, LogFunction, Reply, Request, Site, as_json, check_token, failure
 from . import settings
 from .catalogue import catalogue
-from .reading import Reader
 from .repository import Repository
+from .repository_reader import Reader
 
 THREADS = 4
 CACHE_S = 5.0

@@ -11,9 +11,9 @@ from __future__ import annotations
 import dataclasses
 from typing import Any, Optional, Sequence
 
-from ..plain_words import utc
+from ..coerce import utc
 from .contents import Contents, Damage, FullBackup, Offsite
-from .coverage import RestorableRange, TimeRange, ArchivedBinlog, uncovered_ranges, restorable_ranges, union, clip
+from .coverage import ArchivedBinlog, RestorableRange, TimeRange, clip, restorable_ranges, uncovered_ranges, union
 from .schedule import Failed
 
 FORMAT = 1

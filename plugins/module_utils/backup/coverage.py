@@ -259,7 +259,9 @@ class ArchivedBinlog:
         # The next file may only reveal a gap that an earlier file caused.
         unusable = (file for file in (files[last + 1], *files[first : last + 1]) if file.gap or file.lost)
         blamed = next(unusable, files[last + 1])
-        return RestorableRange(span, blamed.gap or blamed.lost, _RESTORE_FILE_HINT if blamed.lost and not blamed.gap else "")
+        return RestorableRange(
+            span, blamed.gap or blamed.lost, _RESTORE_FILE_HINT if blamed.lost and not blamed.gap else ""
+        )
 
     def path(self, full: FullBackup) -> tuple[RollForwardFile, ...]:
         """Return the files that roll this backup forward, in order."""
@@ -269,7 +271,9 @@ class ArchivedBinlog:
         history, held = self._histories[number], full.manifest.gtids
         first = next((n for n, file in enumerate(history.files) if not file.gtids <= held), len(history.files))
         return tuple(
-            RollForwardFile(history.files[n].entry, union_of(alone for before, _at, alone in history.errant if before > n))
+            RollForwardFile(
+                history.files[n].entry, union_of(alone for before, _at, alone in history.errant if before > n)
+            )
             for n in history.path(held, first)
         )
 

@@ -32,8 +32,8 @@ from typing import Callable, Iterator, Optional, Sequence
 from ..errors import HaError
 from . import settings
 from .manifest import MANIFEST, PROOFS
-from .reading import REMOVED_LOG, INDEX, REMOVED_SUFFIX
 from .repository import FULL, IDENTITY, STREAM, Repository
+from .repository_reader import INDEX, REMOVED_LOG, REMOVED_SUFFIX
 
 POLL_INTERVAL = 1.0
 _RETRY_AFTER = 300.0

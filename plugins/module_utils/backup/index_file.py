@@ -14,8 +14,8 @@ from typing import Iterable
 from .. import durable_file
 from ..errors import HaError
 from . import index
-from .reading import INDEX
 from .repository import Repository
+from .repository_reader import INDEX
 
 
 def append(repository: Repository, entries: Iterable[index.Entry]) -> None:

@@ -30,8 +30,8 @@ from ..refusal import Refusal
 from . import index_file, manifest, settings
 from .contents import Contents
 from .index import Closed, Removed
-from .reading import REMOVED_LOG, INDEX, REMOVED_SUFFIX, Reader, entries
 from .repository import FULL, Repository, shared
+from .repository_reader import INDEX, REMOVED_LOG, REMOVED_SUFFIX, Reader, entries
 from .retention import ExpiredBackup, Plan, Policy, plan
 
 Append = Callable[[Repository, Iterable[Removed]], None]

@@ -16,7 +16,7 @@ from typing import Mapping, Sequence, Union
 
 from ..refusal import Reason, Refusal
 from .contents import PASS, Contents
-from .coverage import TimeRange, ArchivedBinlog, uncovered_ranges, restorable_ranges, union
+from .coverage import ArchivedBinlog, TimeRange, restorable_ranges, uncovered_ranges, union
 from .index import Closed
 
 DAY = 86400.0

@@ -14,12 +14,12 @@ from ..errors import HaError
 from ..gtid import GtidSet, Interval, Origin
 from . import events
 from .cascades import Cascades, Effect, Parent
+from .event_scanner import EventScanner, ScannedEvent
 from .events import CONTROL_KINDS, GTID_KINDS, Flag, FormatDescription, Gtid, Kind
 from .files import membership
 from .key_rows import KeyNotLogged, KeyPlan, rows_header
 from .statement_names import TableName
-from .statement_reach import DDL, scope_of
-from .sweep import EventScanner, ScannedEvent
+from .statement_scope import DDL, scope_of
 from .tables import decode_table
 
 _MAX_PLANS = 1000

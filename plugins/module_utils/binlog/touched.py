@@ -24,6 +24,7 @@ from typing import Callable, Collection, Iterable, Iterator, Mapping, NamedTuple
 from ..errors import HaError
 from ..gtid import EMPTY, GtidSet
 from .cascades import Cascades, Effect, folded
+from .event_scanner import EventScanner
 from .files import BinlogFile, Ending
 from .key_rows import KeyPlan, KeyValue
 from .key_set import KeySet, KeyStore
@@ -42,8 +43,7 @@ from .log_reader import (
     Reader,
 )
 from .statement_names import TableName
-from .statement_reach import DDL, STATEMENT
-from .sweep import EventScanner
+from .statement_scope import DDL, STATEMENT
 from .tables import Column
 
 MAX_KEYS = 1_000_000
@@ -320,7 +320,9 @@ class _Scan(Reader):
         effects = dict(self._effects)
         for each in self._full_scans.values():
             if each.reason == STATEMENT:
-                effects.update((effect, each.gtid) for effect in self._cascades.any_of(TableName(each.schema, each.table)))
+                effects.update(
+                    (effect, each.gtid) for effect in self._cascades.any_of(TableName(each.schema, each.table))
+                )
         for named in altered if self._may_cascade else ():
             self.mark_for_full_scan(named, DDL, "", gtid="")
         for named in (*altered, *self.unlinked) if self._may_cascade else ():
@@ -355,7 +357,9 @@ class _Scan(Reader):
 class _LastWriterSearch(Reader):
     """Reader that finds the last transaction to change given keys of one table."""
 
-    def __init__(self, named: TableName, keys: Collection[KeyValue], cascades: Cascades, wanted: Optional[GtidSet]) -> None:
+    def __init__(
+        self, named: TableName, keys: Collection[KeyValue], cascades: Cascades, wanted: Optional[GtidSet]
+    ) -> None:
         super().__init__(wanted, cascades)
         self._named = named
         self._keys = keys

@@ -476,7 +476,9 @@ class _Monitor:
     def line(self, now: float) -> str:
         if self._away_since is not None:
             away = now - self._away_since
-            return clone_progress.unreachable_line(self.name, self.begun.donor, self.handed_over, away, self.unsupervised)
+            return clone_progress.unreachable_line(
+                self.name, self.begun.donor, self.handed_over, away, self.unsupervised
+            )
         return clone_progress.line(self.name, self.begun.donor, self.seen, self.meter.rate, self.meter.still_for(now))
 
     def _failed(self, session: Session, seen: Progress, refused: Optional[StatementFailed]) -> HaError:

@@ -57,7 +57,9 @@ class WaitForClone:
     """The clone is already running; wait for it."""
 
 
-def decide(donor: ServerState, facts: CloneFacts, path: str, target: TargetDirectory) -> Union[Present, WaitForClone, CreateClone, Refusal]:
+def decide(
+    donor: ServerState, facts: CloneFacts, path: str, target: TargetDirectory
+) -> Union[Present, WaitForClone, CreateClone, Refusal]:
     """Return the action for a clone of this server into this path, or a ``Refusal`` with all reasons."""
     if target.server_uuid == donor.server_uuid and facts.local_running:
         begun = target.record is not None and target.record.get("state") == BEGUN

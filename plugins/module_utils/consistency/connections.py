@@ -11,7 +11,7 @@ import time
 from typing import Any, Callable, Mapping, Optional
 
 from ..errors import HaError
-from ..rows.barrier import prepare
+from ..rows.session_settings import prepare
 from ..server.session import Session
 from ..topology.observe import Members
 

@@ -8,7 +8,7 @@ from typing import NamedTuple
 from ..errors import HaError
 from ..server.session import StatementFailed
 from . import findings
-from .masked import redact
+from .redaction import redact
 
 
 class TableVerdict(NamedTuple):

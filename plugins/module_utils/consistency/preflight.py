@@ -12,7 +12,7 @@ from typing import Any, Iterator, Optional
 from ..gtid import GtidSet
 from ..server.state import ON, Answer, NoAnswer, ServerState
 from . import findings
-from .masked import redact
+from .redaction import redact
 
 
 @dataclasses.dataclass(frozen=True)

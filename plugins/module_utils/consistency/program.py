@@ -23,7 +23,7 @@ from . import config, run, signals
 from .config import Config
 from .findings import PASS, SCHEMA_DIFFERS
 from .report import files as report_file
-from .report import words as report_words
+from .report import formatting as report_words
 
 NO_PASS, COULD_NOT_RUN, WRONG_CONFIG = 1, 75, 78
 """EX_TEMPFAIL and EX_CONFIG of sysexits.h."""

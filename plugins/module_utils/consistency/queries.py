@@ -8,7 +8,7 @@ from typing import Any, Mapping, Sequence
 from ..binlog.statement_names import TableName
 from ..rows import canonical
 from ..rows.layout import ColumnFacts, Layout
-from ..rows.lookup import Lookup, Range, Statement, RowLookupError, predicate, quoted, within
+from ..rows.lookup import Lookup, Range, RowLookupError, Statement, predicate, quoted, within
 from .chunks import has_integer_key
 
 Key = tuple[Any, ...]

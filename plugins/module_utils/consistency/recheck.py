@@ -30,8 +30,8 @@ import time
 from typing import Any, Callable, Mapping, Optional, Sequence
 
 from ..gtid import EMPTY, GtidSet
+from ..rows.confirmation import ROW_CONFIRMED_BY, ROW_PAUSES, Mismatch, MismatchTracker
 from ..rows.layout import BYTES, ColumnFacts
-from ..rows.settle import ROW_CONFIRMED_BY, ROW_PAUSES, Mismatch, MismatchTracker
 from ..server.executed import executed, wait_executed
 from ..server.session import Session, StatementFailed
 from .findings import EXTRA, MISSING, VALUE, Difference
@@ -159,7 +159,7 @@ class Recheck:
 
     def _catch_up(self, patience: float, statement: float) -> None:
         gtids = executed(self._primary, within=statement)
-        if not wait_executed(self._replica, gtids, patience=patience, statement=statement):
+        if not wait_executed(self._replica, gtids, timeout=patience, statement=statement):
             raise Lagging(f"{self._replica.name} did not catch up within {patience:g} s")
 
     def _confirm_after_primary_catches_up(self, different: dict[Key, Mismatch]) -> dict[Key, Mismatch]:
@@ -289,7 +289,7 @@ def is_ahead(primary: Session, replica: Session, limits: Limits, patience: float
     """
     replica_gtids = GtidSet.parse(executed(replica, within=limits.statement))
     expected = replica_gtids - limits.errant.get(replica.name, EMPTY)
-    return not wait_executed(primary, str(expected), patience=patience, statement=limits.statement)
+    return not wait_executed(primary, str(expected), timeout=patience, statement=limits.statement)
 
 
 def _format_key(table: Table, key: Key) -> dict[str, Optional[str]]:

@@ -22,18 +22,18 @@ from . import failures, findings, innodb_names, privileges, recheck, snapshot, s
 from .business import assertions
 from .business import check as business
 from .business.verdict import Verdict
-from .checkpoint import Checkpoint, State, drop_restarted, name_of, fingerprint
+from .checkpoint import Checkpoint, State, drop_restarted, fingerprint, name_of
+from .chunk_compare import PAUSED
 from .connections import Connections
 from .findings import MODES, TableResult
-from .one_table import TableCheck, TableContext
-from .pace import Thresholds, Throttle
 from .preflight import ServerFinding, check_replica, errant
 from .recent import window
-from .recent.memory import RecentState
 from .recent.prepare import Recent, RecentOptions
+from .recent.stored_state import RecentState
 from .report import summary
+from .table_check import TableCheck, TableContext
 from .tables import TableInfo, select_tables, tables, unmatched_patterns
-from .whole import PAUSED
+from .throttle import Thresholds, Throttle
 
 _OBSERVE_TIMEOUT = 10.0
 _SAVE_EVERY = 5.0
@@ -607,7 +607,7 @@ class _Run:
 
     def _run_assertions(self, primary_session: Session, sessions: Mapping[str, Session]) -> None:
         def barrier(name: str, gtids: str, patience: float) -> bool:
-            return wait_executed(sessions[name], gtids, patience=patience, statement=self._limits.statement)
+            return wait_executed(sessions[name], gtids, timeout=patience, statement=self._limits.statement)
 
         def ahead(name: str, patience: float) -> bool:
             limits = recheck.Limits(self._limits.statement, errant=self._errant)

@@ -28,7 +28,7 @@ from ..server.executed import executed, wait_executed
 from ..server.session import Session, StatementFailed
 from ..server.state import ON
 from . import signals
-from .masked import redact
+from .redaction import redact
 
 LOCK_TIMEOUT = 2
 """Seconds that each attempt to take the lock waits for running statements (``lock_wait_timeout``)."""
@@ -148,7 +148,7 @@ def _applier_stopped(
         yield False
         return
     # Let it catch up first: that keeps the stop short, and avoids stopping it in the middle of a long transaction.
-    if not wait_executed(replica_admin(), executed(primary, within=statement), patience=catch_up, statement=statement):
+    if not wait_executed(replica_admin(), executed(primary, within=statement), timeout=catch_up, statement=statement):
         raise _lagging_error(replica_admin().name, f"the primary's transactions within {catch_up:g} s")
     denied = False
     with signals.as_exit():

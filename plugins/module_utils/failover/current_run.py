@@ -16,7 +16,7 @@ from ..server.state import Member, Observation, ServerState, TermRow
 from ..topology import diagnose as verdicts
 from ..topology.diagnose import Diagnosis, diagnose
 from ..topology.proof import Proof
-from ..topology.testimony import SemiSyncReport
+from ..topology.semi_sync_report import SemiSyncReport
 from . import plan, read_replicas
 from .faults import reach
 from .plan import EMERGENCY, Elected, NextTerm, Request, Start

@@ -13,11 +13,11 @@ import functools
 import time
 from typing import Any, Callable, Optional, Sequence
 
-from ..errors import HaError, defect, combine_errors
+from ..errors import HaError, combine_errors, defect
 from ..gtid import EMPTY, GtidSet
 from ..replication import repoint, semi_sync
 from ..server import applier, client_sessions, schema
-from ..server import budget as budgets
+from ..server import statement_timeout as budgets
 from ..server.accounts import replication_user
 from ..server.applier_progress import ApplierActivity
 from ..server.deadline import Deadline
@@ -219,7 +219,7 @@ class LiveEffects:
         :returns: whether it has, the GTIDs it has executed, and the applier's error if the applier stopped.
         """
         session = self._session(name)
-        if wait_executed(session, str(gtids), patience=wait, statement=self._deadline):
+        if wait_executed(session, str(gtids), timeout=wait, statement=self._deadline):
             return True, gtids, ""
         threads = repoint.read_threads(session, within=self._deadline)
         return gtids <= threads.executed, threads.executed, threads.applier_message if threads.applier_error else ""

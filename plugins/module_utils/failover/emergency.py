@@ -18,7 +18,7 @@ from ..server.state import Observation, ServerState
 from ..topology import diagnose as verdicts
 from ..topology import proof as proofs
 from ..topology.proof import Proof
-from ..topology.testimony import evaluate_heartbeat
+from ..topology.semi_sync_report import evaluate_heartbeat
 from . import election, plan
 from .current_run import Run, require_k_replicas
 from .plan import Elected, NextTerm, Start

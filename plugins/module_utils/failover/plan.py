@@ -518,7 +518,9 @@ def _window(states: Sequence[ServerState]) -> float:
 def stopped_replicas(start: Start, observation: Observation) -> tuple[ServerState, ...]:
     """Return the registered semi-sync replicas that can no longer receive from or acknowledge to the old primary."""
     names = registered_names(start.term, observation)
-    return tuple(state for name, state in sorted(observation.states.items()) if name in names and not why_not_stopped(state))
+    return tuple(
+        state for name, state in sorted(observation.states.items()) if name in names and not why_not_stopped(state)
+    )
 
 
 def still_fenced(start: Start, elected: Elected, observation: Observation) -> bool:

@@ -22,7 +22,9 @@ from .plan import EMERGENCY, PLANNED, Elected, Start
 from .report import Report
 
 
-def resume_run(run: Run, unfinished: InterruptedRun, observation: Observation, diagnosis: Diagnosis) -> Optional[Report]:
+def resume_run(
+    run: Run, unfinished: InterruptedRun, observation: Observation, diagnosis: Diagnosis
+) -> Optional[Report]:
     """Finish or roll back an interrupted run.
 
     The locks taken here are kept. If they were released, another run could change the state that the interrupted run

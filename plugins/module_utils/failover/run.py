@@ -13,7 +13,7 @@ import socket
 from typing import Sequence
 
 from ..errors import HaError
-from ..journal import BEGIN, Journal, InterruptedRun, new_run_id
+from ..journal import BEGIN, InterruptedRun, Journal, new_run_id
 from ..refusal import Refusal
 from ..server.session import Login
 from ..server.state import Member, Observation

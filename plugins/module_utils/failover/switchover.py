@@ -17,7 +17,7 @@ from ..refusal import Refusal
 from ..server.state import Member, Observation, ServerState
 from ..topology import proof as proofs
 from ..topology.proof import Proof
-from ..topology.testimony import SemiSyncReport
+from ..topology.semi_sync_report import SemiSyncReport
 from . import plan
 from .current_run import Run, require_k_replicas
 from .plan import Elected, Start

@@ -14,7 +14,7 @@ from typing import Callable, Protocol
 from ..errors import HaError
 from ..gtid import GtidSet
 from ..server import client_sessions
-from ..server.applier_progress import StallTimer, ApplierActivity
+from ..server.applier_progress import ApplierActivity, StallTimer
 
 APPLY_SLICE = 0.5
 """Seconds of one wait for the applier. Between waits, the locks are kept alive and the applier's progress is checked.

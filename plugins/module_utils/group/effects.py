@@ -15,7 +15,7 @@ from ..server import accounts, client_sessions, schema
 from ..server.dialect import version_tuple
 from ..server.locks import Locks
 from ..server.pool import Pool
-from ..server.session import ConnectFailed, Login, Row, Session, StatementFailed, identifier, get_dialect
+from ..server.session import ConnectFailed, Login, Row, Session, StatementFailed, get_dialect, identifier
 from ..server.settings import PERSISTED_BY_SHELL
 from . import admin_api, metadata, read, settings, steps
 from .preflight import PROBE_CHANNEL
@@ -54,7 +54,9 @@ class ExecutionOptions:
 class Effects:
     """The executor of one plan, which was made from the snapshot ``seen``. ``ca`` is as in ``DesiredState``."""
 
-    def __init__(self, pool: Pool, locks: Locks, seen: Snapshot, options: ExecutionOptions, ca: str, run_id: str) -> None:
+    def __init__(
+        self, pool: Pool, locks: Locks, seen: Snapshot, options: ExecutionOptions, ca: str, run_id: str
+    ) -> None:
         self._pool, self._locks, self._seen, self._options = pool, locks, seen, options
         self._ca, self._run_id = ca, run_id
         self._within = options.statement

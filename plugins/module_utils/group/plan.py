@@ -19,9 +19,9 @@ from typing import Iterator, Optional, Union
 from ..refusal import Reason, Refusal
 from ..server.state import ON
 from . import preflight, recovery, settings, steps, writers
+from .desired_state import ABSENT, PRESENT, DesiredState
 from .state import MULTI_PRIMARY, OFFLINE, ONLINE, RECOVERING, SINGLE_PRIMARY, UNREACHABLE, Instance, Node, Snapshot
 from .steps import Step
-from .wish import ABSENT, PRESENT, DesiredState
 
 
 @dataclasses.dataclass(frozen=True)

@@ -14,8 +14,8 @@ from ..refusal import Reason, is_operator_name
 from ..server import settings as server_settings
 from ..server.dialect import Dialect, version_tuple
 from . import recovery, settings
+from .desired_state import DesiredState
 from .state import MULTI_PRIMARY, Node, Snapshot, Tables
-from .wish import DesiredState
 
 MOST_MEMBERS = 9
 OLDEST = (8, 0, 27)

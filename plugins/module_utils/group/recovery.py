@@ -23,8 +23,8 @@ from ..gtid import GtidSet
 from ..refusal import Reason
 from ..server import settings as server_settings
 from ..server.dialect import version_tuple
+from .desired_state import DesiredState
 from .state import ONLINE, Node, Snapshot
-from .wish import DesiredState
 
 _SYNCS = ("sync_binlog", "innodb_flush_log_at_trx_commit", "innodb_flush_method")
 

@@ -19,11 +19,11 @@ from ..server.pool import Pool
 from ..server.session import Login, Session
 from ..server.state import Member
 from . import read, status, steps
+from .desired_state import ABSENT, PRESENT, DesiredState
 from .effects import Effects, ExecutionOptions
 from .plan import Plan, decide
 from .recovery import Choice
 from .state import MULTI_PRIMARY, Node, Snapshot
-from .wish import ABSENT, PRESENT, DesiredState
 
 _ROUNDS = 8
 """The maximum number of plans in one run, not counting waits."""

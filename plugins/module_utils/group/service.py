@@ -19,9 +19,9 @@ from ..errors import HaError
 from ..server.session import Login
 from ..server.state import Member
 from . import read
+from .desired_state import RECOVERED, DesiredState
 from .effects import ExecutionOptions
 from .run import Cluster, converge
-from .wish import RECOVERED, DesiredState
 
 EXIT_CONFIG = 78
 _MIN_PAUSE, _MAX_PAUSE = 1.0, 15.0

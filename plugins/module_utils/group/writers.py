@@ -12,8 +12,8 @@ from typing import Iterator, Sequence
 
 from ..refusal import Reason
 from . import steps
+from .desired_state import Writer
 from .state import MULTI_PRIMARY, Node
-from .wish import Writer
 
 EVERYWHERE = "*"
 

@@ -17,9 +17,9 @@ from ..server import client_sessions, schema
 from ..server.pool import in_parallel
 from ..server.session import Login, Session, StatementFailed
 from ..server.state import CONNECTING, OFF, ON, Member
-from . import fence
-from .fence import PeerReport
-from .heartbeat import NO_SUCH_THING, SharedState, Clock, Open, Worker, read_local_status
+from . import fence_plan
+from .fence_plan import PeerReport
+from .heartbeat import NO_SUCH_THING, Clock, Open, SharedState, Worker, read_local_status
 from .restart import Restart
 
 POLL_EVERY = 1.0
@@ -70,7 +70,7 @@ class FencingState(SharedState):
 
     def __init__(self, wake: Callable[[], None]) -> None:
         super().__init__(wake)
-        self._decision = fence.Decision(fence.NOTHING, "starting", "")
+        self._decision = fence_plan.Decision(fence_plan.NOTHING, "starting", "")
         self._generation = 0
         self._members: tuple[Member, ...] = ()
         self._own_uuid = ""
@@ -81,10 +81,10 @@ class FencingState(SharedState):
         self._trouble = ""
 
     # --- the loop ----------------------------------------------------------------------------------------------------
-    def order(self, decision: fence.Decision) -> None:
+    def order(self, decision: fence_plan.Decision) -> None:
         with self._condition:
             before, self._decision = self._decision, decision
-            asked, asks = before.action != fence.NOTHING, decision.action != fence.NOTHING
+            asked, asks = before.action != fence_plan.NOTHING, decision.action != fence_plan.NOTHING
             if asked and not asks:
                 # The reports belong to the period without a lease. Discard them, and any that are still in flight.
                 self._generation += 1
@@ -115,19 +115,19 @@ class FencingState(SharedState):
             return frozenset(m.server_uuid for m in self._members if m.acknowledges and m.server_uuid != self._own_uuid)
 
     # --- the threads -------------------------------------------------------------------------------------------------
-    def is_current(self, decision: fence.Decision) -> bool:
+    def is_current(self, decision: fence_plan.Decision) -> bool:
         """Return whether this decision is still the current one."""
         with self._condition:
             return not self._stopped and _key(self._decision) == _key(decision)
 
-    def wait_for_work(self, within: float) -> Optional[fence.Decision]:
+    def wait_for_work(self, within: float) -> Optional[fence_plan.Decision]:
         """Wait until there is local work: sessions to end, a fence to set or a membership record to read."""
 
         def due() -> bool:
             decision = self._decision
-            if decision.action in (fence.END_SESSIONS, fence.FENCE):
+            if decision.action in (fence_plan.END_SESSIONS, fence_plan.FENCE):
                 return True
-            return decision.action == fence.ASK_PEERS and decision.revision != self._revision
+            return decision.action == fence_plan.ASK_PEERS and decision.revision != self._revision
 
         with self._condition:
             self._condition.wait_for(lambda: self._stopped or due(), within)
@@ -137,7 +137,7 @@ class FencingState(SharedState):
         """Wait until the peers must be polled. Return a number for this period without a lease, and the peers."""
 
         def asks() -> bool:
-            return self._decision.action != fence.NOTHING
+            return self._decision.action != fence_plan.NOTHING
 
         with self._condition:
             self._condition.wait_for(lambda: self._stopped or asks(), within)
@@ -146,7 +146,7 @@ class FencingState(SharedState):
     def _peers(self) -> tuple[Member, ...]:
         return tuple(m for m in self._members if m.server_uuid not in ("", self._own_uuid))
 
-    def wait_for_change(self, of: fence.Decision, within: float) -> None:
+    def wait_for_change(self, of: fence_plan.Decision, within: float) -> None:
         """Wait until the decision changes, the timeout expires or the keeper stops."""
         if within > 0:
             with self._condition:
@@ -182,10 +182,10 @@ class FencingState(SharedState):
             if generation == self._generation:
                 self._unreachable[name] = why
 
-    def put_done(self, decision: fence.Decision, ended: int, refused: tuple[str, ...], waits: str) -> None:
+    def put_done(self, decision: fence_plan.Decision, ended: int, refused: tuple[str, ...], waits: str) -> None:
         with self._condition:
             self._trouble = ""
-            if self._decision.action != fence.NOTHING and decision.action != fence.NOTHING:
+            if self._decision.action != fence_plan.NOTHING and decision.action != fence_plan.NOTHING:
                 self._done = FencingResult(self._done.ended + ended, refused or self._done.refused, waits)
 
     def put_error(self, text: str) -> None:
@@ -193,7 +193,7 @@ class FencingState(SharedState):
             self._trouble = text
 
 
-def _key(decision: fence.Decision) -> tuple[str, int, int]:
+def _key(decision: fence_plan.Decision) -> tuple[str, int, int]:
     """Return the part of a decision that the threads act on. Its text changes with every tick."""
     return decision.action, decision.term, decision.revision
 
@@ -226,7 +226,7 @@ class Fencer(Worker):
                 continue
             started = self._clock()
             self.execute_decision(order)
-            interval = FENCE_AGAIN_AFTER if order.action == fence.FENCE else END_AGAIN_AFTER
+            interval = FENCE_AGAIN_AFTER if order.action == fence_plan.FENCE else END_AGAIN_AFTER
             self.fencing_state.wait_for_change(order, started + interval - self._clock())
 
     def keep_alive(self) -> None:
@@ -237,21 +237,21 @@ class Fencer(Worker):
             # Not reported here: the observer polls the same server and reports its errors.
             self._session = None
 
-    def execute_decision(self, order: fence.Decision) -> None:
+    def execute_decision(self, order: fence_plan.Decision) -> None:
         """Execute the decision once. The loop repeats it for as long as it applies."""
         try:
             session = self.session()
             self._read_row(session)
-            if order.action == fence.ASK_PEERS:
+            if order.action == fence_plan.ASK_PEERS:
                 self.fencing_state.put_done(order, 0, (), "")
                 return
             seen = read_local_status(session, self._clock(), within=self._deadline)
-            if not fence.still_holds(order, seen) or not self.fencing_state.is_current(order):
+            if not fence_plan.still_holds(order, seen) or not self.fencing_state.is_current(order):
                 return
-            if order.action == fence.END_SESSIONS:
+            if order.action == fence_plan.END_SESSIONS:
                 ended, refused = self._end_sessions(session, order)
                 self.fencing_state.put_done(order, ended, refused, "")
-            elif order.action == fence.FENCE:
+            elif order.action == fence_plan.FENCE:
                 waits = self._fence(session, seen.offline, seen.super_read_only)
                 self.fencing_state.put_done(order, 0, (), waits)
                 if self._restart is not None:
@@ -286,7 +286,7 @@ class Fencer(Worker):
             tuple(dataclasses.replace(m, server_uuid=m.server_uuid.lower()) for m in term.members) if term else (),
         )
 
-    def _end_sessions(self, session: Session, order: fence.Decision) -> tuple[int, tuple[str, ...]]:
+    def _end_sessions(self, session: Session, order: fence_plan.Decision) -> tuple[int, tuple[str, ...]]:
         """End application sessions. Return how many, and the accounts whose sessions the keeper may not end."""
         sessions = {
             client.id: client.user
@@ -387,7 +387,9 @@ def read_peer(session: Session, member: Member, asked_at: float, *, within: floa
 class PeerPoller(threading.Thread):
     """Polls all peers in parallel, at most once a second, and only while there is no lease."""
 
-    def __init__(self, fencing_state: FencingState, login: Callable[[], Login], clock: Clock, *, deadline: float) -> None:
+    def __init__(
+        self, fencing_state: FencingState, login: Callable[[], Login], clock: Clock, *, deadline: float
+    ) -> None:
         """Create the poller. ``login`` is called for each new connection."""
         super().__init__(name="asker", daemon=True)
         self.fencing_state = fencing_state

@@ -165,7 +165,9 @@ class Worker(threading.Thread, abc.ABC):
 class Observer(Worker):
     """Polls the local server once per tick."""
 
-    def __init__(self, local_state: LocalState, open_session: Open, clock: Clock, *, tick: float, deadline: float) -> None:
+    def __init__(
+        self, local_state: LocalState, open_session: Open, clock: Clock, *, tick: float, deadline: float
+    ) -> None:
         super().__init__("observer", open_session, clock)
         self.local_state = local_state
         self._tick = tick

@@ -18,7 +18,7 @@ import threading
 from typing import Any, Callable, Mapping, Optional
 
 from . import status
-from .heartbeat import SharedState, Clock
+from .heartbeat import Clock, SharedState
 
 FIRST_RETRY, LAST_RETRY = 1.0, 10.0
 FIRST_REPEAT = 5.0

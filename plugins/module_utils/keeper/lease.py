@@ -29,7 +29,7 @@ import dataclasses
 import math
 from typing import Optional
 
-from .witness import Confirmation
+from .lease_quorum import Confirmation
 
 NOTHING = "nothing"
 PROBE = "probe"

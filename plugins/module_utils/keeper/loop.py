@@ -12,14 +12,14 @@ import math
 from typing import Any, Callable, Optional, Protocol, Sequence
 
 from ..errors import HaError
-from . import fence, lease, status
-from .acknowledgers import QuorumState
+from . import fence_plan, lease, status
 from .address import Vip
 from .fencing import FencingState
 from .heartbeat import LocalState
 from .hook import HookRunner
 from .port_lease import PortLease
 from .replica import ReplicaMonitor
+from .replica_poller import QuorumState
 from .self_check import SelfCheck
 
 ANNOUNCE_AT = (0.0, 0.1, 0.3, 1.0, 2.0, 5.0, 10.0, 20.0, 40.0, 60.0)
@@ -131,8 +131,8 @@ class Loop:
         self._quorum = quorum
         self._routing = routing or Routing()
         self._published: tuple[Any, ...] = ()
-        self._tenure: Optional[fence.Tenure] = None
-        self._decision = fence.Decision(fence.NOTHING, "starting", "the keeper is starting")
+        self._tenure: Optional[fence_plan.Tenure] = None
+        self._decision = fence_plan.Decision(fence_plan.NOTHING, "starting", "the keeper is starting")
         self._decided_at = 0.0
         self._stopping = False
         self._standing: Optional[tuple[str, str]] = None
@@ -212,9 +212,9 @@ class Loop:
         fencing_state = self._fencing_state
         if fencing_state is None:
             return
-        self._tenure = fence.tenure(facts, self._timing, self._tenure)
-        decision = fence.decide(
-            fence.Facts(facts, self._tenure, fencing_state.acknowledgers(), fencing_state.reported()), self._timing
+        self._tenure = fence_plan.tenure(facts, self._timing, self._tenure)
+        decision = fence_plan.decide(
+            fence_plan.Facts(facts, self._tenure, fencing_state.acknowledgers(), fencing_state.reported()), self._timing
         )
         done = fencing_state.done()
         fencing_state.order(decision)
@@ -224,13 +224,13 @@ class Loop:
         self._decided_at, self._status_changed = self._env.wall(), True
         if decision.code == "contradiction":
             self._env.log(status.ERROR, decision.text)
-        elif decision.action == fence.FENCE:
+        elif decision.action == fence_plan.FENCE:
             self._env.log(status.ERROR, f"fencing the local server (offline_mode, super_read_only): {decision.text}")
-        elif decision.action == fence.END_SESSIONS:
+        elif decision.action == fence_plan.END_SESSIONS:
             self._env.log(status.WARNING, f"ending application sessions: {decision.text}")
-        elif before.action in (fence.FENCE, fence.END_SESSIONS):
+        elif before.action in (fence_plan.FENCE, fence_plan.END_SESSIONS):
             ended = f" ({done.ended} sessions were ended)" if done.ended else ""
-            what = "no longer ending sessions" if decision.action == fence.NOTHING else "polling the peers"
+            what = "no longer ending sessions" if decision.action == fence_plan.NOTHING else "polling the peers"
             self._env.log(status.INFO, f"{what}{ended}: {decision.text}")
 
     def _listen(self, watched: ManagedVip, now: float) -> None:
@@ -474,7 +474,7 @@ class Loop:
             "action": decision.action,
             "deposed_by": newer.name if newer else None,
             "deposed_in_term": newer.term if newer else None,
-            "fenced": decision.action == fence.FENCE and bool(seen and seen.offline),
+            "fenced": decision.action == fence_plan.FENCE and bool(seen and seen.offline),
             "not_ended": list(done.refused),
             "peers": {**self._fencing_state.unreachable(), **peers},
             "primary_uuid": newer.primary_uuid if newer else None,

@@ -20,7 +20,6 @@ from ..errors import HaError, combine_errors
 from ..server.session import Session
 from ..server.state import Member
 from . import (
-    acknowledgers,
     address,
     config,
     fencing,
@@ -28,6 +27,7 @@ from . import (
     heartbeat,
     loop,
     neighbour,
+    replica_poller,
     resets,
     self_check,
     status,
@@ -194,7 +194,7 @@ def run(settings: config.Config) -> None:
         log=journal.log,
     )
     fencing_state = fencing.FencingState(alarm.ring) if settings.self_fence else None
-    quorum = acknowledgers.QuorumState(alarm.ring)
+    quorum = replica_poller.QuorumState(alarm.ring)
     routing = _routing(settings, local_state, journal)
     keeper = loop.Loop(settings.addresses, settings.timing, local_state, env, fencing_state, quorum, routing)
     # Install the signal handlers first, so that a stop during startup still releases the VIPs.
@@ -306,17 +306,17 @@ def _remove_vip(vip: Vip, journal: status.Journal) -> None:
         journal.log(status.WARNING, f"{vip} removed from {vip.interface}: no keeper holds it")
 
 
-def _start_polling_replicas(settings: config.Config, quorum: acknowledgers.QuorumState) -> None:
+def _start_polling_replicas(settings: config.Config, quorum: replica_poller.QuorumState) -> None:
     # A slower answer would be too old to renew the lease.
     within = settings.timing.lease - settings.timing.heartbeat_interval
 
     def connect(member: Member) -> Session:
         return Session.connect(
-            member.name, member.host, member.port, settings.peer_login, within=within, settings=acknowledgers.SETTINGS
+            member.name, member.host, member.port, settings.peer_login, within=within, settings=replica_poller.SETTINGS
         )
 
     opener = _opener(settings, settings.statement_deadline, heartbeat.SETTINGS)
-    acknowledgers.LocalReader(quorum, opener, connect, clock).start()
+    replica_poller.LocalReader(quorum, opener, connect, clock).start()
 
 
 def _start_fencing(settings: config.Config, fencing_state: fencing.FencingState, journal: status.Journal) -> None:

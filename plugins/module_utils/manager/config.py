@@ -12,12 +12,12 @@ import re
 import urllib.parse
 from typing import Any, Mapping, Optional
 
-from ..config_file import MEMBER_OPTIONAL, MEMBER_REQUIRED, NUMBER, Document, Kind, KeyPath, read_private
+from ..config_file import MEMBER_OPTIONAL, MEMBER_REQUIRED, NUMBER, Document, KeyPath, Kind, read_private
 from ..failover.effects import ReplicationLogin
 from ..failover.plan import NEVER, TO_REMAINING
 from ..server.session import Login
 from ..server.state import Member
-from . import hook_text, verdict
+from . import hook_template, verdict
 from .policy import FAILED, PROMOTED, REFUSED, Rules, Window
 from .readiness import WAKE_AFTER
 from .verdict import PartitionThreshold, Timing
@@ -402,10 +402,10 @@ def _validate_delivery(document: Document, place: KeyPath, hook: Mapping[str, An
         if wrong:
             raise document.invalid((*place, key), message)
     try:
-        hook_text.substitute(hook["body"], dict.fromkeys(hook_text.NAMES))
+        hook_template.substitute(hook["body"], dict.fromkeys(hook_template.NAMES))
     except KeyError as name:
         raise document.invalid(
-            (*place, "body"), f"body uses the unknown placeholder {name}; valid are {', '.join(hook_text.NAMES)}"
+            (*place, "body"), f"body uses the unknown placeholder {name}; valid are {', '.join(hook_template.NAMES)}"
         ) from None
 
 

@@ -35,7 +35,7 @@ from ..server import dialect
 from ..server.session import ConnectFailed, Login, Session
 from ..server.state import FAILED, LOGIN_FAILED, NOT_SUPPORTED, REFUSED, TIMED_OUT, TLS_FAILED, UNREACHABLE, Member
 from . import probe, protocol
-from .sample import Sample, PollFailure
+from .sample import PollFailure, Sample
 
 REACH_SECONDS = 1.0
 """Timeout for the TCP connect, and again for the server greeting. A healthy host needs a few milliseconds."""

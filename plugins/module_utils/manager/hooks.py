@@ -23,7 +23,7 @@ import urllib.request
 from typing import IO, Any, Mapping, NamedTuple
 
 from .config import Hook
-from .hook_text import substitute, line
+from .hook_template import line, substitute
 
 SIGNATURE, DELIVERY = "X-Hub-Signature-256", "X-Lossless-Delivery"
 _OUTPUT = 500
@@ -54,7 +54,9 @@ def deliver(hook: Hook, facts: Mapping[str, Any]) -> DeliveryResult:
             # 303 means that the request was processed; only its result is at another URL.
             return DeliveryResult()
         hint = ", a redirect: set url to its target" if 300 <= error.code < 400 else ""
-        return DeliveryResult(f"returned status {error.code}{hint}", final=error.code < 500 and error.code not in _RETRYABLE)
+        return DeliveryResult(
+            f"returned status {error.code}{hint}", final=error.code < 500 and error.code not in _RETRYABLE
+        )
     except smtplib.SMTPRecipientsRefused as error:
         return DeliveryResult(
             _refused_text(error.recipients), final=all(code >= 500 for code, _reply in error.recipients.values())
@@ -63,7 +65,9 @@ def deliver(hook: Hook, facts: Mapping[str, Any]) -> DeliveryResult:
         return DeliveryResult(f"returned status {error.smtp_code}", final=error.smtp_code >= 500)
     except (OSError, ValueError, http.client.HTTPException) as error:
         # The reason of a URLError can be a string. The URL and headers may contain secrets, so they are not quoted.
-        return DeliveryResult(f"{type(error).__name__}: {getattr(error, 'strerror', None) or getattr(error, 'reason', '')}")
+        return DeliveryResult(
+            f"{type(error).__name__}: {getattr(error, 'strerror', None) or getattr(error, 'reason', '')}"
+        )
     return DeliveryResult()
 
 

@@ -13,7 +13,7 @@ from typing import Any, Callable, Mapping
 
 from ..errors import HaError
 from ..replication.effects import ExecutionOptions
-from ..replication.maintain import maintain, describe_fault_tolerance
+from ..replication.maintain import describe_fault_tolerance, maintain
 from ..replication.member import Request
 from ..replication.run import Report
 from ..replication.situation import DesiredState

@@ -207,7 +207,9 @@ def decide(verdict: Verdict, rules: Rules, situation: Situation, now: float) -> 
         return later
     if rules.dry_run:
         recorded = any(a.outcome == WOULD_ACT for a in same)
-        return NoAction(("dry run: the failover was already recorded",)) if recorded else Act(("dry run",), dry_run=True)
+        return (
+            NoAction(("dry run: the failover was already recorded",)) if recorded else Act(("dry run",), dry_run=True)
+        )
     if situation.busy:
         return Wait(("the limit of concurrent recoveries (recoveries_at_once) is reached",))
     return Act(verdict.reasons)
@@ -286,7 +288,9 @@ def _retry_delay(same: Sequence[Attempt], now: float) -> Optional[Decision]:
     last = tried[-1]
     if last.outcome == YIELDED:
         until = last.ended_at + LOCK_YIELD_SECONDS
-        return Wait(("another run holds this cluster's lock",), until) if _before(now, until, LOCK_YIELD_SECONDS) else None
+        return (
+            Wait(("another run holds this cluster's lock",), until) if _before(now, until, LOCK_YIELD_SECONDS) else None
+        )
     failed = [a for a in tried if a.outcome == FAILED and not a.acknowledged]
     if len(failed) >= ATTEMPTS:
         return Hold((f"{len(failed)} attempts failed: acknowledge the last one with mysql-ha ack",))

@@ -110,7 +110,9 @@ def statement(names: Dialect, known: AbstractSet[str]) -> str:
             f" FROM performance_schema.global_status WHERE VARIABLE_NAME IN ({status_names}, 'Uptime')), NULL)"
         )
         old = f"{variable('rpl_semi_sync_source_enabled')} AND {disk_full.HEARTBEAT_OVERDUE}"
-        waits, sending, log_waits = (f"IF({old}, {asked}, NULL)" for asked in (_WAITS, _SENDING, disk_full.DISK_FULL_SINCE_HEARTBEAT))
+        waits, sending, log_waits = (
+            f"IF({old}, {asked}, NULL)" for asked in (_WAITS, _SENDING, disk_full.DISK_FULL_SINCE_HEARTBEAT)
+        )
     else:
         status = waits = sending = log_waits = "NULL"
     values = {

@@ -12,7 +12,7 @@ import dataclasses
 import time
 from typing import Callable, Optional, Sequence
 
-from . import returning
+from . import auto_repair
 
 Follow = Callable[[str], str]
 """Repoints the named member; returns why it did not, or an empty string."""
@@ -42,7 +42,7 @@ class ReadReplicas:
         before, now = self._known.pop(cluster, {}), self._clock()
         if not names:
             return
-        self._known[cluster] = {name: before.get(name) or _RetryState(now + returning.RETRY_FIRST) for name in names}
+        self._known[cluster] = {name: before.get(name) or _RetryState(now + auto_repair.RETRY_FIRST) for name in names}
         for name, retry in self._known[cluster].items():
             if retry.due <= now and (retry.job is None or retry.job.done()):
                 retry.job = self._worker.submit(self._attempt, cluster, name, retry, follow)
@@ -53,7 +53,7 @@ class ReadReplicas:
             why = follow(name)
         finally:
             retry.attempts = min(retry.attempts + 1, 16)
-            retry.due = self._clock() + returning.retry_delay(retry.attempts, returning.REPOINT_RETRY_MAX)
+            retry.due = self._clock() + auto_repair.retry_delay(retry.attempts, auto_repair.REPOINT_RETRY_MAX)
         if why and why != retry.logged:
             retry.logged = why
             self._log(f"{cluster}: read replica {name} is not replicating from the primary: {why}")

@@ -16,7 +16,7 @@ from ..failover.plan import TO_REMAINING
 from ..server.state import ON, TermRow
 from ..topology.durability import locks_required
 from .sample import Sample
-from .verdict import DEAD, DEAD_OR_ISOLATED, MemberState, Timing, Verdict, ClusterState, reachable_semi_sync_replicas
+from .verdict import DEAD, DEAD_OR_ISOLATED, ClusterState, MemberState, Timing, Verdict, reachable_semi_sync_replicas
 
 OPEN = "open"
 """Commits complete and are acknowledged."""
@@ -82,7 +82,9 @@ class WriteState:
         return WAKE_AFTER_LARGE if self.large else 1
 
 
-def update_write_state(before: WriteState, watched: ClusterState, found: Verdict, timing: Timing, now: float) -> WriteState:
+def update_write_state(
+    before: WriteState, watched: ClusterState, found: Verdict, timing: Timing, now: float
+) -> WriteState:
     """Update the write state with a tick and its verdict. ``now`` is in epoch seconds."""
     if watched.late:
         return before  # measurements that span a late tick are invalid

@@ -16,10 +16,21 @@ from ..errors import HaError
 from ..failover.plan import EMERGENCY, PLANNED, Request
 from ..failover.report import Refused, Report
 from ..failover.run import fail_over, new_run_id
-from . import hook_text, hooks
+from . import hook_template, hooks
 from .config import ClusterConfig, Hook
 from .history import History
-from .policy import AUTOMATIC, FAILED, LOCK_CODES, PROMOTED, REFUSED, RUNNING, SUPERSEDED, SWITCHOVER, WOULD_ACT, YIELDED
+from .policy import (
+    AUTOMATIC,
+    FAILED,
+    LOCK_CODES,
+    PROMOTED,
+    REFUSED,
+    RUNNING,
+    SUPERSEDED,
+    SWITCHOVER,
+    WOULD_ACT,
+    YIELDED,
+)
 
 BEFORE, AFTER = "before", "after"
 _LONGEST_PAUSE = 60.0
@@ -229,7 +240,9 @@ class Recovery:
     def _attempt(self, when: str, hook: Hook, number: int = 1) -> hooks.DeliveryResult:
         """Deliver a hook once. The history entry keeps the last attempt of each hook."""
         began = time.monotonic()
-        delivery = (hooks.deliver_with_timeout if when == BEFORE else hooks.deliver)(hook, hook_text.facts(self._entry, when))
+        delivery = (hooks.deliver_with_timeout if when == BEFORE else hooks.deliver)(
+            hook, hook_template.facts(self._entry, when)
+        )
         result = {
             "name": hook.name,
             "when": when,

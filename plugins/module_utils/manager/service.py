@@ -19,9 +19,9 @@ from ..errors import HaError
 from . import config
 from .api import Api
 from .config import Config
-from .face import http
 from .history import History
-from .watch import ERROR, INFO, Manager, Log
+from .ui import http
+from .watch import ERROR, INFO, Log, Manager
 
 EXIT_CONFIG = 78
 """EX_CONFIG of sysexits.h. The unit does not restart on it, because the manager would fail again."""

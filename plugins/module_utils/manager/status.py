@@ -9,10 +9,10 @@ from typing import Any, Mapping, Optional, Sequence
 from ..server.state import Observation
 from . import readiness
 from .config import ClusterConfig
+from .failover_dry_run import simulate_failover
+from .full_check import FullCheck
 from .policy import Decision, Hold, Pause, cooldown
-from .rehearsal import simulate_failover
 from .sample import Sample
-from .survey import FullCheck
 from .view import View
 
 PRIMARY, REPLICA, NO_ROLE = "primary", "replica", "none"

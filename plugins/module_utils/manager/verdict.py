@@ -29,7 +29,7 @@ from typing import Any, Iterator, Mapping, Optional, Union
 
 from ..server.state import CONNECTING, ON, REFUSED, TermRow
 from ..topology.durability import freeze_required
-from .sample import Sample, PollFailure
+from .sample import PollFailure, Sample
 
 HEALTHY = "healthy"
 """The primary is reachable and writable, and its heartbeat is acknowledged."""
@@ -360,7 +360,9 @@ def _judge(watched: ClusterState, timing: Timing, cut: PartitionThreshold, term:
     return _judge_unreachable(watched, timing, term, name, mark.answer)
 
 
-def _judge_reachable(watched: ClusterState, timing: Timing, cut: PartitionThreshold, term: TermRow, name: str, mark: MemberState) -> Verdict:
+def _judge_reachable(
+    watched: ClusterState, timing: Timing, cut: PartitionThreshold, term: TermRow, name: str, mark: MemberState
+) -> Verdict:
     sample = mark.sample
     if sample is None:
         return Verdict(UNKNOWN, (f"{name} has never responded",))
@@ -410,7 +412,13 @@ def _judge_reachable(watched: ClusterState, timing: Timing, cut: PartitionThresh
 
 
 def _judge_persistent(
-    watched: ClusterState, timing: Timing, cut: PartitionThreshold, what: str, reason: str, still: float, evidence: dict[str, Any]
+    watched: ClusterState,
+    timing: Timing,
+    cut: PartitionThreshold,
+    what: str,
+    reason: str,
+    still: float,
+    evidence: dict[str, Any],
 ) -> Verdict:
     """Return a verdict on a live primary once it has lasted as long as the policy requires, and for two polls."""
     if watched.late:
@@ -473,7 +481,9 @@ _STARTING = "no semi-sync replica has a running receiver; the primary may also s
 _LATE = "the manager's poll was delayed: measurements that span the delay are discarded"
 
 
-def _judge_unreachable(watched: ClusterState, timing: Timing, term: TermRow, name: str, silence: PollFailure) -> Verdict:
+def _judge_unreachable(
+    watched: ClusterState, timing: Timing, term: TermRow, name: str, silence: PollFailure
+) -> Verdict:
     mark = watched.marks[name]
     acks = reachable_semi_sync_replicas(watched)
     required = _required(term)

@@ -8,7 +8,7 @@ import dataclasses
 from .config import ClusterConfig
 from .policy import Decision
 from .readiness import WriteState
-from .verdict import Verdict, ClusterState
+from .verdict import ClusterState, Verdict
 
 
 @dataclasses.dataclass(frozen=True)

@@ -26,19 +26,19 @@ from ..failover.interrupted import InterruptedRuns
 from ..replication.member import BRING_BACK, FOLLOW, START
 from ..replication.reopen import REOPEN
 from ..topology.observe import Members
-from . import policy, readiness, returning, verdict
+from . import auto_repair, policy, readiness, verdict
 from .backups import Backups
 from .config import ClusterConfig, Config
 from .connections import Links, Round, Target
+from .full_check import FullChecks, RunCheck, run_full_check
 from .groups import Groups, explained
 from .history import History
-from .maintenance import MemberOperation, IsDue, Maintain, Maintenance, run_operation, is_due
+from .maintenance import IsDue, Maintain, Maintenance, MemberOperation, is_due, run_operation
 from .policy import Act, NoAction, Situation
 from .read_replicas import ReadReplicas
-from .recover import Cause, FailOver, Recovery, run_failover, record_dry_run
+from .recover import Cause, FailOver, Recovery, record_dry_run, run_failover
 from .status import cluster_status, explain
-from .survey import RunCheck, FullChecks, run_full_check
-from .verdict import Tick, Verdict, ClusterState
+from .verdict import ClusterState, Tick, Verdict
 from .view import View
 
 VERSION = "0.1.0"
@@ -428,13 +428,15 @@ class Manager:
         if not cluster.config.rules.rejoin or self._config.dry_run:
             return
         # Registering needs a writable primary; restarting a receiver may be what lets the primary become writable.
-        came_back = () if found.closed else returning.members_to_register(term, tick.answers, cluster.config.members)
+        came_back = () if found.closed else auto_repair.members_to_register(term, tick.answers, cluster.config.members)
         back = dict.fromkeys(came_back, _REGISTER)
-        back.update(dict.fromkeys(returning.replicas_with_source_semi_sync(term, tick.answers), _DISABLE_SOURCE_SEMI_SYNC))
-        back.update(dict.fromkeys(returning.failed_receivers(term, tick.answers), _START))
-        stopped = returning.stopped_receivers(term, tick.answers)
+        back.update(
+            dict.fromkeys(auto_repair.replicas_with_source_semi_sync(term, tick.answers), _DISABLE_SOURCE_SEMI_SYNC)
+        )
+        back.update(dict.fromkeys(auto_repair.failed_receivers(term, tick.answers), _START))
+        stopped = auto_repair.stopped_receivers(term, tick.answers)
         back.update(dict.fromkeys(stopped, _FORCE_START))
-        grace = dict.fromkeys(stopped, (0, self._clock() + returning.OPERATOR_GRACE))
+        grace = dict.fromkeys(stopped, (0, self._clock() + auto_repair.OPERATOR_GRACE))
         cluster.returns = {name: tried for name, tried in {**grace, **cluster.returns}.items() if name in back}
         due = [name for name in back if cluster.returns.get(name, (0, 0.0))[1] <= self._clock()]
         if not due or self._current_holds(cluster, now):
@@ -446,7 +448,7 @@ class Manager:
     def _bring_back(self, cluster: _Cluster, asked: MemberOperation) -> None:
         refused = cluster.returns.get(asked.member, (0, 0.0))[0]
         why = self._run_automatic(cluster, asked, self._is_due)
-        cluster.returns[asked.member] = (refused + 1, self._clock() + returning.retry_delay(refused + 1))
+        cluster.returns[asked.member] = (refused + 1, self._clock() + auto_repair.retry_delay(refused + 1))
         if why and not refused:
             self._log(WARNING, f"{cluster.config.name}: {asked.member}: {asked.reason}; not in service yet: {why}")
 
@@ -454,7 +456,7 @@ class Manager:
         """Repoint the read replicas that missed a change of primary, while the primary is healthy."""
         term, config = cluster.view.watched.term, cluster.config
         allowed = found.verdict == verdict.HEALTHY and config.rules.rejoin and not self._config.dry_run
-        names = returning.read_replicas_to_repoint(term, tick.answers) if term is not None and allowed else ()
+        names = auto_repair.read_replicas_to_repoint(term, tick.answers) if term is not None and allowed else ()
         if names and self._current_holds(cluster, now):
             names = ()
         self._read_replicas.tick(config.name, names, functools.partial(self._follow, cluster))
@@ -472,12 +474,12 @@ class Manager:
     def _check_closed_primary(self, cluster: _Cluster, found: Verdict, tick: Tick, now: float) -> None:
         """Make a restarted primary writable, in a worker thread, if its own host has not."""
         term, config = cluster.view.watched.term, cluster.config
-        if term is None or not found.closed or found.turned or not returning.can_make_writable(term, tick.answers):
+        if term is None or not found.closed or found.turned or not auto_repair.can_make_writable(term, tick.answers):
             cluster.opening = (0, math.inf)
             return
         refused, due = cluster.opening
         if due == math.inf:
-            cluster.opening = (0, self._clock() + returning.HOST_GRACE)
+            cluster.opening = (0, self._clock() + auto_repair.HOST_GRACE)
             return
         held = policy.global_holds(config.rules, self._situation(cluster, cluster.view.watched), now)
         # An interrupted failover takes precedence.
@@ -490,7 +492,10 @@ class Manager:
     def _reopen(self, cluster: _Cluster, primary: str, refused: int) -> None:
         asked = MemberOperation(primary, REOPEN, MANAGER, "it was restarted, and no other server was promoted")
         why = self._run_automatic(cluster, asked, self._is_due)
-        cluster.opening = (refused + 1, self._clock() + returning.retry_delay(refused + 1, returning.REOPEN_RETRY_MAX))
+        cluster.opening = (
+            refused + 1,
+            self._clock() + auto_repair.retry_delay(refused + 1, auto_repair.REOPEN_RETRY_MAX),
+        )
         if why and not refused:
             self._log(WARNING, f"{cluster.config.name}: {primary} was restarted and is not writable yet: {why}")
 

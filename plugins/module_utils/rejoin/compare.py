@@ -24,15 +24,15 @@ from typing import Any, Callable, Iterable, Mapping, Optional, Sequence
 
 from ..binlog import archive, statement_objects
 from ..binlog.cascades import ALTERED_SINCE, FOREIGN_KEYS, Cascades, foreign_keys
-from ..binlog.hidden import tables_with_unlogged_cascades
 from ..binlog.rows_json import ROW
 from ..binlog.statement_names import TableName
 from ..binlog.statement_objects import objects_of
+from ..binlog.unlogged_cascades import tables_with_unlogged_cascades
 from ..errors import HaError
-from ..rows.barrier import reading
+from ..rows.confirmation import ROW_CONFIRMED_BY, ROW_PAUSES, Answer, Mismatch, MismatchTracker
 from ..rows.layout import COLUMNS, UNIQUE_KEYS, Layout, layout_difference, layout_of
 from ..rows.lookup import Lookup, RowLookupError, fits
-from ..rows.settle import ROW_CONFIRMED_BY, ROW_PAUSES, Answer, Mismatch, MismatchTracker
+from ..rows.session_settings import reading
 from ..server.executed import executed, wait_executed
 from ..server.session import Session, StatementFailed, identifier
 from . import compare_plan as plan
@@ -285,7 +285,7 @@ class _Comparer:
         """Wait until the rejoining server has applied the primary's current ``gtid_executed``."""
         gtids = executed(self._primary, within=self._statement_timeout())
         patience = min(self._limits.catch_up, self._time_left())
-        if not wait_executed(self._returning, gtids, patience=patience, statement=self._limits.statement):
+        if not wait_executed(self._returning, gtids, timeout=patience, statement=self._limits.statement):
             raise _Aborted(f"{self._returning.name} did not catch up within {patience:g} s")
 
     def _rounds(self, read: Callable[[Session], Answer], settling: MismatchTracker[str]) -> None:

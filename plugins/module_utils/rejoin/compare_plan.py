@@ -14,10 +14,10 @@ from typing import Any, Mapping, Optional, Sequence
 
 from ..binlog.rows_json import value_of
 from ..rows.canonical import aggregate, column_digest, compared, digest, shown_value
+from ..rows.confirmation import Answer
 from ..rows.definitions import normalize_definition
 from ..rows.layout import Layout
-from ..rows.lookup import Lookup, Statement, RowLookupError, predicate, quoted
-from ..rows.settle import Answer
+from ..rows.lookup import Lookup, RowLookupError, Statement, predicate, quoted
 
 MAX_RESULT_ROWS = 5000
 """Maximum number of rows in one result set."""
@@ -57,7 +57,9 @@ def by_name(image: Mapping[str, Any], layout: Layout) -> Mapping[str, Any]:
     if not all(re.fullmatch(r"@\d+", name) for name in image):
         return image
     if len(image) != len(layout.columns):
-        raise RowLookupError(f"archived rows have {len(image)} columns without names, and the table has {len(layout.columns)}")
+        raise RowLookupError(
+            f"archived rows have {len(image)} columns without names, and the table has {len(layout.columns)}"
+        )
     return {column.name: image[f"@{index}"] for index, column in enumerate(layout.columns, 1)}
 
 

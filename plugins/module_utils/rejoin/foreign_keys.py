@@ -15,7 +15,7 @@ from ..binlog.rows_json import value_of
 from ..binlog.statement_names import TableName
 from ..rows.canonical import key_of, key_values
 from ..rows.layout import Layout
-from ..rows.lookup import Lookup, Statement, RowLookupError, predicate, quoted
+from ..rows.lookup import Lookup, RowLookupError, Statement, predicate, quoted
 from .compare_plan import MAX_RESULT_ROWS, by_name
 
 MAX_CASCADE_DEPTH = 15

@@ -28,7 +28,7 @@ from ..binlog.transactions import Transaction
 from ..gtid import GtidSet, union
 from ..refusal import Reason, Refusal
 from ..server.state import Heartbeat, TermRow
-from ..topology.testimony import degraded
+from ..topology.semi_sync_report import degraded
 
 DURABLE: Mapping[str, str] = {"sync_binlog": "1", "innodb_flush_log_at_trx_commit": "1"}
 """Settings without which two-phase commit is not crash-safe."""

@@ -29,7 +29,9 @@ POLL_TIMEOUT = 0.8
 STATEMENT_WITHIN = 5.0
 RECEIVED_WITHIN = 600.0
 
-MEANS = ExecutionOptions(statement=STATEMENT_WITHIN, connect=STATEMENT_WITHIN, stall=30.0, receive_within=RECEIVED_WITHIN)
+MEANS = ExecutionOptions(
+    statement=STATEMENT_WITHIN, connect=STATEMENT_WITHIN, stall=30.0, receive_within=RECEIVED_WITHIN
+)
 
 
 def attached(own: ServerState, observation: Observation, term: TermRow) -> list[str]:

@@ -16,7 +16,7 @@ from ..refusal import Refusal
 from ..server.state import ServerState
 from . import refusals
 from .plan import Decide, Decision, Planner, Settled
-from .situation import Situation, DesiredState, find_primary
+from .situation import DesiredState, Situation, find_primary
 
 
 def attach_planner(name: str) -> Decide:

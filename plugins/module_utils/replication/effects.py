@@ -24,7 +24,7 @@ from ..topology import lineage
 from ..topology.observe import Members
 from . import repoint, semi_sync, steps
 from .facts import DUMP_THREADS
-from .situation import Situation, DesiredState, find_primary
+from .situation import DesiredState, Situation, find_primary
 from .steps import Step
 
 _NO_SUCH_THREAD = 1094
@@ -371,7 +371,8 @@ class StepExecutor:
         self._until(
             session,
             lambda: (
-                schema.read_rejoin_states(primary_session, within=self._options.statement).get(step.server_uuid) != PENDING
+                schema.read_rejoin_states(primary_session, within=self._options.statement).get(step.server_uuid)
+                != PENDING
             ),
             "not_verified",
             "it was rewound, and its consistency check against the primary is pending (lossless-mysql-ha-rejoin)",

@@ -27,7 +27,7 @@ from ..topology.diagnose import lag
 from ..topology.durability import availability_risks
 from . import refusals, steps
 from .plan import LAG_ALLOWED, Decision, Planner, Settled
-from .situation import Primary, Situation, DesiredState, account_of, find_primary
+from .situation import DesiredState, Primary, Situation, account_of, find_primary
 
 TAKE_OUT, BRING_BACK, REPOINT, START, STOP = "take_out", "bring_back", "repoint", "start", "stop"
 OPERATIONS = (TAKE_OUT, BRING_BACK, REPOINT, START, STOP)

@@ -32,7 +32,7 @@ from ..server.settings import MAXIMUM_TIMEOUT_MS
 from ..server.state import CONNECTING, DIFFERENT, OFF, ON, PENDING, TO_BE_CLONED, Member, ServerState, TermRow
 from ..topology.durability import availability_risks
 from . import refusals, steps
-from .situation import Primary, Situation, DesiredState, account_of, find_primary, apply_out_of_service
+from .situation import DesiredState, Primary, Situation, account_of, apply_out_of_service, find_primary
 from .steps import Step
 
 LAG_ALLOWED = 100

@@ -16,7 +16,7 @@ from ..server.settings import MAXIMUM_TIMEOUT_MS
 from ..server.state import OFF, ON, VERIFIED, Answer, Applier, Receiver, SemiSync, ServerState
 from . import steps
 from .plan import Decide, Settled, next_step
-from .situation import ServerFacts, Situation, DesiredState
+from .situation import DesiredState, ServerFacts, Situation
 from .steps import Step
 
 MAX_STEPS = 1000

@@ -15,7 +15,7 @@ from ..server import settings
 from ..server.dialect import version_tuple
 from ..server.state import DIFFERENT, NOT_SUPPORTED, OFF, TO_BE_CLONED, Member, NoAnswer, ServerState
 from ..topology import diagnose, durability, lineage
-from .situation import Primary, Situation, DesiredState, account_of
+from .situation import DesiredState, Primary, Situation, account_of
 
 LISTED = 50
 """The maximum number of tables that a reason names. The rest are counted."""
@@ -249,7 +249,9 @@ def _unreachable_before_registration(situation: Situation, desired: DesiredState
         )
 
 
-def _primary_quorum(situation: Situation, desired: DesiredState, primary: Primary, state: ServerState) -> Iterator[Reason]:
+def _primary_quorum(
+    situation: Situation, desired: DesiredState, primary: Primary, state: ServerState
+) -> Iterator[Reason]:
     """Check that enough semi-sync replicas confirm a read-only server before it is treated as the primary."""
     observation, term = situation.observation, situation.term
     silent = sorted(m.name for m in desired.members if m.name in observation.silent)
@@ -405,7 +407,9 @@ def check_server(situation: Situation, desired: DesiredState, member: Member, st
         )
 
 
-def check_replica(situation: Situation, desired: DesiredState, state: ServerState, primary: ServerState) -> Iterator[Reason]:
+def check_replica(
+    situation: Situation, desired: DesiredState, state: ServerState, primary: ServerState
+) -> Iterator[Reason]:
     if version_tuple(state.version)[:2] < version_tuple(primary.version)[:2]:
         yield _reason(
             "replica_older_than_primary",

@@ -19,7 +19,7 @@ from ..refusal import Reason, Refusal
 from ..server.state import Member, ServerState, TermRow
 from . import refusals, steps
 from .plan import Decision, Planner, Settled
-from .situation import Situation, DesiredState, find_primary
+from .situation import DesiredState, Situation, find_primary
 
 REOPEN = "reopen"
 """The name of this operation. Those that an operator can request are in ``member.py``."""

@@ -26,7 +26,7 @@ from . import predict
 from .effects import ExecutionOptions, StepExecutor
 from .facts import read_facts
 from .plan import Decide, Settled, next_step
-from .situation import ServerFacts, Situation, DesiredState, find_primary
+from .situation import DesiredState, ServerFacts, Situation, find_primary
 
 REPEATS = 3
 """How often the same step may be executed. Needing it more often means that it has no effect."""
@@ -163,7 +163,12 @@ def _execute_steps(
             locked.check()
             started = time.monotonic()
             procedure = StepExecutor(
-                reader.pool, desired, options, run_id=run_id, before_restart=locked.drop_for_restart, still_locked=locked.check
+                reader.pool,
+                desired,
+                options,
+                run_id=run_id,
+                before_restart=locked.drop_for_restart,
+                still_locked=locked.check,
             )
             procedure.do(decision, situation)
             done.append(_as_dict(decision, time.monotonic() - started))

@@ -14,10 +14,20 @@ import socket
 from typing import Any, Callable, Mapping, Optional, Sequence, Union
 
 from ..clone import plan as clone_plan
-from ..clone.copy import PreparedClone, CloneResult, Statement, Throttle, protect_failed_recipient, finish, follow, from_donor, prepare
-from ..clone.facts import read_clone_facts, read_progress, password_check
-from ..clone.foretold import PredictedDonor
-from ..clone.plan import CloneFacts, Ready, Running, Unchanged, Verdict, CloneRequest
+from ..clone.copy import (
+    CloneResult,
+    PreparedClone,
+    Statement,
+    Throttle,
+    finish,
+    follow,
+    from_donor,
+    prepare,
+    protect_failed_recipient,
+)
+from ..clone.facts import password_check, read_clone_facts, read_progress
+from ..clone.plan import CloneFacts, CloneRequest, Ready, Running, Unchanged, Verdict
+from ..clone.predicted_donor import PredictedDonor
 from ..clone.progress import Progress
 from ..errors import HaError, defect
 from ..refusal import Refusal
@@ -312,7 +322,10 @@ class _Seeding:
         )
 
     def _watch_progress(
-        self, begun: PreparedClone, statement: Optional[Statement], should_pause: Optional[Callable[[Progress, float], bool]]
+        self,
+        begun: PreparedClone,
+        statement: Optional[Statement],
+        should_pause: Optional[Callable[[Progress, float], bool]],
     ) -> Union[Session, PreparedClone]:
         def record_progress(line: str, seen: Progress) -> None:
             self._line, self._seen = line, seen

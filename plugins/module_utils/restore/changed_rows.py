@@ -86,7 +86,9 @@ class RowChanges:
     tables: set[str] = dataclasses.field(default_factory=set)
 
 
-def summarize_changes(transaction: Iterable[Content], table: Optional[TableName], *, count: bool = False) -> dict[str, RowChanges]:
+def summarize_changes(
+    transaction: Iterable[Content], table: Optional[TableName], *, count: bool = False
+) -> dict[str, RowChanges]:
     """Return the totals of a transaction, keyed by ``write``, ``update`` and ``delete``.
 
     :param table: the table to report on; None for all tables.
@@ -109,7 +111,11 @@ def summarize_changes(transaction: Iterable[Content], table: Optional[TableName]
                 totals = found.setdefault(rows.operation, RowChanges(thread, count))
                 totals.size += len(body)
                 totals.tables.add(matching_tables[rows.table_id])
-                number = _count_rows(decoder, Content(kind, body, form)) if count and totals.rows < MAX_COUNTED_ROWS else None
+                number = (
+                    _count_rows(decoder, Content(kind, body, form))
+                    if count and totals.rows < MAX_COUNTED_ROWS
+                    else None
+                )
                 totals.rows, totals.all_rows = totals.rows + (number or 0), totals.all_rows and number is not None
     return found
 

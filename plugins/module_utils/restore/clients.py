@@ -66,7 +66,9 @@ class Client:
 
 
 @contextlib.contextmanager
-def running(command: Sequence[str], stdin: Stdio = subprocess.DEVNULL, out: Stdio = subprocess.DEVNULL) -> Iterator[Client]:
+def running(
+    command: Sequence[str], stdin: Stdio = subprocess.DEVNULL, out: Stdio = subprocess.DEVNULL
+) -> Iterator[Client]:
     """Start a program, and kill it when the context exits. ``given`` and ``out`` are its stdin and stdout."""
     with tempfile.TemporaryFile() as stderr:
         process = subprocess.Popen(

@@ -9,16 +9,16 @@ import shutil
 import subprocess
 from typing import Iterable, NamedTuple, Sequence
 
-from ..backup.full import content
-from ..backup.full.beside import ACCOUNTS, PROGRAMS, TABLESPACES
+from ..backup.full import table_checksums
+from ..backup.full.dump_accounts_and_programs import ACCOUNTS, PROGRAMS, TABLESPACES
 from ..backup.full.logical import DUMP
 from ..backup.manifest import MYSQLDUMP, File, Manifest, Table
-from ..backup.own_server import ScratchMysqld
 from ..backup.programs import find
+from ..backup.scratch_mysqld import ScratchMysqld
 from ..errors import HaError
 from ..server.executed import executed
 from . import clients
-from .load import BackupFiles, plain_name
+from .backup_files import BackupFiles, plain_name
 
 _VIEW = "-schema-view.sql"
 _METADATA = f"{DUMP}/metadata"
@@ -76,7 +76,7 @@ def load(
         if not executed(sessions[0], within=within):
             sessions[0].execute("SET GLOBAL gtid_purged = %s", (str(full.gtids),), within=within)
         sessions[0].execute("FLUSH LOCAL PRIVILEGES", within=within)
-        found = content.tables(
+        found = table_checksums.tables(
             sessions,
             checksums=any(table.checksum for table in full.tables),
             within=within,

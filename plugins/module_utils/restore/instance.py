@@ -18,7 +18,7 @@ import time
 from typing import Any, Mapping, Optional, Sequence
 
 from .. import durable_file
-from ..backup.own_server import ISOLATION_OPTIONS
+from ..backup.scratch_mysqld import ISOLATION_OPTIONS
 from ..errors import HaError
 from ..server.accounts import random_password
 from ..server.session import ConnectFailed, Login, Session

@@ -8,11 +8,11 @@ import math
 from typing import Collection, Iterator, Mapping, Optional, Sequence, Union
 
 from ..backup.contents import Contents, FullBackup
-from ..backup.coverage import RollForwardFile, RestorableRange, ArchivedBinlog
+from ..backup.coverage import ArchivedBinlog, RestorableRange, RollForwardFile
 from ..backup.manifest import CLONE, MYDUMPER, MYSQLDUMP, PHYSICAL, XTRABACKUP, Manifest
 from ..clone.progress import size
+from ..coerce import utc
 from ..gtid import EMPTY, GtidSet
-from ..plain_words import utc
 from ..refusal import Reason, Refusal
 from ..server.dialect import version_tuple
 from .target import Before, Moment, Newest, Target, Through
@@ -79,7 +79,9 @@ class RestorePlan:
         return f"restore {self.full.name} ({size(self.full.data_size)}), then {len(self.files)} archived binlog files"
 
 
-def decide(contents: Contents, spec: RestoreSpec, host: HostFacts, without: GtidSet = EMPTY) -> Union[RestorePlan, Refusal]:
+def decide(
+    contents: Contents, spec: RestoreSpec, host: HostFacts, without: GtidSet = EMPTY
+) -> Union[RestorePlan, Refusal]:
     """Return the restore plan, or a ``Refusal`` with all reasons.
 
     :param without: transactions to skip, which requires a backup older than they are.
@@ -129,7 +131,9 @@ def _files_up_to(files: Sequence[RollForwardFile], target: Target) -> Iterator[R
             return
 
 
-def _reaches(full: FullBackup, reach: RestorableRange, path: Sequence[RollForwardFile], received: GtidSet, target: Target) -> bool:
+def _reaches(
+    full: FullBackup, reach: RestorableRange, path: Sequence[RollForwardFile], received: GtidSet, target: Target
+) -> bool:
     """Return whether the target can be reached from this backup.
 
     :param received: a GTID set that includes the binlog still being received.

@@ -10,12 +10,12 @@ import hashlib
 import os
 from typing import Callable, Iterator, NamedTuple, Optional, Sequence
 
-from ..backup import stored
+from ..backup import file_codec
 from ..backup.contents import Status
 from ..backup.coverage import RollForwardFile
 from ..backup.repository import Repository
 from ..backup.stream.contents import GtidCollector
-from ..backup.stream.part import received
+from ..backup.stream.partial_binlog import received
 from ..binlog.cascades import folded
 from ..binlog.events import GtidEvent
 from ..binlog.files import membership
@@ -24,8 +24,8 @@ from ..binlog.touched import scan
 from ..clone.progress import size
 from ..errors import HaError
 from ..gtid import EMPTY, GtidSet
-from .cut import TruncationFinder
-from .target import TargetTracker, Target, committed_at
+from .target import Target, TargetTracker, committed_at
+from .truncate import TruncationFinder
 
 NAME, INDEX = "relay", "relay.index"
 
@@ -78,7 +78,11 @@ class RelayLogs:
         return self._tracker.reached
 
     def write(
-        self, paths: Iterator[str], files: Sequence[RollForwardFile], key: Optional[bytes], on_progress: Callable[[str], None]
+        self,
+        paths: Iterator[str],
+        files: Sequence[RollForwardFile],
+        key: Optional[bytes],
+        on_progress: Callable[[str], None],
     ) -> None:
         """Write the relay logs and their index file.
 
@@ -116,7 +120,7 @@ class RelayLogs:
         target = os.path.join(self.directory, f"{NAME}.{len(self._files) + 1:06}")
         needs_more = True
         with open(target, "wb") as file:
-            for piece in stored.read_chunks(path, key, unfinished=passage.entry is None):
+            for piece in file_codec.read_chunks(path, key, unfinished=passage.entry is None):
                 if passage.entry is not None:
                     digest.update(piece)
                 if needs_more:

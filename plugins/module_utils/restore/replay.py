@@ -131,9 +131,7 @@ class Replay:
         """Wait for the target GTID set. ``check`` is called on each poll and raises if the replay has failed."""
         total = left = len(self._target_gtids - self._applied())
         last_progress = time.monotonic()
-        while not wait_executed(
-            self._session, str(self._target_gtids), patience=_POLL_INTERVAL, statement=self._within
-        ):
+        while not wait_executed(self._session, str(self._target_gtids), timeout=_POLL_INTERVAL, statement=self._within):
             check()
             now_left = len(self._target_gtids - self._applied())
             if now_left != left:

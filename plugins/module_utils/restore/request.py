@@ -8,7 +8,7 @@ from typing import Any, Optional, Sequence
 
 from ..binlog.events import Gtid
 from ..binlog.statement_names import TableName
-from . import moment
+from . import timestamps
 from .plan import RestoreSpec
 from .target import Before, Moment, Newest, Target, Through, parse_single_gtid
 
@@ -67,7 +67,7 @@ def parse_target(until: Optional[str], through: Optional[str], before: Optional[
     :raises HaError: ``restore_target_unclear``, ``gtid_invalid``.
     """
     if until:
-        return Moment(moment.parse(until))
+        return Moment(timestamps.parse(until))
     if through:
         return Through(parse_single_gtid(through))
     return Before(parse_single_gtid(before)) if before else Newest()

@@ -14,13 +14,13 @@ from typing import Any, Callable, Iterator, Mapping, Optional
 from ..backup import background, programs
 from ..errors import HaError
 from .instance import RestoredCopy
-from .making import RestoreJob
 from .plan import RestorePlan
 from .relay_logs import AffectedTable
-from .request import Timeouts, Request
+from .request import Request, Timeouts
+from .steps import RestoreJob
 from .target import Newest
 
-__all__ = ["Timeouts", "Report", "Request", "plan", "remove_copy", "report", "restore", "find_existing_copy"]
+__all__ = ["Report", "Request", "Timeouts", "find_existing_copy", "plan", "remove_copy", "report", "restore"]
 
 
 def plan(request: Request) -> RestorePlan:
@@ -123,7 +123,9 @@ def report(
     existing = None if under_way else find_existing_copy(request, check_only=check_only)
     if check_only:
         with _translate_os_errors(request):
-            plan_lines = [f"{request.into} already holds this copy"] if existing else RestoreJob(request).describe_plan()
+            plan_lines = (
+                [f"{request.into} already holds this copy"] if existing else RestoreJob(request).describe_plan()
+            )
         return Report(existing is None, {"plan": plan_lines, "restored": {}, **_finished("")})
     if existing is not None:
         return Report(False, {"restored": existing, **_finished("")})

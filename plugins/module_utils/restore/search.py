@@ -16,24 +16,24 @@ import os
 from collections import deque
 from typing import Iterable, Iterator, NamedTuple, Optional
 
-from ..backup import stored
+from ..backup import file_codec
 from ..backup.index import Closed
 from ..backup.repository import Repository
-from ..backup.stream.part import received
+from ..backup.stream.partial_binlog import received
 from ..binlog import events
 from ..binlog.cascades import folded
 from ..binlog.events import HEADER_LENGTH, Kind
 from ..binlog.files import membership
-from ..binlog.heads import ScannedTransaction, TransactionScanner
 from ..binlog.rows import without_secrets
 from ..binlog.statement_names import TableName, name_at, tokens_of
-from ..binlog.statement_reach import DDL, NOTHING, StatementScope, scope_of
+from ..binlog.statement_scope import DDL, NOTHING, StatementScope, scope_of
+from ..binlog.transaction_scanner import ScannedTransaction, TransactionScanner
+from ..coerce import utc
 from ..errors import HaError
 from ..gtid import EMPTY, GtidSet
-from ..plain_words import utc
-from . import settled
+from . import wait_for_archiver
 from .changed_rows import RowChanges, TransactionReader, summarize_changes
-from .moment import parse
+from .timestamps import parse
 
 SMALL_TRANSACTION = 8 << 10
 """Size in the binlog, in bytes, below which a transaction counts as small."""
@@ -119,7 +119,7 @@ def run_search(
     )
     files = list(_files(Repository.open(directory), criteria))
     criteria = dataclasses.replace(criteria, thorough=thorough or sum(file.size for file in files) <= THOROUGH_LIMIT)
-    found = search(files, criteria, stored.read_key(key_file) if key_file else None)
+    found = search(files, criteria, file_codec.read_key(key_file) if key_file else None)
     return {"found": [each.as_result() for each in found], "thorough": criteria.thorough}
 
 
@@ -145,7 +145,7 @@ class File(NamedTuple):
     repeated: GtidSet = EMPTY
 
     def pieces(self, key: Optional[bytes]) -> Iterator[bytes]:
-        return stored.read_chunks(self.path, key, unfinished=not self.closed)
+        return file_codec.read_chunks(self.path, key, unfinished=not self.closed)
 
 
 class _LargeChange(NamedTuple):
@@ -197,7 +197,7 @@ def _files(repository: Repository, criteria: SearchCriteria) -> Iterator[File]:
 
     After a change of source, the new source sends whole files, so some transactions appear twice.
     """
-    contents, seen = settled.read(repository), EMPTY
+    contents, seen = wait_for_archiver.read(repository), EMPTY
     for entry in contents.entries:
         if not isinstance(entry, Closed) or (entry.epoch, entry.file) in contents.removed:
             continue
@@ -263,7 +263,14 @@ def _match_statement(head: ScannedTransaction, heads: TransactionScanner, criter
 
 
 # --- rows ------------------------------------------------------------------------------------------------------------
-def _changed(log: TransactionReader, head: ScannedTransaction, heads: TransactionScanner, criteria: SearchCriteria, *, count: bool = False) -> dict[str, RowChanges]:
+def _changed(
+    log: TransactionReader,
+    head: ScannedTransaction,
+    heads: TransactionScanner,
+    criteria: SearchCriteria,
+    *,
+    count: bool = False,
+) -> dict[str, RowChanges]:
     """Return the row changes of a transaction; none if it is still being received."""
     if heads.form is None:
         return {}
@@ -273,7 +280,9 @@ def _changed(log: TransactionReader, head: ScannedTransaction, heads: Transactio
         return {}
 
 
-def _count_rows(large: Iterable[_LargeChange], criteria: SearchCriteria, key: Optional[bytes]) -> Iterator[tuple[int, Match]]:
+def _count_rows(
+    large: Iterable[_LargeChange], criteria: SearchCriteria, key: Optional[bytes]
+) -> Iterator[tuple[int, Match]]:
     for file, wanted in itertools.groupby(sorted(large, key=lambda one: one.number), lambda one: one.file):
         log = TransactionReader(file.pieces(key))
         for (number, head, heads), same in itertools.groupby(wanted, lambda one: (one.number, one.head, one.heads)):

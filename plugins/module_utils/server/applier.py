@@ -9,8 +9,8 @@ from __future__ import annotations
 from typing import Optional
 
 from ..gtid import GtidSet
-from . import running
-from .applier_progress import ApplierThread, Holder, ApplierActivity, blocks
+from . import processlist_query
+from .applier_progress import ApplierActivity, ApplierThread, Holder, blocks
 from .deadline import Deadline
 from .session import Session
 
@@ -64,7 +64,7 @@ def read_activity(session: Session, *, within: float) -> ApplierActivity:
     def query(sql: str) -> list[dict[str, Optional[str]]]:
         return session.query(sql, within=deadline.left)
 
-    rows = running.query(session, _BY_INNODB, _BY_LOCKS, within=deadline.left)
+    rows = processlist_query.query(session, _BY_INNODB, _BY_LOCKS, within=deadline.left)
     holders: list[Holder] = []
     row_locks = any(row["trx"] == "LOCK WAIT" for row in rows)
     if row_locks:

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import dataclasses
 
-from . import running
+from . import processlist_query
 from .session import Row, Session, StatementFailed
 
 ENDED, GONE, REFUSED = "ended", "gone", "refused"
@@ -55,14 +55,14 @@ class Client:
 
 def clients(session: Session, *, within: float) -> list[Client]:
     """Return all sessions except this one, the server's internal sessions, and binlog dump threads."""
-    rows = running.query(session, _WITH_KILLED, _CLIENTS.format(killed=0, join=""), within=within)
+    rows = processlist_query.query(session, _WITH_KILLED, _CLIENTS.format(killed=0, join=""), within=within)
     found = [Client(int(row["id"]), str(row["user"]), bool(row["killed"])) for row in rows]
     return [client for client in found if client.user not in INTERNAL_USERS]
 
 
 def long_transactions(session: Session, seconds: int, *, within: float) -> list[Row]:
     """Return the client transactions that have been open for more than ``seconds``, oldest first."""
-    return running.query(session, _LONG, _LONG_BY_EVENTS, (seconds,), within=within)
+    return processlist_query.query(session, _LONG, _LONG_BY_EVENTS, (seconds,), within=within)
 
 
 def end(session: Session, client: int, *, within: float) -> str:

@@ -20,8 +20,8 @@ DISK_FULL_SINCE_HEARTBEAT = (
 """SQL condition: a disk-full error for the binlog (no other file) was logged after heartbeat row ``h`` was written."""
 
 _QUERY = (
-    f"SELECT {DISK_FULL_SINCE_HEARTBEAT} AS waits FROM {SCHEMA}.heartbeat AS h WHERE h.server_uuid = @@GLOBAL.server_uuid"
-    f" AND {HEARTBEAT_OVERDUE}"
+    f"SELECT {DISK_FULL_SINCE_HEARTBEAT} AS waits FROM {SCHEMA}.heartbeat AS h"
+    f" WHERE h.server_uuid = @@GLOBAL.server_uuid AND {HEARTBEAT_OVERDUE}"
 )
 
 

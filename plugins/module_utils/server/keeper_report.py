@@ -11,7 +11,7 @@ import dataclasses
 import json
 from typing import Mapping, Optional, Sequence
 
-from . import spoken_heartbeat
+from . import out_of_band_heartbeat
 from .session import Session
 
 VARIABLE = "lossless_ha_keeper_report"
@@ -43,7 +43,7 @@ def publish(session: Session, problems: Sequence[Problem], *, within: float) -> 
 
 def read(session: Session, *, within: float) -> Optional[tuple[Problem, ...]]:
     """Return the problems that this server's keeper reports; None if no keeper reports."""
-    for text in spoken_heartbeat.keeper_variable(session, VARIABLE, within=within):
+    for text in out_of_band_heartbeat.keeper_variable(session, VARIABLE, within=within):
         try:
             return tuple(Problem(str(e["code"]), str(e["message"]), bool(e["blocks_writes"])) for e in json.loads(text))
         except (KeyError, TypeError, ValueError):

@@ -10,7 +10,7 @@ import time
 from typing import Any, Mapping, Optional
 
 from ..gtid import GtidSet
-from . import dialect, schema, settings, spoken_heartbeat
+from . import dialect, out_of_band_heartbeat, schema, settings
 from .deadline import Deadline
 from .session import Row, Session, StatementFailed
 from .state import Applier, Heartbeat, Receiver, SemiSync, ServerState, TermRow
@@ -104,7 +104,7 @@ def read_state(session: Session, *, within: float) -> ServerState:
         term=term,
         heartbeats=heartbeats,
         # Only replicas receive out-of-band heartbeats.
-        out_of_band_heartbeats=spoken_heartbeat.read_published(session, within=deadline.left) if status else (),
+        out_of_band_heartbeats=out_of_band_heartbeat.read_published(session, within=deadline.left) if status else (),
         settings={name: value for name, value in values.items() if name not in (*_IDENTITY, *_GTIDS)},
         asked_at=started,
         answered_at=time.monotonic(),

@@ -17,7 +17,7 @@ from ..server.settings import Drift
 from ..server.state import CONNECTING, OFF, ON, REFUSED, Member, NoAnswer, Observation, ServerState, TermRow
 from . import durability, lineage
 from .durability import DurabilityStatement
-from .testimony import FRESH_WITHIN
+from .semi_sync_report import FRESH_WITHIN
 
 # --- verdicts for one server -----------------------------------------------------------------------------------------
 PRIMARY = "primary"
@@ -397,8 +397,8 @@ def _near_binlog_overflow(server: ServerState, after: float) -> bool:
 def _binlog_number_warning(server: ServerState) -> str:
     return (
         f"{server.name} is writing {server.binary_log}: as primary, MySQL {server.version} stops waiting for"
-        f" acknowledgements after binlog number {dialect.MAX_BINLOG_NUMBER}. Upgrade to 8.4.8 or 9.7. Until then, switch over"
-        " to a server with a lower binlog number and clone this one, which resets its number to 1"
+        f" acknowledgements after binlog number {dialect.MAX_BINLOG_NUMBER}. Upgrade to 8.4.8 or 9.7. Until then,"
+        " switch over to a server with a lower binlog number and clone this one, which resets its number to 1"
     )
 
 

@@ -23,10 +23,10 @@ import dataclasses
 from typing import Any, Mapping, Sequence
 
 from ..server.dialect import MAX_BINLOG_NUMBER
-from ..server.settings import DATA, LATER, Drift, drift, data_omitting_drift, promotion_blockers
+from ..server.settings import DATA, LATER, Drift, data_omitting_drift, drift, promotion_blockers
 from ..server.state import OFF, Heartbeat, ServerState, TermRow
 from . import durability
-from .testimony import SemiSyncReport
+from .semi_sync_report import SemiSyncReport
 
 PROVEN, UNPROVEN, VIOLATED = "proven", "unproven", "violated"
 
@@ -103,7 +103,9 @@ def testimony_as_result(testimony: SemiSyncReport) -> dict[str, Any]:
 def testimony_from_result(values: Mapping[str, Any]) -> SemiSyncReport:
     """Parse the value that ``testimony_as_result`` wrote to a failover journal."""
     beat = values["heartbeat"]
-    return SemiSyncReport(**dict(values, reasons=tuple(values["reasons"]), heartbeat=Heartbeat(**beat) if beat else None))
+    return SemiSyncReport(
+        **dict(values, reasons=tuple(values["reasons"]), heartbeat=Heartbeat(**beat) if beat else None)
+    )
 
 
 def collect_proof_facts(
@@ -241,7 +243,7 @@ _SEMI_SYNC_MESSAGES = {
     "semi_sync_wait_point": "the primary's semi-sync wait point was not AFTER_SYNC",
     "semi_sync_time_out_too_short": "the primary's semi-sync timeout allowed a fallback to asynchronous replication",
     "semi_sync_gives_up_without_replicas": "the primary would have stopped waiting with too few replicas connected",
-    "semi_sync_lost_count": f"the primary's binlog number exceeded {MAX_BINLOG_NUMBER}, after which its MySQL version may stop"
-    " waiting for acknowledgements",
+    "semi_sync_lost_count": f"the primary's binlog number exceeded {MAX_BINLOG_NUMBER}, after which its MySQL version"
+    " may stop waiting for acknowledgements",
     "semi_sync_unregistered_acknowledger": "more servers acknowledged than are registered, so n is unknown",
 }

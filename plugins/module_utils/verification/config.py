@@ -6,7 +6,7 @@ from __future__ import annotations
 import dataclasses
 from typing import Any, Mapping
 
-from ..backup.stored import read_key
+from ..backup.file_codec import read_key
 from ..config_file import MEMBER_OPTIONAL, MEMBER_REQUIRED, Document, Kind, read_private
 from ..consistency.business import assertions
 from ..consistency.report.files import ReportDestination

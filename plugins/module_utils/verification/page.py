@@ -7,11 +7,11 @@ from typing import Any, Mapping
 
 from ..backup.contents import PASS
 from ..clone.progress import size
+from ..coerce import utc
 from ..consistency import findings
+from ..consistency.report.formatting import duration, format_count
 from ..consistency.report.page import text
-from ..consistency.report.style import BAD, NOTICE, ICONS, STYLE, WELL
-from ..consistency.report.words import format_count, duration
-from ..plain_words import utc
+from ..consistency.report.style import BAD, ICONS, NOTICE, STYLE, WELL
 
 PHASES: Mapping[str, str] = {
     "deciding": "Planning the restore",

@@ -14,15 +14,15 @@ import time
 from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
 from .. import durable_file
-from ..backup import manifest, programs, reading
+from ..backup import manifest, programs, repository_reader
 from ..backup.contents import PASS, FullBackup
 from ..backup.repository import Repository
 from ..consistency import findings
 from ..consistency import run as comparison
-from ..consistency.report import words
+from ..consistency.report import formatting
 from ..errors import HaError
 from ..gtid import GtidSet
-from ..restore import follow
+from ..restore import catch_up
 from ..restore import run as restoring
 from ..restore.instance import RestoredCopy
 from ..restore.plan import LOADERS, PROGRAMS, missing_programs
@@ -32,7 +32,7 @@ from ..server.session import Login, Session
 from ..server.state import Member
 from ..topology.diagnose import primary_of_record
 from ..topology.observe import Members
-from .choice import next_backup
+from .rotation import next_backup
 
 COPY = "restored copy"
 _OBSERVE_TIMEOUT = 10.0
@@ -110,7 +110,7 @@ def verify(request: Request, on_progress: Logger) -> Outcome:
 def _choose_backup(repository: Repository, request: Request) -> FullBackup:
     installed = frozenset(filter(programs.find, PROGRAMS))
     able = frozenset(method for method in LOADERS if not missing_programs(method, installed))
-    found = next_backup(reading.read(repository).fulls, able, request.backup)
+    found = next_backup(repository_reader.read(repository).fulls, able, request.backup)
     if found is None:
         raise HaError(
             "backup_unknown" if request.backup else "no_backup",
@@ -179,10 +179,12 @@ class _Run:
         verdict, next_step = PASS, ""
         try:
             compared = self._restore_and_compare()
-            self._tried = words.passed(compared)
+            self._tried = formatting.passed(compared)
             if not self._tried:
-                verdict, next_step = words.headline(compared), words.advice(compared)
-                self._tried = words.severity_rank(compared["verdict"]) >= words.severity_rank(findings.SCHEMA_DIFFERS)
+                verdict, next_step = formatting.headline(compared), formatting.advice(compared)
+                self._tried = formatting.severity_rank(compared["verdict"]) >= formatting.severity_rank(
+                    findings.SCHEMA_DIFFERS
+                )
         except HaError as error:
             verdict, next_step = f"{error.message} [{error.code}]", error.next_step
         finally:
@@ -267,8 +269,8 @@ class _Run:
 
     def _follow(self, copy: Session, primary: Member, primary_session: Session) -> None:
         request, within = self._request, self._request.timeouts.statement
-        follow.start_replication(copy, primary, request.replication, server_id=request.server_id, within=within)
-        self._reached = follow.wait_until_caught_up(
+        catch_up.start_replication(copy, primary, request.replication, server_id=request.server_id, within=within)
+        self._reached = catch_up.wait_until_caught_up(
             copy, primary_session, within=within, stall_timeout=request.timeouts.still, on_progress=self._on_progress
         )
         self._end_phase("catching_up")

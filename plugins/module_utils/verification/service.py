@@ -23,7 +23,7 @@ from typing import Any, Callable, Mapping, Optional, Sequence
 
 from .. import durable_file
 from ..consistency import signals
-from ..consistency.report import files, words
+from ..consistency.report import files, formatting
 from ..errors import HaError
 from . import config, page, run
 
@@ -92,7 +92,7 @@ def _rate_limited(log: Logger) -> Logger:
 
 
 def _log(text: str) -> None:
-    sys.stderr.write(words.one_line(text) + "\n")
+    sys.stderr.write(formatting.one_line(text) + "\n")
     sys.stderr.flush()
 
 

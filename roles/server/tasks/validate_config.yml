@@ -76,7 +76,7 @@
     - name: Configure | Look for problems that mysqld does not detect
       ansible.builtin.command:
         argv: >-
-          {{ [server_python, '-m', __server_package ~ '.server.obstacles', '--config', __server_config, '--draft', __server_draft]
+          {{ [server_python, '-m', __server_package ~ '.server.config_precheck', '--config', __server_config, '--draft', __server_draft]
              + (['--included'] if __server_is_included | bool else []) }}
       environment:
         PYTHONPATH: "{{ __server_library }}"

@@ -22,8 +22,8 @@ from typing import Any
 import pymysql
 import pytest
 import scratch
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import manifest, stored
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full import content
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import file_codec, manifest
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full import table_checksums
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.fault_points import VARIABLE
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.table import names
@@ -118,7 +118,7 @@ class Cluster:
         """Start the helper on the backup host."""
         inside = {"PYTHONPATH": str(ROOT / "build" / "collections"), "PYTHONPYCACHEPREFIX": "/tmp/pyc", **environment}
         command = ["docker", "exec", "-i", *(f"--env={name}={value}" for name, value in inside.items()), self.host]
-        script = f"{scratch.OWN_FIRST} exec python3 {Path(__file__).with_name('taking.py')}"
+        script = f"{scratch.OWN_FIRST} exec python3 {Path(__file__).with_name('take_backup.py')}"
         return _begun([*command, "bash", "-c", script], request_json)
 
     def run(self, request_json: dict[str, Any], **environment: str) -> dict[str, Any]:
@@ -139,7 +139,9 @@ class Cluster:
         login = Login("root", ca=str(self.farm.files / "ca.pem"))
         session = Session.connect("s3", self.s3.address, 33062, login, within=5)
         try:
-            return _held(vars(each) for each in content.tables([session], checksums=True, within=10, table_within=60))
+            return _held(
+                vars(each) for each in table_checksums.tables([session], checksums=True, within=10, table_within=60)
+            )
         finally:
             session.close()
 
@@ -248,7 +250,7 @@ def mydumper(cluster: Cluster, place: Path, fault: str = "", **more: Any) -> sub
         )
     request_json = cluster.request_json("mydumper", directory=str(place), ca=str(cluster.farm.files / "ca.pem"), **more)
     environment = {**os.environ, "PYTHONPATH": str(ROOT / "build" / "collections"), VARIABLE: fault}
-    return _begun([sys.executable, str(Path(__file__).with_name("taking.py"))], request_json, env=environment)
+    return _begun([sys.executable, str(Path(__file__).with_name("take_backup.py"))], request_json, env=environment)
 
 
 @pytest.mark.long
@@ -296,7 +298,7 @@ def test_mydumper_backup_restores_routines_triggers_and_events(cluster: Cluster,
     subprocess.run(load, capture_output=True, check=True)
     into = ["docker", "exec", "-i", cluster.s3.container, "mysql", "-uroot", "-S/tmp/mysqld.sock"]
     for name in ("programs.sql", "accounts.sql"):
-        text = b"".join(stored.read_chunks(str(backup / name)))
+        text = b"".join(file_codec.read_chunks(str(backup / name)))
         subprocess.run(into, input=text, capture_output=True, check=True)
     assert cluster.held_by_s3() == _held(made["tables"])
     assert cluster.s3.sql("CALL app.nothing()") == [{";;": ";;"}]

@@ -16,7 +16,7 @@ from typing import Any
 import pytest
 import s3
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import index, manifest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.offsite import bring, copy, fetching
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.offsite import bring, copy, fetch_files
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.offsite.remote import Rclone
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.programs import environment
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository import Repository
@@ -26,7 +26,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.fault_points imp
 from test_binlog_stream import ACCOUNT, PASSWORD, USER, until_has, writing
 
 from harness.streaming import Service
-from tests.unit.backup.shelf import lies_in, small, written
+from tests.unit.backup.fake_remote import lies_in, small, written
 from tests.unit.backup.world import World
 
 
@@ -78,8 +78,8 @@ def _add_a_large_file(directory: Path, world: World) -> None:
     """Add a file that is uploaded in parts, and whose interrupted download is resumed."""
     full = world.backups[-1].full.manifest
     path = directory / "full" / full.name / "data" / "large.ibd"
-    path.write_bytes(os.urandom(1 << 20) * ((fetching.LARGE >> 20) + 4))
-    file = manifest.File("data/large.ibd", path.stat().st_size, fetching.digest(str(path)))
+    path.write_bytes(os.urandom(1 << 20) * ((fetch_files.LARGE >> 20) + 4))
+    file = manifest.File("data/large.ibd", path.stat().st_size, fetch_files.digest(str(path)))
     made = manifest.text(dataclasses.replace(full, files=(*full.files, file)))
     (path.parents[1] / "manifest.json").write_text(made)
 

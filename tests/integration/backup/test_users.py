@@ -77,7 +77,7 @@ class Host:
         return done.stdout
 
     def as_user(self, user: str, *action: str) -> Any:
-        script = str(Path(__file__).with_name("parted.py"))
+        script = str(Path(__file__).with_name("act_as_user.py"))
         command = ["runuser", "-u", user, "--", "python3", script, *action]
         done = subprocess.run([*self._exec(), *command], capture_output=True, text=True, check=False)
         assert done.returncode == 0, f"{user} {action}: {done.stderr[-2000:]}"

@@ -55,7 +55,7 @@ class Both(Pair):
 
         def barrier(name: str, gtids: str, within: float) -> bool:
             assert name == "s2"
-            return wait_executed(replica, gtids, patience=within, statement=5)
+            return wait_executed(replica, gtids, timeout=within, statement=5)
 
         try:
             report = run(

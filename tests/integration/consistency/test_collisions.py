@@ -11,9 +11,8 @@ from typing import Any, Optional
 
 import pytest
 import scratch
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import TableName, Table
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import Table, TableName
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows import canonical
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.barrier import reading
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.layout import (
     COLUMNS,
     UNIQUE_KEYS,
@@ -22,6 +21,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.layout impo
     layout_of,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.lookup import Range
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.session_settings import reading
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.dialect import version_tuple
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login, Session, StatementFailed
 from ansible_collections.lossless.mysql_ha.tests.integration.consistency.collisions import LAYOUTS, PAIRS, Pair

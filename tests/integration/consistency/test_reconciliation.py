@@ -162,7 +162,9 @@ PLANTED = (
 @pytest.fixture
 def restore_replica(pair: CheckedPair) -> Iterator[None]:
     tables = ("account", "types", "journal")
-    pair.change_without_binlog("CREATE DATABASE kept", *(f"CREATE TABLE kept.{t} AS SELECT * FROM run.{t}" for t in tables))
+    pair.change_without_binlog(
+        "CREATE DATABASE kept", *(f"CREATE TABLE kept.{t} AS SELECT * FROM run.{t}" for t in tables)
+    )
     yield
     zero = "SET SESSION sql_mode = 'NO_AUTO_VALUE_ON_ZERO'"
     back = [part for t in tables for part in (f"DELETE FROM run.{t}", f"INSERT INTO run.{t} SELECT * FROM kept.{t}")]

@@ -19,7 +19,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.effects
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.config import ClusterConfig, Config
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.history import History
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.watch import Manager
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import accounts, schema, spoken_heartbeat
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import accounts, out_of_band_heartbeat, schema
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.dialect import Dialect
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login, Session
 from waiting import PATIENCE, eventually
@@ -204,7 +204,7 @@ NEEDED = {
     ("SELECT (Host)", "mysql.user"): "SELECT Host FROM mysql.user",
     ("SELECT (account_locked)", "mysql.user"): "SELECT account_locked FROM mysql.user",
     **{
-        (f"SELECT ({name})", "mysql.tables_priv"): spoken_heartbeat.READ_SQL
+        (f"SELECT ({name})", "mysql.tables_priv"): out_of_band_heartbeat.READ_SQL
         for name in ("User", "Db", "Table_name", "Table_priv")
     },
     ("SELECT", "lossless_ha.*"): schema.SELECT_TERM,

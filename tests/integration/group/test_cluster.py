@@ -13,12 +13,17 @@ import time
 import pymysql
 import pytest
 import scratch
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream import native, source
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream import native_engine, source
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import run as comparison
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import run, status
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.desired_state import (
+    ABSENT,
+    RECOVERED,
+    DesiredState,
+    Writer,
+)
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.effects import ExecutionOptions
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.wish import ABSENT, RECOVERED, DesiredState, Writer
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import accounts
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login, Session
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.diagnose import primary_of_record
@@ -55,7 +60,7 @@ class Scenario:
         return dataclasses.replace(self.semi_sync.login, user=user, password=PASSWORD)
 
     def streamed(self, current=""):
-        connect = functools.partial(native.Native, self.login("stream"), 99)
+        connect = functools.partial(native_engine.Native, self.login("stream"), 99)
         return source.find_primary(self.semi_sync.members(), connect, current).name
 
     def converge(self, *state, servers=None, name="scratch", check=False, **desired):

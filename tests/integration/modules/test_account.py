@@ -83,7 +83,8 @@ def granted(server: scratch.Server, duty: str) -> dict[str, set[str]]:
 
 def expected_grants(server: scratch.Server, duty: str) -> dict[str, set[str]]:
     return {
-        subject: split_privileges(server.farm.translate_privileges(privileges)) for subject, privileges in GRANTS[duty].items()
+        subject: split_privileges(server.farm.translate_privileges(privileges))
+        for subject, privileges in GRANTS[duty].items()
     }
 
 

@@ -13,8 +13,19 @@ from typing import Any
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import index
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.contents import Damage, without_removed
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.coverage import TimeRange, ArchivedBinlog, restorable_ranges, union
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.retention import DAY, ExpiredBackup, Plan, Policy, plan
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.coverage import (
+    ArchivedBinlog,
+    TimeRange,
+    restorable_ranges,
+    union,
+)
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.retention import (
+    DAY,
+    ExpiredBackup,
+    Plan,
+    Policy,
+    plan,
+)
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.refusal import Refusal
 from hypothesis import given, settings
 from hypothesis import strategies as st

@@ -14,9 +14,17 @@ from typing import Any
 from unittest import mock
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import background, manifest, stored
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full import exact_tables, keep, logical, physical
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.dump_rows import MydumperRowCounter, MysqldumpRowCounter
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import background, file_codec, manifest
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full import (
+    fallback_dump,
+    finalize,
+    logical,
+    physical,
+)
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.dump_rows import (
+    MydumperRowCounter,
+    MysqldumpRowCounter,
+)
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.physical import parse_binlog_info
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.snapshot import open_together
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.programs import (
@@ -127,7 +135,7 @@ def dumped(
         directory=str(program.parent),
         throttle=Throttle(data, threads=2),
         readers=1,
-        codec=stored.FileCodec(),
+        codec=file_codec.FileCodec(),
         timeouts=SimpleNamespace(statement=1.0, copy=1.0),
         report_progress=lambda _line: None,
     )
@@ -147,7 +155,9 @@ def test_key_that_overflows_mydumper_uses_fallback_dump(largest: Any, ours: bool
     session = mock.Mock()
     session.query.return_value = [{"schema": "app", "table": "t", "name": "id"}]
     session.one.return_value = {"largest": largest}
-    assert exact_tables.tables_with_overflowing_keys(session, within=1, table_within=1) == ({("app", "t")} if ours else set())
+    assert fallback_dump.tables_with_overflowing_keys(session, within=1, table_within=1) == (
+        {("app", "t")} if ours else set()
+    )
 
 
 @pytest.mark.parametrize(("errno", "code"), [(1525, "tablespace_outside"), (3862, "clone_failed")])
@@ -167,7 +177,7 @@ def test_clone_starts_with_all_threads(tmp_path: Path, monkeypatch: pytest.Monke
     monkeypatch.setattr(physical, "prepare", prepare)
     monkeypatch.setattr(physical, "read_clone_facts", mock.MagicMock())
     own.return_value.__exit__.return_value = None
-    job = mock.Mock(directory=str(tmp_path), codec=stored.FileCodec(), throttle=Throttle(data=50, threads=3))
+    job = mock.Mock(directory=str(tmp_path), codec=file_codec.FileCodec(), throttle=Throttle(data=50, threads=3))
     with pytest.raises(HaError):
         physical.clone_backup(job)
     options = own.return_value.__enter__.return_value.start.call_args.args
@@ -196,18 +206,18 @@ def test_mydumper_respects_bandwidth_limit(
 
 
 # --- finalizing ------------------------------------------------------------------------------------------------------
-@pytest.mark.parametrize("codec", [stored.FileCodec(), stored.FileCodec(bytes(32), compress=True)])
+@pytest.mark.parametrize("codec", [file_codec.FileCodec(), file_codec.FileCodec(bytes(32), compress=True)])
 def test_every_file_is_finalized_with_checksum(
-    tmp_path: Path, codec: stored.FileCodec, monkeypatch: pytest.MonkeyPatch
+    tmp_path: Path, codec: file_codec.FileCodec, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(keep, "_PUNCH_HOLE_EVERY", stored.FRAME)
+    monkeypatch.setattr(finalize, "_PUNCH_HOLE_EVERY", file_codec.FRAME)
     (tmp_path / "data" / "app").mkdir(parents=True)
     wanted = {"data/ibdata1": b"x" * 3_000_000, "data/app/t.ibd": b"y", "accounts.sql": b""}
     for name, data in wanted.items():
         (tmp_path / name).write_bytes(data)
     ready = manifest.File("dump.sql", 3, "aa")
     (tmp_path / "dump.sql").write_bytes(b"zzz")
-    files, total = keep.finalize_files(str(tmp_path), codec, (ready,), threads=2)
+    files, total = finalize.finalize_files(str(tmp_path), codec, (ready,), threads=2)
     assert total == sum(map(len, wanted.values())) and ready in files and len(files) == 4
     assert {str(each.relative_to(tmp_path)) for each in tmp_path.rglob("*") if each.is_file()} == {
         f.path for f in files
@@ -215,8 +225,8 @@ def test_every_file_is_finalized_with_checksum(
     for file in files:
         lies = tmp_path / file.path
         if file != ready:
-            plain = file.path.removesuffix(stored.name_suffixes(codec))
-            assert b"".join(stored.read_chunks(str(lies), bytes(32))) == wanted[plain]
+            plain = file.path.removesuffix(file_codec.name_suffixes(codec))
+            assert b"".join(file_codec.read_chunks(str(lies), bytes(32))) == wanted[plain]
             assert lies.stat().st_size == file.size
 
 
@@ -225,7 +235,7 @@ def test_only_interrupted_backups_are_removed(tmp_path: Path) -> None:
         (tmp_path / name / "data").mkdir(parents=True)
     (tmp_path / NAME / manifest.MANIFEST).write_text("")
     (tmp_path / "lock").write_text("")
-    assert keep.remove_interrupted(str(tmp_path)) == ["20261223T021500Z-mydumper"]
+    assert finalize.remove_interrupted(str(tmp_path)) == ["20261223T021500Z-mydumper"]
     assert sorted(os.listdir(tmp_path)) == sorted([NAME, "somebody's", "20261223T031500Z-clone.old", "lock"])
 
 

@@ -10,10 +10,10 @@ import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.plan import (
     BUSY,
     BackupHost,
+    BackupOptions,
+    BackupPlan,
     Program,
     SourceFacts,
-    BackupPlan,
-    BackupOptions,
     decide,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.plan import CloneFacts

@@ -11,15 +11,15 @@ from typing import Any
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import manifest, removal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.catalogue import catalogue
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.offsite import copy, fetching, names, plan
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.offsite import copy, fetch_files, names, plan
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.offsite.bring import RepositoryDownload
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.offsite.copy import OffsiteCopy
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.reading import read
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository import Repository
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository_reader import read
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.retention import Policy
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 
-from .shelf import Shelf, lies_in, small, written
+from .fake_remote import Shelf, lies_in, small, written
 from .world import World
 
 
@@ -194,7 +194,7 @@ def test_interrupted_download_resumes(
 ) -> None:
     OffsiteCopy(local_repo, remote_dir).run()
     for large in (1 << 30, 0):
-        monkeypatch.setattr(fetching, "LARGE", large)
+        monkeypatch.setattr(fetch_files, "LARGE", large)
         new, cuts, remote_dir.room = tmp_path / f"new-{large}", 0, 12
         while True:
             try:
@@ -234,7 +234,9 @@ def test_remote_with_other_files_is_refused(local_repo: Repository, remote_dir: 
     remote_dir.place.mkdir()
     (remote_dir.place / "letters.txt").write_text("")
     assert _refused(OffsiteCopy(local_repo, remote_dir).run) == "offsite_foreign"
-    assert _refused(RepositoryDownload(str(tmp_path / "new"), "ledger", Shelf(tmp_path / "none")).run) == "offsite_empty"
+    assert (
+        _refused(RepositoryDownload(str(tmp_path / "new"), "ledger", Shelf(tmp_path / "none")).run) == "offsite_empty"
+    )
     Repository.open(str(tmp_path / "new"), "ledger", create=True)
     (tmp_path / "used").mkdir()
     (tmp_path / "used" / "letters.txt").write_text("")

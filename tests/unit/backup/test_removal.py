@@ -15,8 +15,8 @@ import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import fault_points
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import index, index_file, removal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.contents import Contents, without_removed
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.reading import Reader, read
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository import Repository
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository_reader import Reader, read
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.retention import Policy
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.archive import Archive
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.plan import NewEpoch

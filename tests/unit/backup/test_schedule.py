@@ -13,9 +13,9 @@ import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import schedule
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.catalogue import catalogue
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full import config, run, service
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.plan import Program, BackupPlan
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.reading import read
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full.plan import BackupPlan, Program
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository import Repository
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository_reader import read
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.schedule import Failed
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 

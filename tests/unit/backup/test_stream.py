@@ -14,8 +14,8 @@ from typing import Any
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import index
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.file_codec import PLAIN, FileCodec, read_chunks
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository import Repository
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stored import PLAIN, FileCodec, read_chunks
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream import copier as copier_module
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream import plan
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.archive import Archive
@@ -24,7 +24,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.co
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.events import format_not_in_use
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY, GtidSet, union
-from ansible_collections.lossless.mysql_ha.tests.unit.backup import served
+from ansible_collections.lossless.mysql_ha.tests.unit.backup import fake_source
 from ansible_collections.lossless.mysql_ha.tests.unit.binlog import samples
 from hypothesis import given, settings
 from hypothesis import strategies as st
@@ -63,7 +63,9 @@ KEY = bytes(range(32))
 def stored(repository: Repository, key: bytes | None = None) -> dict[str, bytes]:
     """Return the files in the epoch directories, by their names on the source."""
     found = sorted(Path(repository.stream).glob("0*/*"))
-    return {".".join(path.name.split(".")[:2]): b"".join(read_chunks(str(path), key, unfinished=True)) for path in found}
+    return {
+        ".".join(path.name.split(".")[:2]): b"".join(read_chunks(str(path), key, unfinished=True)) for path in found
+    }
 
 
 def entries(repository: Repository) -> list[index.Entry]:
@@ -90,7 +92,7 @@ def receive(
         decision = plan.NewEpoch(index.START, files[0][0])
     assert isinstance(decision, (plan.Resume, plan.NewEpoch)), decision
     position = archive.prepare(decision, UUID, "9.7.4")
-    data = served.sent(files, decision.file, position)
+    data = fake_source.sent(files, decision.file, position)
     copier, buffer = Copier(archive), bytearray()
     whole = cut is None or cut >= len(data)
     data = data if cut is None else data[:cut]
@@ -188,7 +190,7 @@ def test_partial_transaction_lost_by_source_is_discarded(tmp_path: Path) -> None
     repository = Repository.open(str(tmp_path / "r"), "ledger", create=True)
     archive = Archive(repository)
     archive.prepare(plan.NewEpoch(index.START, name), UUID, "9.7.4")
-    copier, sent = Copier(archive), bytearray(served.sent(FILES[:1], name, 4))
+    copier, sent = Copier(archive), bytearray(fake_source.sent(FILES[:1], name, 4))
     ends = [each.end for each in samples.whole(data)]
     copier.feed(sent, len(sent) - 200)
     copier.flush()
@@ -207,7 +209,7 @@ def test_large_event_is_not_trusted_before_its_checksum(tmp_path: Path, monkeypa
     repository = Repository.open(str(tmp_path / "r"), "ledger", create=True)
     archive = Archive(repository)
     archive.prepare(plan.NewEpoch(index.START, FILES[0][0]), UUID, "9.7.4")
-    data = bytearray(served.sent(FILES[:1], FILES[0][0], 4))
+    data = bytearray(fake_source.sent(FILES[:1], FILES[0][0], 4))
     copier, fed = Copier(archive), 0
     for end in range(3000, len(data)):
         fed += copier.feed(data[fed:end], end - fed)
@@ -224,7 +226,7 @@ def test_large_event_is_not_trusted_before_its_checksum(tmp_path: Path, monkeypa
 
 def test_multi_packet_event_is_archived_unchanged(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Uses limits of a few bytes instead of megabytes for packets and large events."""
-    monkeypatch.setattr(served, "LARGEST", 130)
+    monkeypatch.setattr(fake_source, "LARGEST", 130)
     monkeypatch.setattr(copier_module.protocol, "LARGEST", 130)
     monkeypatch.setattr(copier_module, "_LARGE", 50)
     repository = Repository.open(str(tmp_path / "r"), "ledger", create=True)
@@ -238,7 +240,7 @@ def test_bit_flipped_in_transit_is_not_archived(tmp_path: Path, offset: int) -> 
     repository = Repository.open(str(tmp_path / "r"), "ledger", create=True)
     archive = Archive(repository)
     archive.prepare(plan.NewEpoch(index.START, FILES[0][0]), UUID, "9.7.4")
-    data = bytearray(served.sent(FILES[:1], FILES[0][0], 4))
+    data = bytearray(fake_source.sent(FILES[:1], FILES[0][0], 4))
     data[offset] ^= 4
     copier = Copier(archive)
     with pytest.raises(HaError) as caught:
@@ -367,7 +369,9 @@ def test_decision_for_archive_position_and_source(
 @pytest.mark.parametrize(("received", "reason"), [(50, index.FAILOVER), (45, index.GAP)])
 def test_cloned_transactions_are_in_no_binlog_file(received: int, reason: str) -> None:
     cloned = plan.Source("db2", OTHER, "8.4.2", "ON", had(80), (plan.LogFile("binlog.000001", 900),), had(50))
-    found = plan.decide(plan.ArchivePosition(UUID, "binlog.000050", 700, 400, had=had(received)), cloned, lambda _file: EMPTY)
+    found = plan.decide(
+        plan.ArchivePosition(UUID, "binlog.000050", 700, 400, had=had(received)), cloned, lambda _file: EMPTY
+    )
     assert found == plan.NewEpoch(reason, "binlog.000001", had(50) - had(received), unlogged=had(50))
 
 

@@ -16,14 +16,14 @@ from typing import Any
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import index
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.file_codec import PLAIN, FileCodec
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository import Repository
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stored import PLAIN, FileCodec
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream import (
-    client,
     config,
-    official,
+    mysql_clients,
+    mysqlbinlog_engine,
     plan,
-    raw,
+    raw_packets,
     run,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.archive import Archive
@@ -32,7 +32,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import Ha
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY, GtidSet, union
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import ConnectFailed, Login
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member
-from ansible_collections.lossless.mysql_ha.tests.unit.backup import served, standin
+from ansible_collections.lossless.mysql_ha.tests.unit.backup import fake_clients, fake_source
 from ansible_collections.lossless.mysql_ha.tests.unit.backup.test_stream import FILES, UUID, entries, previous, stored
 from ansible_collections.lossless.mysql_ha.tests.unit.binlog import samples
 from hypothesis import given, settings
@@ -95,7 +95,7 @@ class Server:
 def server(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Server:
     """A fake server, with the archiver writing its status more often than once a second."""
     monkeypatch.setattr(run, "_STATUS_INTERVAL", 0.02)
-    monkeypatch.setattr(client, "HEARTBEAT", 0.05)
+    monkeypatch.setattr(mysqlbinlog_engine, "HEARTBEAT", 0.05)
     return Server(tmp_path / "server")
 
 
@@ -105,8 +105,10 @@ class Running:
     def __init__(self, place: Path, program: str, login: Login = LOGIN, codec: FileCodec = PLAIN) -> None:
         self.repository = Repository.open(str(place / "r"), "ledger", create=True)
         self.logged: list[str] = []
-        self.clients = client.Clients(login, 4242, program)
-        self._stream = run.BinlogArchiver(self.repository, [MEMBER], client.NAME, self.clients, self.logged.append, codec)
+        self.clients = mysqlbinlog_engine.Clients(login, 4242, program)
+        self._stream = run.BinlogArchiver(
+            self.repository, [MEMBER], mysqlbinlog_engine.NAME, self.clients, self.logged.append, codec
+        )
         self._thread = threading.Thread(target=self._stream.run)
 
     def __enter__(self) -> Running:
@@ -150,9 +152,9 @@ def clients_of(server: Server) -> list[int]:
 # --- the client's output ---------------------------------------------------------------------------------------------
 def written(data: bytes, start: int) -> bytes:
     """Return what mysqlbinlog writes when asked for this position."""
-    events = list(served.events(data))
-    description = events[0] if start == 4 else served.made(15, events[0][19:-4], flags=0)
-    return raw.MAGIC + description + data[max(start, 4 + len(events[0])) :]
+    events = list(fake_source.events(data))
+    description = events[0] if start == 4 else fake_source.made(15, events[0][19:-4], flags=0)
+    return raw_packets.MAGIC + description + data[max(start, 4 + len(events[0])) :]
 
 
 @settings(max_examples=30)
@@ -162,29 +164,34 @@ def test_client_output_converts_to_source_packets(seed: int, largest: int) -> No
     name, data = chance.choice(FILES)
     start = chance.choice([4, *samples.event_offsets(data)[1:-1]])
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(served, "LARGEST", largest - 1)
-        patch.setattr(raw, "LARGEST", largest - 1)
-        packets, left, came = raw.Packets(), written(data, start), b""
+        patch.setattr(fake_source, "LARGEST", largest - 1)
+        patch.setattr(raw_packets, "LARGEST", largest - 1)
+        packets, left, came = raw_packets.Packets(), written(data, start), b""
         while left:
             size = chance.choice([1, 7, 130, 5000])
             came += packets.feed(left[:size])
             left = left[size:]
         assert packets.whole
         # The source announces the file first.
-        assert came == served.sent([(name, data)], name, start, heartbeat=False)[len(raw.rotate_event(name, start)) :]
+        assert (
+            came
+            == fake_source.sent([(name, data)], name, start, heartbeat=False)[
+                len(raw_packets.rotate_event(name, start)) :
+            ]
+        )
 
 
 def test_output_that_is_not_a_binlog_is_refused() -> None:
-    for data in (b"ERROR", raw.MAGIC + bytes(19)):
+    for data in (b"ERROR", raw_packets.MAGIC + bytes(19)):
         with pytest.raises(HaError, match="mysqlbinlog wrote"):
-            raw.Packets().feed(data)
+            raw_packets.Packets().feed(data)
 
 
 def test_idle_source_is_reported_as_idle(tmp_path: Path) -> None:
     archive = Archive(Repository.open(str(tmp_path / "r"), "ledger", create=True))
     archive.prepare(plan.NewEpoch(index.START, "binlog.000001"), UUID, "8.4.2")
     copier = Copier(archive)
-    came = bytearray(raw.rotate_event("binlog.000001", 4) + raw.heartbeat_event("binlog.000001"))
+    came = bytearray(raw_packets.rotate_event("binlog.000001", 4) + raw_packets.heartbeat_event("binlog.000001"))
     assert copier.feed(came, len(came)) == len(came)
     assert copier.idle
     archive.close()
@@ -193,7 +200,7 @@ def test_idle_source_is_reported_as_idle(tmp_path: Path) -> None:
 # --- the archiver ----------------------------------------------------------------------------------------------------
 def test_archive_matches_source_after_client_kills(tmp_path: Path, server: Server) -> None:
     chance = random.Random(5)
-    program = standin.install(tmp_path / "bin", server.place)
+    program = fake_clients.install(tmp_path / "bin", server.place)
     server.write(*FILES[0])
     with Running(tmp_path, program) as stream:
         stream.until_idle()
@@ -215,7 +222,7 @@ def test_archive_matches_source_after_client_kills(tmp_path: Path, server: Serve
 
 
 def test_many_existing_small_files_arrive_on_one_connection(tmp_path: Path, server: Server) -> None:
-    program = standin.install(tmp_path / "bin", server.place)
+    program = fake_clients.install(tmp_path / "bin", server.place)
     server.write(*FILES[0])
     with Running(tmp_path, program) as stream:
         stream.until_idle()
@@ -230,8 +237,8 @@ def test_many_existing_small_files_arrive_on_one_connection(tmp_path: Path, serv
 
 def test_stalled_client_is_restarted(tmp_path: Path, server: Server, monkeypatch: pytest.MonkeyPatch) -> None:
     """The connection is silently dead: the source has executed transactions that never arrived."""
-    monkeypatch.setattr(client.Client, "silence", 0.5)
-    program = standin.install(tmp_path / "bin", server.place)
+    monkeypatch.setattr(mysqlbinlog_engine.Client, "silence", 0.5)
+    program = fake_clients.install(tmp_path / "bin", server.place)
     server.write(*FILES[0])
     with Running(tmp_path, program) as stream:
         stream.until_idle()
@@ -247,7 +254,7 @@ def test_stalled_client_is_restarted(tmp_path: Path, server: Server, monkeypatch
 
 def test_binlog_reset_starts_new_epoch(tmp_path: Path, server: Server) -> None:
     """The source has every archived transaction, so only the next file reveals the reset."""
-    program = standin.install(tmp_path / "bin", server.place)
+    program = fake_clients.install(tmp_path / "bin", server.place)
     server.write(*FILES[0])
     with Running(tmp_path, program) as stream:
         stream.until_has(server.executed)
@@ -264,8 +271,8 @@ def test_read_timeout_returns_to_normal_after_outage(
     tmp_path: Path, server: Server, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """A source sends nothing while it reads a large event, so the timeout is longer until new data arrives."""
-    monkeypatch.setattr(client.Client, "silence", 0.3)
-    program = standin.install(tmp_path / "bin", server.place)
+    monkeypatch.setattr(mysqlbinlog_engine.Client, "silence", 0.3)
+    program = fake_clients.install(tmp_path / "bin", server.place)
     name, data = FILES[0]
     end = samples.event_offsets(data)[-2]
     server.write(name, data[:end])
@@ -292,7 +299,10 @@ def test_repeated_rotate_for_closed_file_changes_nothing(tmp_path: Path) -> None
     archive.prepare(plan.NewEpoch(index.START, FILES[0][0]), UUID, "9.7.4")
     copier = Copier(archive)
     for name, data in FILES:
-        for logged in (served.sent([(name, data)], name, 4, heartbeat=False), raw.rotate_event(name, len(data))):
+        for logged in (
+            fake_source.sent([(name, data)], name, 4, heartbeat=False),
+            raw_packets.rotate_event(name, len(data)),
+        ):
             assert copier.feed(bytearray(logged), len(logged)) == len(logged)
     copier.flush()
     archive.end()
@@ -316,21 +326,21 @@ def test_repeated_rotate_for_closed_file_changes_nothing(tmp_path: Path) -> None
 def test_unsuitable_client_is_reported_with_hint(
     tmp_path: Path, server: Server, version: str, code: str, says: str
 ) -> None:
-    program = standin.install(tmp_path / "bin", server.place, version) if version else str(tmp_path / "none")
+    program = fake_clients.install(tmp_path / "bin", server.place, version) if version else str(tmp_path / "none")
     with Running(tmp_path, program) as stream:
         stream.until(lambda: "Install" in stream.status().get("message", ""))
     (logged,) = stream.logged
     assert says in logged and "Next: Install" in logged
     with pytest.raises(HaError) as caught:
-        official.programs(program)
+        mysql_clients.programs(program)
     assert caught.value.code == code and "Install" in caught.value.next_step
 
 
 def test_refused_login_is_reported(tmp_path: Path, server: Server) -> None:
     server.write(*FILES[0])
-    program, login = standin.install(tmp_path / "bin", server.place), Login("stream", "wrong")
+    program, login = fake_clients.install(tmp_path / "bin", server.place), Login("stream", "wrong")
     with pytest.raises(ConnectFailed) as caught:
-        client.Clients(login, 1, program)(MEMBER)
+        mysqlbinlog_engine.Clients(login, 1, program)(MEMBER)
     assert (caught.value.kind, caught.value.errno) == ("login_failed", 1045)
     with Running(tmp_path, program, login) as stream:
         stream.until(lambda: stream.logged)
@@ -340,7 +350,7 @@ def test_refused_login_is_reported(tmp_path: Path, server: Server) -> None:
 def test_refused_binlog_dump_is_reported(tmp_path: Path, server: Server) -> None:
     server.refuses = "Could not find first log file name in binary log index file"
     server.write(*FILES[0])
-    with Running(tmp_path, standin.install(tmp_path / "bin", server.place)) as stream:
+    with Running(tmp_path, fake_clients.install(tmp_path / "bin", server.place)) as stream:
         stream.until(lambda: any(server.refuses in logged for logged in stream.logged))
     assert stored(stream.repository) == dict(FILES[:1])
 
@@ -351,7 +361,7 @@ def test_missing_privilege_is_reported(tmp_path: Path, server: Server, asked_for
     answers = server.place / "answers.json"
     denied = "1227 (42000) at line 5: Access denied; you need (at least one of) the SUPER privilege(s)"
     answers.write_text(json.dumps({**json.loads(answers.read_text()), asked_for: denied}))
-    with Running(tmp_path, standin.install(tmp_path / "bin", server.place)) as stream:
+    with Running(tmp_path, fake_clients.install(tmp_path / "bin", server.place)) as stream:
         stream.until(lambda: stream.status().get("message"))
         assert "grant the account REPLICATION SLAVE and REPLICATION CLIENT" in stream.status()["message"]
 
@@ -359,7 +369,7 @@ def test_missing_privilege_is_reported(tmp_path: Path, server: Server, asked_for
 def test_encrypted_binlog_is_not_stored_in_clear_text(tmp_path: Path, server: Server) -> None:
     server.encrypted = "Yes"
     server.write(*FILES[0])
-    program, key = standin.install(tmp_path / "bin", server.place), bytes(32)
+    program, key = fake_clients.install(tmp_path / "bin", server.place), bytes(32)
     with Running(tmp_path, program) as stream:
         stream.until(lambda: stream.logged)
     assert "[stream_key_missing]" in stream.logged[0] and "backup_key_file" in stream.logged[0]
@@ -371,7 +381,7 @@ def test_encrypted_binlog_is_not_stored_in_clear_text(tmp_path: Path, server: Se
 
 def test_unwritable_status_does_not_stop_archiver(tmp_path: Path, server: Server) -> None:
     server.write(*FILES[0])
-    stream = Running(tmp_path, standin.install(tmp_path / "bin", server.place))
+    stream = Running(tmp_path, fake_clients.install(tmp_path / "bin", server.place))
     new = Path(stream.repository.stream, "status.json.new")
     new.symlink_to("/dev/full")
     with stream:
@@ -384,9 +394,9 @@ def test_unwritable_status_does_not_stop_archiver(tmp_path: Path, server: Server
 
 
 @contextmanager
-def asked(server: Server, place: Path) -> Iterator[official.MysqlCliSession]:
-    _binlog, mysql = official.programs(standin.install(place / "bin", server.place))
-    statements = official.MysqlCliSession(mysql, LOGIN, MEMBER, within=10)
+def asked(server: Server, place: Path) -> Iterator[mysql_clients.MysqlCliSession]:
+    _binlog, mysql = mysql_clients.programs(fake_clients.install(place / "bin", server.place))
+    statements = mysql_clients.MysqlCliSession(mysql, LOGIN, MEMBER, within=10)
     try:
         yield statements
     finally:

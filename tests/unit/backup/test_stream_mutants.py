@@ -11,10 +11,10 @@ from types import SimpleNamespace
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import repository
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream import archive, copier, part
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream import archive, copier, partial_binlog
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY
-from ansible_collections.lossless.mysql_ha.tests.unit.backup import standin
+from ansible_collections.lossless.mysql_ha.tests.unit.backup import fake_clients
 from ansible_collections.lossless.mysql_ha.tests.unit.backup import test_stream as guards
 from ansible_collections.lossless.mysql_ha.tests.unit.backup.test_stream_client import Running, Server
 
@@ -29,7 +29,7 @@ def test_without_checksums_flipped_bit_is_archived(tmp_path, monkeypatch):
 
 def test_without_overlap_check_different_binlog_is_appended(tmp_path, monkeypatch):
     blind = SimpleNamespace(update=lambda _bytes: None, hexdigest=lambda: "")
-    monkeypatch.setattr(part, "hashlib", SimpleNamespace(sha256=lambda *_bytes: blind))
+    monkeypatch.setattr(partial_binlog, "hashlib", SimpleNamespace(sha256=lambda *_bytes: blind))
     with pytest.raises(**NOT_RAISED):
         guards.test_different_binlog_with_same_file_names_is_detected(tmp_path)
 
@@ -68,9 +68,9 @@ def test_with_write_errors_ignored_full_disk_is_not_reported(tmp_path, monkeypat
 @pytest.mark.parametrize("locked", [True, False])
 def test_only_the_lock_refuses_second_archiver(tmp_path, monkeypatch, locked):
     if not locked:
-        monkeypatch.setattr(repository, "_turn", lambda _path, _ends: os.open(os.devnull, os.O_RDONLY))
+        monkeypatch.setattr(repository, "_acquire_lock", lambda _path, _ends: os.open(os.devnull, os.O_RDONLY))
     server, refused = Server(tmp_path / "server"), []
-    program = standin.install(tmp_path / "bin", server.place)
+    program = fake_clients.install(tmp_path / "bin", server.place)
     server.write(*guards.FILES[0])
     monkeypatch.setattr(threading, "excepthook", lambda ended: refused.append(ended.exc_value))
     with Running(tmp_path, program) as first:

@@ -9,8 +9,8 @@ import random
 from pathlib import Path
 
 import pytest
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.file_codec import PLAIN, FileCodec
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository import Repository
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stored import PLAIN, FileCodec
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.archive import Archive
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.verify import verify
 from ansible_collections.lossless.mysql_ha.tests.unit.backup.test_stream import FILES, KEY, executed, receive

@@ -9,8 +9,8 @@ import queue
 import threading
 
 import pytest
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.file_codec import FileCodec
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.full import write_back
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stored import FileCodec
 
 
 def grow(path, megabytes):

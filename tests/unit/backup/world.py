@@ -14,7 +14,12 @@ from pathlib import Path
 from typing import Optional
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import index, index_file, manifest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.contents import Contents, FullBackup, RemovedBackup, Status
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.contents import (
+    Contents,
+    FullBackup,
+    RemovedBackup,
+    Status,
+)
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.repository import Repository
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.retention import Plan
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY, GtidSet, union

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import verdict
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.sample import Sample, PollFailure
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.verdict import Tick, ClusterState
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.sample import PollFailure, Sample
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.verdict import ClusterState, Tick
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import TIMED_OUT, Member, TermRow
 
 from benchmarks.standstill import Seen, Standstill

@@ -22,9 +22,9 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.touched i
     last_writer,
     scan,
 )
-from ansible_collections.lossless.mysql_ha.tests.unit.binlog import filesmith
-from ansible_collections.lossless.mysql_ha.tests.unit.binlog import rowsmith as smith
-from ansible_collections.lossless.mysql_ha.tests.unit.binlog.filesmith import UUID, Event, Log
+from ansible_collections.lossless.mysql_ha.tests.unit.binlog import file_builder
+from ansible_collections.lossless.mysql_ha.tests.unit.binlog import row_builder as smith
+from ansible_collections.lossless.mysql_ha.tests.unit.binlog.file_builder import UUID, Event, Log
 
 FIELDS = [smith.integer(8, 8), smith.varchar(40), smith.varchar(40)]
 ENDS, NO_CHECKS, IN_THE_LOG = 0x1, 0x2, 0x10
@@ -39,7 +39,9 @@ def key(
     on_update: str = "CASCADE",
 ) -> ForeignKey:
     """``child`` and ``parent`` are ``schema.table``."""
-    return ForeignKey(TableName(*child.split(".")), ("p",), TableName(*parent.split(".")), (referenced,), on_delete, on_update)
+    return ForeignKey(
+        TableName(*child.split(".")), ("p",), TableName(*parent.split(".")), (referenced,), on_delete, on_update
+    )
 
 
 def table_map(table: str = "t", *, names: bool = True) -> Event:
@@ -212,7 +214,7 @@ def test_filtered_out_parent_still_cascades(run_scan: RunScan) -> None:
 
 
 def test_cascade_in_compressed_transaction(run_scan: RunScan) -> None:
-    with run_scan(binlog_of(filesmith.payload(table_map(), delete())), CASCADING) as found:
+    with run_scan(binlog_of(file_builder.payload(table_map(), delete())), CASCADING) as found:
         assert found.reasons(*CHILD) == ("foreign_key",)
 
 

@@ -19,7 +19,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import Gtid
 from hypothesis import given
 from hypothesis import strategies as st
 
-from . import filesmith
+from . import file_builder
 from .samples import EXPECTED, NAMES, SERIES, UUID, content, event_offsets, opened, read, whole
 
 ENDS = {
@@ -248,7 +248,7 @@ def another_version() -> bytes:
 def old(server: str) -> bytes:
     """Build a file header as MySQL 5.0 to 5.5 wrote it, with no checksum algorithm or checksum."""
     body = (4).to_bytes(2, "little") + server.encode().ljust(50, b"\0") + bytes(4) + b"\x13" + b"\x38" * 27
-    return b"\xfebin" + filesmith.header(Kind.FORMAT_DESCRIPTION, len(body), 4, 1) + body + bytes(200)
+    return b"\xfebin" + file_builder.header(Kind.FORMAT_DESCRIPTION, len(body), 4, 1) + body + bytes(200)
 
 
 @pytest.mark.parametrize(
@@ -256,7 +256,7 @@ def old(server: str) -> bytes:
     [
         (old("5.5.62-log"), "binlog_version_unsupported"),
         (old("5.0.96"), "binlog_version_unsupported"),
-        (b"\xfebin" + filesmith.header(1, 56, 4) + bytes(300), "binlog_version_unsupported"),
+        (b"\xfebin" + file_builder.header(1, 56, 4) + bytes(300), "binlog_version_unsupported"),
         (b"\xfdbin" + bytes(600), "binlog_encrypted"),
         (b"./binlog.000001\n", "binlog_not_a_binlog"),
         (b"\xfebiX", "binlog_not_a_binlog"),

@@ -29,7 +29,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import Ha
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from . import rowsmith as smith
+from . import row_builder as smith
 from .samples import FIXTURES, opened, whole
 
 DATA = gzip.decompress((FIXTURES / "types.binlog.gz").read_bytes())

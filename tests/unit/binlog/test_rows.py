@@ -23,7 +23,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import Ha
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from . import rowsmith as smith
+from . import row_builder as smith
 
 UNSIGNED = smith.optional(1, b"\x80")
 UTF8 = smith.optional(2, smith.packed(255))

@@ -18,7 +18,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog import (
     key_rows,
     key_set,
     log_reader,
-    statement_reach,
+    statement_scope,
     touched,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.events import Kind
@@ -30,9 +30,9 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import Ha
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY, GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows import canonical
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.lookup import term
-from ansible_collections.lossless.mysql_ha.tests.unit.binlog import filesmith
-from ansible_collections.lossless.mysql_ha.tests.unit.binlog import rowsmith as smith
-from ansible_collections.lossless.mysql_ha.tests.unit.binlog.filesmith import OTHER, UUID, Event, Log
+from ansible_collections.lossless.mysql_ha.tests.unit.binlog import file_builder
+from ansible_collections.lossless.mysql_ha.tests.unit.binlog import row_builder as smith
+from ansible_collections.lossless.mysql_ha.tests.unit.binlog.file_builder import OTHER, UUID, Event, Log
 from ansible_collections.lossless.mysql_ha.tests.unit.binlog.samples import FIXTURES, SERIES, content, opened, whole
 from ansible_collections.lossless.mysql_ha.tests.unit.rows.columns import column
 from hypothesis import HealthCheck, given, settings
@@ -304,7 +304,7 @@ def test_table_without_logged_keys_needs_a_full_scan(
 ) -> None:
     log = Log()
     log.transaction(
-        table_map("u"), write(5), *([filesmith.payload(*body)] if compressed else body), table_map("u"), write(6)
+        table_map("u"), write(5), *([file_builder.payload(*body)] if compressed else body), table_map("u"), write(6)
     )
     with run_scan(log) as found:
         assert found.reasons(*T) == (reason,) and T not in found.tables
@@ -319,10 +319,10 @@ def test_table_without_logged_keys_needs_a_full_scan(
         ([(19, b"\7")], "undecodable"),
         ([(int(Kind.TRANSACTION_PAYLOAD), b"\1\1\5\2\1\377\0abcde")], "undecodable"),
         ([(int(Kind.TRANSACTION_PAYLOAD), b"\1\1\5\2\1\7\0abcde")], "compressed"),
-        ([filesmith.query("CALL p()")], "statement"),
-        ([filesmith.query("UPDATE t SET v = 1")], "statement"),
-        ([filesmith.query("TRUNCATE 'x'")], "ddl"),
-        ([filesmith.query("XA COMMIT X'61',X'',1")], "xa_prepared_earlier"),
+        ([file_builder.query("CALL p()")], "statement"),
+        ([file_builder.query("UPDATE t SET v = 1")], "statement"),
+        ([file_builder.query("TRUNCATE 'x'")], "ddl"),
+        ([file_builder.query("XA COMMIT X'61',X'',1")], "xa_prepared_earlier"),
         ([(int(Kind.QUERY), b"\0\0")], "undecodable"),
     ],
 )
@@ -341,7 +341,7 @@ def test_statement_based_dml_marks_its_schemas(run_scan: RunScan, kind: Kind) ->
     log = Log()
     log.transaction(
         (int(Kind.INTVAR), bytes(9)), (int(Kind.BEGIN_LOAD_QUERY), bytes(4)), (9, bytes(4)), (11, bytes(4)),
-        filesmith.query(text, databases=("bank", "audit"), kind=kind),
+        file_builder.query(text, databases=("bank", "audit"), kind=kind),
     )  # fmt: skip
     log.transaction(table_map("u"), write(1))
     with run_scan(log) as found:
@@ -380,7 +380,7 @@ def test_too_many_marked_tables_marks_all(run_scan: RunScan, monkeypatch: pytest
 def test_xa_rows_are_logged_at_prepare(run_scan: RunScan, earlier: bool) -> None:
     log = Log()
     log.transaction(
-        filesmith.query("XA START X'61',X'',1"), table_map(), write(1), filesmith.xa_prepare("a"), end=False
+        file_builder.query("XA START X'61',X'',1"), table_map(), write(1), file_builder.xa_prepare("a"), end=False
     )
     log.statement("XA COMMIT X'61',X'',1")
     wanted = GtidSet.parse(f"{UUID}:2") if earlier else None
@@ -464,7 +464,7 @@ def test_out_of_order_and_very_many_intervals(run_scan: RunScan, monkeypatch: py
     [
         ([(200, b"what is this")], "unknown_event"),
         ([(int(Kind.LARGE_TRANSACTION_HEADER), b"")], "unknown_event"),
-        ([filesmith.payload((200, b""))], "unknown_event"),
+        ([file_builder.payload((200, b""))], "unknown_event"),
         ([(int(Kind.INCIDENT), b"\1\0\0")], "incident"),
     ],
 )
@@ -554,7 +554,7 @@ def test_a_damaged_file(run_scan: RunScan) -> None:
 
 
 def test_invalid_gtid_is_a_problem(run_scan: RunScan) -> None:
-    for body in (filesmith.plain(0, UUID, "", 0), b"\1"):
+    for body in (file_builder.plain(0, UUID, "", 0), b"\1"):
         log = Log()
         log.transaction(table_map(), write(1))
         log.put(Kind.GTID, body)
@@ -649,11 +649,11 @@ def test_enum_key_is_found_by_its_number(run_scan: RunScan) -> None:
 @pytest.mark.parametrize(
     "unattributable",
     [
-        [filesmith.query("INSERT INTO t VALUES (1)", databases=("bank",))],
-        [filesmith.query("CALL p()")],
+        [file_builder.query("INSERT INTO t VALUES (1)", databases=("bank",))],
+        [file_builder.query("CALL p()")],
         [(200, b"")],
         [table_map(key=None), write(1)],
-        [filesmith.query("ALTER TABLE T ADD x INT")],
+        [file_builder.query("ALTER TABLE T ADD x INT")],
     ],
 )
 def test_no_last_writer_after_an_unattributable_change(unattributable: list[Event]) -> None:
@@ -670,9 +670,9 @@ def test_no_last_writer_after_an_unattributable_change(unattributable: list[Even
 def assert_all_changes_found(run_scan: RunScan) -> None:
     """Check one binlog with a compressed transaction, a changed key and a statement."""
     log = Log()
-    log.transaction(filesmith.payload(table_map(), write(1)))
+    log.transaction(file_builder.payload(table_map(), write(1)))
     log.transaction(table_map(), update(2, 3))
-    log.transaction(filesmith.query("DELETE FROM u", databases=("other",)))
+    log.transaction(file_builder.query("DELETE FROM u", databases=("other",)))
     with run_scan(log) as found:
         assert keys(found) == [(1,), (2,), (3,)]
         assert found.reasons(*U) == ("statement",) and found.reasons("other", "x") == ("statement",)
@@ -695,7 +695,7 @@ _UPDATED = key_rows.KeyPlan._updated
     [
         (log_reader.Reader, "_payload", lambda *_arguments: None),
         (key_rows.KeyPlan, "_updated", _without_before),
-        (log_reader, "scope_of", lambda _query: statement_reach.NOTHING),
+        (log_reader, "scope_of", lambda _query: statement_scope.NOTHING),
     ],
     ids=["compressed transactions dropped", "keys before an update dropped", "statements dropped"],
 )

@@ -18,10 +18,10 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.directory 
     write_record,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.directory_plan import (
-    WaitForClone,
     CreateClone,
-    TargetDirectory,
     Present,
+    TargetDirectory,
+    WaitForClone,
     decide,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.plan import CloneFacts

@@ -11,10 +11,10 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone import pla
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.plan import (
     MATCHING_VARIABLES,
     CloneFacts,
+    CloneRequest,
     Ready,
     Running,
     Unchanged,
-    CloneRequest,
     decide,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.progress import Progress, Stage
@@ -336,7 +336,9 @@ def done(source: str) -> Progress:
     return Progress("Completed", "2026-11-27 10:00:00", source, executed=str(gtids(90)))
 
 
-@pytest.mark.parametrize("wanted", [CloneRequest("db4"), CloneRequest("db4", expendable=True), CloneRequest("db4", "db2")])
+@pytest.mark.parametrize(
+    "wanted", [CloneRequest("db4"), CloneRequest("db4", expendable=True), CloneRequest("db4", "db2")]
+)
 def test_replicating_cloned_or_complete_recipient_is_unchanged(wanted: CloneRequest) -> None:
     row = World().states["db1"].term
     assert row is not None

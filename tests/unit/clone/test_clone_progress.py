@@ -11,11 +11,11 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.progress i
     Meter,
     Progress,
     Stage,
-    unreachable_line,
     duration,
     from_rows,
     line,
     size,
+    unreachable_line,
 )
 
 GIB = 1 << 30

@@ -7,17 +7,17 @@ import dataclasses
 from typing import Any
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.foretold import PredictedDonor
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.plan import (
     MATCHING_VARIABLES,
     CloneFacts,
+    CloneRequest,
     Ready,
     Running,
     Unchanged,
     Verdict,
-    CloneRequest,
     decide,
 )
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.predicted_donor import PredictedDonor
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.progress import Progress
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY, GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.refusal import Refusal

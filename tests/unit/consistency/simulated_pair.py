@@ -11,9 +11,9 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Optional
 from unittest import mock
 
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import recheck, whole
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import chunk_compare, recheck
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.findings import TableResult
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import Key, TableName, Table
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import Key, Table, TableName
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recheck import Recheck
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
@@ -318,9 +318,9 @@ def compare(world: World, layout: Layout = NUMBERED, **limits: Any) -> dict[str,
     """Run mode whole."""
     patience = limits.pop("catch_up", 60.0)
     lock, listed = limits.pop("lock", 2.0), limits.pop("listed", 100)
-    given = whole.Limits(recheck.Limits(catch_up=patience, lock=lock, listed=listed), **limits)
-    with mock.patch.object(whole, "in_parallel", serially):
-        return whole.WholeTable(
+    given = chunk_compare.Limits(recheck.Limits(catch_up=patience, lock=lock, listed=listed), **limits)
+    with mock.patch.object(chunk_compare, "in_parallel", serially):
+        return chunk_compare.WholeTable(
             SymbolicTable(TableName("s", "t"), layout),
             world.primary,  # type: ignore[arg-type]
             world.replicas,  # type: ignore[arg-type]

@@ -16,8 +16,13 @@ from typing import Any, Optional
 from unittest import mock
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import durable_file
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import chunks, one_table, run, whole
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import Key, TableName, Table
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import (
+    chunk_compare,
+    chunks,
+    run,
+    table_check,
+)
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import Key, Table, TableName
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.lookup import Range, Statement
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import pool as pools
@@ -492,11 +497,11 @@ class World:
             mock.patch.object(observe, "read_state", self.read_state),
             mock.patch.object(observe, "in_parallel", serially),
             mock.patch.object(pools, "in_parallel", serially),
-            mock.patch.object(whole, "in_parallel", serially),
-            mock.patch.object(one_table, "Table", SymbolicTable),
+            mock.patch.object(chunk_compare, "in_parallel", serially),
+            mock.patch.object(table_check, "Table", SymbolicTable),
             # Single-row chunks, with a checkpoint after each.
             mock.patch.object(chunks, "_GROWTH", 1.0),
-            mock.patch.object(one_table, "_SAVE_EVERY", 0.0),
+            mock.patch.object(table_check, "_SAVE_EVERY", 0.0),
             # Durability of files is tested elsewhere.
             mock.patch.object(durable_file.os, "fsync", lambda handle: None),
             mock.patch.object(durable_file.os, "fdatasync", lambda handle: None),

@@ -12,8 +12,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.chun
     LEAST,
     MOST,
     SPARSE,
-    IntegerKeySplitter,
     ChunkSize,
+    IntegerKeySplitter,
     has_integer_key,
     has_ordered_key,
 )

@@ -18,8 +18,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.chec
     State,
     TablePosition,
     drop_restarted,
-    name_of,
     fingerprint,
+    name_of,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.findings import (
     BY_SEVERITY,

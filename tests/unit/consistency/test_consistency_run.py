@@ -19,8 +19,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency impo
     chunks,
     connections,
     findings,
-    one_table,
     run,
+    table_check,
     tables,
 )
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import TableName
@@ -28,7 +28,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.rece
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.window import Policy
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.report import summary
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows import barrier
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows import session_settings
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import StatementFailed
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import OFF
 from ansible_collections.lossless.mysql_ha.tests.unit.consistency.simulated_run import (
@@ -674,8 +674,8 @@ def test_mutant_ambiguous_result_names(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_mutant_table_position_applies_to_all_replicas(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    real = one_table.TablePosition
-    monkeypatch.setattr(one_table, "TablePosition", lambda *given: real(given[0], given[1], ["r1", "r2"], *given[3:]))
+    real = table_check.TablePosition
+    monkeypatch.setattr(table_check, "TablePosition", lambda *given: real(given[0], given[1], ["r1", "r2"], *given[3:]))
     fails(test_replica_absent_before_interruption_is_compared_from_start, tmp_path)
 
 
@@ -713,7 +713,7 @@ def test_mutant_no_preflight(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_mutant_layouts_that_are_never_different(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(one_table, "layout_difference", lambda there, here: ("", ()))
+    monkeypatch.setattr(table_check, "layout_difference", lambda there, here: ("", ()))
     for case in BAD:
         if case.verdict == "schema_differs":
             fails(test_fault_gets_its_verdict_and_stops_nothing_else, case, "whole")
@@ -742,7 +742,7 @@ def test_mutant_unmatched_patterns_are_accepted(monkeypatch: pytest.MonkeyPatch)
 
 
 def test_mutant_definitions_are_read_once(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(one_table.TableCheck, "_recheck_definition", lambda self, table, here, result: result)
+    monkeypatch.setattr(table_check.TableCheck, "_recheck_definition", lambda self, table, here, result: result)
     fails(test_table_altered_during_check_does_not_pass)
     fails(test_table_dropped_during_check_has_nothing_to_compare)
 
@@ -814,7 +814,7 @@ def test_small_max_allowed_packet_never_passes() -> None:
 
 
 def test_mutant_no_max_allowed_packet_check(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(barrier, "_check_server", lambda session, statement: False)
+    monkeypatch.setattr(session_settings, "_check_server", lambda session, statement: False)
     with pytest.raises((AssertionError, pytest.fail.Exception)):
         test_small_max_allowed_packet_never_passes()
 

@@ -8,7 +8,13 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.statement
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.innodb_names import match_tables
 
 ODD = TableName("odd $\u00e9", "t \u017e#1-x \u6f22")
-TABLES = (TableName("shop", "orders"), TableName("shop", "orders_old"), TableName("shop", "Tab"), TableName("Shop2", "orders"), ODD)
+TABLES = (
+    TableName("shop", "orders"),
+    TableName("shop", "orders_old"),
+    TableName("shop", "Tab"),
+    TableName("Shop2", "orders"),
+    ODD,
+)
 
 
 @pytest.mark.parametrize(

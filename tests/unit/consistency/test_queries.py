@@ -6,9 +6,9 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import TableName, Table
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import Table, TableName
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.layout import Layout
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.lookup import Range, Statement, RowLookupError
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.lookup import Range, RowLookupError, Statement
 from ansible_collections.lossless.mysql_ha.tests.unit.rows.columns import column
 
 AWKWARD = Layout(

@@ -10,10 +10,10 @@ from unittest import mock
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.statement_names import TableName
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import findings, recheck, whole
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import chunk_compare, findings, recheck
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent import prepare as recent
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.by_binlog import RecentByBinlog
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.memory import RecentState
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.stored_state import RecentState
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.window import WindowState
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
@@ -32,7 +32,7 @@ UUID = "00000001-0000-0000-0000-000000000000"
 
 
 def touched(world: World, keys: list[tuple[Any, ...]], **more: Any) -> Any:
-    limits = whole.Limits(recheck.Limits(listed=10), **more)
+    limits = chunk_compare.Limits(recheck.Limits(listed=10), **more)
     return RecentByBinlog(
         SymbolicTable(T, NUMBERED), iter(keys), len(keys), world.primary, dict(world.replicas), limits,
         clock=world.clock, sleep=world.sleep,

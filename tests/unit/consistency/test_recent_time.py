@@ -9,9 +9,9 @@ from collections.abc import Iterator
 from typing import Any, NamedTuple, Optional
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import whole
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import chunk_compare
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.findings import TableResult
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import TableName, Table
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.queries import Table, TableName
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent import by_time
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.by_time import RecentByTime
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.time_column import TimeColumn
@@ -173,7 +173,7 @@ def a_window(low: int = LOW, high: int = HIGH) -> Window:
 def simulated(closed: bool = False) -> Iterator[None]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(by_time, "RecentTable", type("Recent", (Recent,), {"closed": closed}))
-        patch.setattr(whole, "SMALL", 2)
+        patch.setattr(chunk_compare, "SMALL", 2)
         yield
 
 
@@ -187,7 +187,7 @@ def run(
     kind: type[RecentByTime] = RecentByTime,
     **more: Any,
 ) -> TableResult:
-    limits = whole.Limits(rows=rows, **more)
+    limits = chunk_compare.Limits(rows=rows, **more)
     table = Plain(TABLE.named, TABLE.layout)
     servers: Any = {replica.name: replica}
     asked: Any = primary

@@ -134,7 +134,9 @@ def metrics_text(place: ReportDestination) -> str:
     return Path(place.metrics_directory, "mysql_ha_consistency-ledger-whole.prom").read_text()
 
 
-def test_metrics_have_verdict_even_if_report_is_unwritable(place: ReportDestination, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_metrics_have_verdict_even_if_report_is_unwritable(
+    place: ReportDestination, monkeypatch: pytest.MonkeyPatch
+) -> None:
     report_file.write(reports.passing(), place)
     assert 'mysql_ha_consistency_passed{cluster="ledger",run="whole"} 1\n' in metrics_text(place)
     fill_disk(monkeypatch, place.directory)
@@ -145,7 +147,9 @@ def test_metrics_have_verdict_even_if_report_is_unwritable(place: ReportDestinat
     assert 'verdict{cluster="ledger",run="whole",verdict="different"} 1\n' in metrics_text(place)
 
 
-def test_unreplaceable_metrics_are_removed_and_report_is_written(place: ReportDestination, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_unreplaceable_metrics_are_removed_and_report_is_written(
+    place: ReportDestination, monkeypatch: pytest.MonkeyPatch
+) -> None:
     report_file.write(reports.passing(), place)
     fill_disk(monkeypatch, place.metrics_directory)
     for _time in range(2):  # the second time there is no metrics file

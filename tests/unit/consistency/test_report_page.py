@@ -10,9 +10,9 @@ from typing import Any, Optional
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import findings
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.findings import Difference
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.report import formatting as report_words
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.report import page
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.report import style as report_style
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.report import words as report_words
 from hypothesis import given
 from hypothesis import strategies as st
 

@@ -13,10 +13,10 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.rece
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.window import (
     SECOND,
     Activity,
-    WindowState,
     Policy,
     Transaction,
     Window,
+    WindowState,
 )
 from hypothesis import given
 from hypothesis import strategies as st

@@ -22,7 +22,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.find
     VALUE,
     WHOLE,
 )
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows import canonical, settle
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows import canonical, confirmation
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.layout import ColumnFacts
 
 from drills.comeback import report as reporting
@@ -302,13 +302,13 @@ def digest() -> str:
 
 
 def extra_is_seen() -> bool:
-    settling: settle.MismatchTracker[int] = settle.MismatchTracker()
+    settling: confirmation.MismatchTracker[int] = confirmation.MismatchTracker()
     settling.see({}, {1: "x"})
     return bool(settling.open)
 
 
 BITES: dict[str, Callable[[], Any]] = {
-    "confirmed_at_once": lambda: settle.CONFIRMED_BY,
+    "confirmed_at_once": lambda: confirmation.CONFIRMED_BY,
     "one_way": extra_is_seen,
     "no_barrier": lambda: recheck.wait_executed,
     "in_flight": lambda: recheck.wait_executed,
@@ -323,7 +323,7 @@ BITES: dict[str, Callable[[], Any]] = {
     "one_way_by_time": extra_is_seen,
     "deletes_unseen": lambda: recheck.Recheck._read,
     "lock_kept": lambda: recheck.Recheck._while_locked,
-    "layouts_unseen": lambda: mutants.one_table.layout_difference,
+    "layouts_unseen": lambda: mutants.table_check.layout_difference,
 }
 
 

@@ -43,7 +43,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.diagnos
     ServerVerdict,
     diagnose,
 )
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.testimony import evaluate_heartbeat
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.semi_sync_report import evaluate_heartbeat
 from ansible_collections.lossless.mysql_ha.tests.unit.topology.situations import (
     after_crash,
     bare,
@@ -792,7 +792,9 @@ def test_next_record_can_always_be_written_and_allows_another_failover(size: int
 def proof(*, holds: bool) -> proofs.Proof:
     servers = (frozen(T, 2), frozen(T, 3)) if holds else (frozen(T, 2, heartbeats=(), settings={}),)
     testimony = evaluate_heartbeat(T, servers[0], servers)
-    return proofs.prove(T, servers[0], servers, testimony, proofs.collect_proof_facts(T, servers[0], servers, testimony, at=0.0))
+    return proofs.prove(
+        T, servers[0], servers, testimony, proofs.collect_proof_facts(T, servers[0], servers, testimony, at=0.0)
+    )
 
 
 def test_proven_promotion_needs_no_operator_name() -> None:

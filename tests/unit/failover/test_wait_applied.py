@@ -14,9 +14,9 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.wait_ap
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import client_sessions
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.applier_progress import (
+    ApplierActivity,
     ApplierThread,
     Holder,
-    ApplierActivity,
 )
 
 UUID = "00000001-0000-0000-0000-000000000000"
@@ -31,7 +31,9 @@ def held(*holders: Holder) -> ApplierActivity:
 class Server:
     """LiveEffects for one server whose applier finishes at ``ends``, or once no client blocks it."""
 
-    def __init__(self, ends: float, work: Callable[[float], ApplierActivity], outcome: str = client_sessions.ENDED) -> None:
+    def __init__(
+        self, ends: float, work: Callable[[float], ApplierActivity], outcome: str = client_sessions.ENDED
+    ) -> None:
         self.now = 0.0
         self.ends = ends
         self.does = work
@@ -64,7 +66,9 @@ def wait(server: Server, *, urgent: bool = True) -> tuple[str, list[str]]:
 
 
 def test_statement_that_runs_for_an_hour_is_waited_for() -> None:
-    server = Server(3600.0, lambda now: ApplierActivity(HAS, (ApplierThread("altering table", f"{UUID}:8"),), int(now * 10)))
+    server = Server(
+        3600.0, lambda now: ApplierActivity(HAS, (ApplierThread("altering table", f"{UUID}:8"),), int(now * 10))
+    )
     assert wait(server) == ("", []) and server.now >= 3600.0
 
 

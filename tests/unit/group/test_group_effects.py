@@ -36,5 +36,7 @@ def test_set_variable_is_retried_while_the_plugin_is_busy(monkeypatch, step, las
     monkeypatch.setattr(effects.Effects, "_require_seed_has_everything", lambda *_asked: None)
     monkeypatch.setattr(effects.Effects, "_primary", lambda *_asked: server)
     seen = SimpleNamespace(nodes={"db1": SimpleNamespace(variables={"local_address": "db1:3306"})})
-    effects.Effects(SimpleNamespace(session=lambda _name: server), None, seen, effects.ExecutionOptions(""), "", "run").do(step)
+    effects.Effects(
+        SimpleNamespace(session=lambda _name: server), None, seen, effects.ExecutionOptions(""), "", "run"
+    ).do(step)
     assert server.done[-1] == last

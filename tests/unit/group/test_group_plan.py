@@ -9,6 +9,11 @@ import types
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import read, run, settings, status, steps
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.desired_state import (
+    ABSENT,
+    RECOVERED,
+    DesiredState,
+)
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.effects import ExecutionOptions
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.plan import decide
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.state import (
@@ -20,11 +25,10 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.state impo
     Snapshot,
     Tables,
 )
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.wish import ABSENT, RECOVERED, DesiredState
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY, GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import groups
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.config import ClusterConfig
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.face import metrics, page, terminal, urgency
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import metrics, page, severity, terminal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.refusal import Refusal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.router import plan as router
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.settings import SETTINGS
@@ -304,9 +308,9 @@ def test_manager_reports_the_shell_status_and_alerts_only_if_it_persists(snapsho
     assert status.as_shell(status.judge(snapshot))["defaultReplicaSet"]["status"] == state
     config = ClusterConfig("ledger", snapshot.members, None, None)
     first = groups.entry(config, snapshot, {}, 1000.0)
-    assert urgency.assess("ledger", first, 1000.0).level != "person"
+    assert severity.assess("ledger", first, 1000.0).level != "person"
     expected = {"manager": {"now": 2000.0}, "clusters": {"ledger": groups.entry(config, snapshot, first, 2000.0)}}
-    assert urgency.rows(expected, 2000.0)[0].assessment.level == later
+    assert severity.rows(expected, 2000.0)[0].assessment.level == later
     assert state in page.overview(expected, [], 2000.0) and state in terminal.status(expected, terminal.Styler())
     assert f'needs_person{{cluster="ledger"}} {int(later == "person")}' in metrics.render(expected, [], 2000.0)
 

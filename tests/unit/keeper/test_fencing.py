@@ -10,13 +10,13 @@ from typing import Any
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import fence, fencing
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.fence import Decision, PeerReport
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import fence_plan, fencing
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.fence_plan import Decision, PeerReport
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.fencing import (
-    PeerPoller,
     Fencer,
     FencingState,
     Peer,
+    PeerPoller,
     SparedAccounts,
     read_peer,
 )
@@ -29,10 +29,10 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
 
 ME, OTHER = "aaaa", "bbbb"
 CANARY = "k-canary"
-END = Decision(fence.END_SESSIONS, "lease_expired", "no commit", 7, 9)
-FENCE = Decision(fence.FENCE, "deposed", "deposed", 7, 9)
-ASK = Decision(fence.ASK_PEERS, "no_lease", "no commit", 7, 9)
-NOTHING = Decision(fence.NOTHING, "lease_young", "fine")
+END = Decision(fence_plan.END_SESSIONS, "lease_expired", "no commit", 7, 9)
+FENCE = Decision(fence_plan.FENCE, "deposed", "deposed", 7, 9)
+ASK = Decision(fence_plan.ASK_PEERS, "no_lease", "no commit", 7, 9)
+NOTHING = Decision(fence_plan.NOTHING, "lease_young", "fine")
 MEMBERS = [
     {"name": "db1", "host": "h1", "port": 33062, "server_uuid": ME.upper()},
     {"name": "db2", "host": "h2", "port": 33062, "server_uuid": OTHER.upper()},
@@ -278,7 +278,9 @@ def test_malformed_membership_record_stops_no_thread(
 def test_peer_report_is_parsed() -> None:
     server = Server()
     server.uuid, server.primary, server.receiver = OTHER, OTHER, "CONNECTING"
-    assert read_peer(server, PEER, 5.0, within=0.5) == PeerReport("db2", OTHER, 5.0, 7, 9, OTHER, "proven", "CONNECTING", ME)
+    assert read_peer(server, PEER, 5.0, within=0.5) == PeerReport(
+        "db2", OTHER, 5.0, 7, 9, OTHER, "proven", "CONNECTING", ME
+    )
     server.receiver = server.term = server.revision = server.primary = None
     found = read_peer(server, PEER, 5.0, within=0.5)
     assert (found.receiver, found.term, found.revision, found.primary_uuid) == ("OFF", 0, 0, "")
@@ -346,7 +348,9 @@ def asked(monkeypatch: pytest.MonkeyPatch, connect: Any) -> tuple[FencingState, 
     fencer(fencing_state, Server()).execute_decision(ASK)
     question = fencing_state.wait_for_question(0.0)
     assert question is not None
-    asker = PeerPoller(fencing_state, lambda: Login("lossless_keeper", CANARY, ca="/ca.pem"), lambda: 100.0, deadline=0.5)
+    asker = PeerPoller(
+        fencing_state, lambda: Login("lossless_keeper", CANARY, ca="/ca.pem"), lambda: 100.0, deadline=0.5
+    )
     asker.ask(*question)
     return fencing_state, logins
 

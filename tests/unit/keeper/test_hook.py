@@ -114,7 +114,9 @@ def test_a_dns_update_requires_the_record_that_was_read_and_yields_to_a_newer_te
 
 def test_a_failing_self_check_is_reported_from_its_third_time_on_until_it_passes():
     results = ["refused"] * 3 + [""]
-    check = self_check.SelfCheck(LocalState(lambda: None), lambda: None, lambda: 0.0, {"health": lambda: results.pop(0)})
+    check = self_check.SelfCheck(
+        LocalState(lambda: None), lambda: None, lambda: 0.0, {"health": lambda: results.pop(0)}
+    )
     status = {"addresses": {}, "write_port": None, "hook": None}
     seen = []
     for _attempt in range(5):

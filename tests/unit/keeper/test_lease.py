@@ -24,12 +24,12 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.lease imp
     Beat,
     Decision,
     Facts,
-    Probe,
     LocalStatus,
+    Probe,
     Timing,
     decide,
 )
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.witness import Confirmation
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.lease_quorum import Confirmation
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 

@@ -10,14 +10,14 @@ from typing import Any
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.acknowledgers import POLL_EVERY, QuorumState
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.address import Vip
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.fence import PeerReport
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.fence_plan import PeerReport
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.fencing import FencingState
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.heartbeat import LocalState
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.lease import Beat, LocalStatus, Timing
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.loop import Loop, Environment
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.witness import Answer, LocalSemiSync
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.lease_quorum import Answer, LocalSemiSync
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.loop import Environment, Loop
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper.replica_poller import POLL_EVERY, QuorumState
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Heartbeat, Member, TermRow
 from hypothesis import given, settings
 from hypothesis import strategies as st

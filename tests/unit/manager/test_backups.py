@@ -20,29 +20,29 @@ from pathlib import Path
 from typing import Any, Optional
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils import http_service, plain_words
+from ansible_collections.lossless.mysql_ha.plugins.module_utils import coerce, http_service
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import answers
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup import catalogue as backup_catalogue
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import backups as asking
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.config import BackupHost, ClusterConfig, parse
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.face import (
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import (
+    backup_status,
     cli,
-    kept,
     metrics,
     page,
+    severity,
     terminal,
-    urgency,
 )
 
 from tests.unit.backup.world import World, schedule
 
-from .face_samples import NOW, STATES, FakeApi, backups, cluster, recovery, status
-from .samples import cluster_file, manager_file
+from .config_samples import cluster_file, manager_file
 from .test_cli import Session
 from .test_metrics import parse as samples
 from .test_page import read
 from .test_watch import Site
+from .ui_samples import NOW, STATES, FakeApi, backups, cluster, recovery, status
 
 TOKEN = "canary-of-the-catalogue"
 
@@ -184,7 +184,7 @@ def test_unreachable_backup_host_keeps_last_catalogue(host: Host) -> None:
         found = poller.poll(ledger)
         assert found.catalogue == first.catalogue and found.at == NOW and "is unreachable" in found.trouble
     assert len(poller.troubles) == 1, "logged once, not at every poll"
-    assessment = kept.assess_backups({"backups": found.as_json()}, NOW + 400)
+    assessment = backup_status.assess_backups({"backups": found.as_json()}, NOW + 400)
     assert assessment is not None and assessment.attention and "400 s old" not in assessment.headline
     assert any("This backup status is 6 min old" in sentence for sentence in assessment.why)
     poller.backups.close()
@@ -288,8 +288,8 @@ def test_invalid_backups_config_is_rejected(given: dict[str, str], why: str) -> 
 
 
 # --- displayed status ------------------------------------------------------------------------------------------------
-def assess(**changes: Any) -> kept.BackupStatus:
-    found = kept.assess_backups({"backups": backups(**changes)}, NOW)
+def assess(**changes: Any) -> backup_status.BackupStatus:
+    found = backup_status.assess_backups({"backups": backups(**changes)}, NOW)
     assert found is not None
     return found
 
@@ -297,27 +297,27 @@ def assess(**changes: Any) -> kept.BackupStatus:
 def test_only_actionable_backup_problems_need_attention() -> None:
     """A closed gap only has to age out; a warning that stays for two weeks would mask the next one."""
     over = cluster(backups=backups(15))
-    assert urgency.assess("ledger", over, NOW).level == urgency.WELL
+    assert severity.assess("ledger", over, NOW).level == severity.WELL
     assert assess(days=15).headline == "PITR is missing 28 h of the last 15 days" and not assess(days=15).attention
     world = schedule(NOW - 7200)
     world.stop()
     world.commit(12, 600.0)
     data = backup_catalogue.catalogue(world.contents, 5, NOW).as_json()
     state = cluster(backups={"asked_at": NOW, "known_at": NOW, "trouble": "", "catalogue": data})
-    found = urgency.assess("ledger", state, NOW)
-    assert (found.level, found.headline) == (urgency.NOTICE, "healthy, backups need attention")
+    found = severity.assess("ledger", state, NOW)
+    assert (found.level, found.headline) == (severity.NOTICE, "healthy, backups need attention")
     assert "Get the binlog archiver running again" in found.next_step
     # While the primary is lost, backup problems are not shown.
     dead = {**state, "verdict": "dead", "writes": {"state": "closed"}}
-    assert not any("ackup" in sentence for sentence in urgency.assess("ledger", dead, NOW).why)
+    assert not any("ackup" in sentence for sentence in severity.assess("ledger", dead, NOW).why)
 
 
 def test_failed_full_backup_is_reported_with_reason() -> None:
     known = backups(5)
-    assert urgency.assess("ledger", cluster(backups=known), NOW).level == urgency.WELL
+    assert severity.assess("ledger", cluster(backups=known), NOW).level == severity.WELL
     failure = {"schedule": "nightly", "since": NOW - 90000, "times": 2, "why": "db2 is late", "next_step": "Fix it."}
     known["catalogue"]["failed"] = [failure]
-    assessment = kept.assess_backups(cluster(backups=known), NOW)
+    assessment = backup_status.assess_backups(cluster(backups=known), NOW)
     assert assessment is not None and assessment.attention and assessment.next_step == "Fix it."
     assert (
         assessment.why[0].startswith("The full backup nightly failed 2 times, first at 2026-")
@@ -374,11 +374,11 @@ def copied(**changes: Any) -> dict[str, Any]:
 
 def test_offsite_status_is_shown() -> None:
     def offsite_fact(**changes: Any) -> tuple[str, bool]:
-        found = kept.assess_backups({"backups": copied(**changes)}, NOW)
+        found = backup_status.assess_backups({"backups": copied(**changes)}, NOW)
         assert found is not None
         return dict(found.facts)["off-site"], found.attention
 
-    until = f"complete until {plain_words.utc(NOW - 3600)}"
+    until = f"complete until {coerce.utc(NOW - 3600)}"
     assert "off-site" not in dict(assess(days=5).facts)
     assert offsite_fact() == (until, False)
     assert offsite_fact(behind=3) == (f"{until}, 3 pending", False)
@@ -386,7 +386,7 @@ def test_offsite_status_is_shown() -> None:
     # A night without network raises no warning; a full day does.
     assert offsite_fact(trouble="no route", whole_at=NOW - 80000)[1] is False
     assert offsite_fact(trouble="no route", whole_at=NOW - 90000)[1] is True
-    found = kept.assess_backups({"backups": copied(trouble="no route", whole_at=NOW - 90000)}, NOW)
+    found = backup_status.assess_backups({"backups": copied(trouble="no route", whole_at=NOW - 90000)}, NOW)
     assert found is not None and "lossless-mysql-ha-offsite" in found.next_step
     assert any("no route" in sentence for sentence in found.why)
 

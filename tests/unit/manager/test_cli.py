@@ -17,13 +17,13 @@ from typing import Any
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import http_service, manager
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.face import cli, terminal, urgency
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.face import http as service
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import cli, severity, terminal
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import http as service
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.member import OPERATIONS
 from hypothesis import given
 from hypothesis import strategies as st
 
-from .face_samples import EXPLAINED, HISTORY, NOW, STATES, FakeApi, cluster, maintenance, many, member, status
+from .ui_samples import EXPLAINED, HISTORY, NOW, STATES, FakeApi, cluster, maintenance, many, member, status
 
 PEN = terminal.Styler()
 
@@ -227,7 +227,7 @@ def test_unreachable_manager_exits_with_3(session: Session, tmp_path: Path) -> N
 
 
 def test_foreign_response_counts_as_unreachable(session: Session, monkeypatch: Any) -> None:
-    from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.face import routes
+    from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import routes
 
     for status_code, body in ((200, b"<html>"), (502, b"bad gateway"), (500, b"[]"), (404, b"{}")):
         reply = routes.Reply(status_code, "text/html", body)
@@ -323,11 +323,11 @@ def test_member_help_states_that_no_transaction_is_skipped(session: Session, cap
         session.run("member", "--help")
     output = capsys.readouterr().out
     assert "No operation skips a transaction." in output
-    assert all(f"\n  {operation} " in output for operation in urgency.OPERATIONS)
+    assert all(f"\n  {operation} " in output for operation in severity.OPERATIONS)
 
 
 def test_cli_operations_match_member_plans() -> None:
-    assert tuple(urgency.OPERATIONS.values()) == OPERATIONS
+    assert tuple(severity.OPERATIONS.values()) == OPERATIONS
 
 
 def test_history_shows_member_operations_and_status_shows_out_of_service() -> None:

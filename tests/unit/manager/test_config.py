@@ -13,7 +13,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import Ha
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import config
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.policy import Window
 
-from .samples import cluster_file, manager_file
+from .config_samples import cluster_file, manager_file
 
 
 def parsed(values: dict[str, Any]) -> config.Config:

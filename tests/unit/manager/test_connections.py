@@ -14,8 +14,13 @@ from typing import Any
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import connections
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.connections import Links, Round, Target, ConnectionChanged
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.sample import Sample, PollFailure
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.connections import (
+    ConnectionChanged,
+    Links,
+    Round,
+    Target,
+)
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.sample import PollFailure, Sample
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import (
     FAILED,
@@ -27,7 +32,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
     Member,
 )
 
-from .peer import FakeMysqld, columns, uuid_of
+from .fake_mysqld import FakeMysqld, columns, uuid_of
 
 TIMEOUT = 10.0
 """Timeout in seconds for something that takes milliseconds, allowing for a loaded machine."""
@@ -61,7 +66,9 @@ class World:
 
     def connected(self, *names: str) -> None:
         def all_of_them() -> bool:
-            return set(names) <= {e.member for e in self.events if isinstance(e, ConnectionChanged) and e.why == "connected"}
+            return set(names) <= {
+                e.member for e in self.events if isinstance(e, ConnectionChanged) and e.why == "connected"
+            }
 
         self.until(all_of_them, "connect")
 

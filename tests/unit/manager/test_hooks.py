@@ -25,7 +25,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import c
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.history import History
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.recover import Recovery
 
-from .samples import cluster_file, manager_file
+from .config_samples import cluster_file, manager_file
 from .test_recover import CAUSE, Procedure, refusal, script
 
 _PAGE = (Path(__file__).parents[3] / "docs" / "events.md").read_text()

@@ -18,14 +18,14 @@ from typing import Any, Optional
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import http_service
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.face import http as service
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.face import routes
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import http as service
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import routes
 from hypothesis import given
 from hypothesis import strategies as st
 
-from .face_samples import HISTORY, STATES, FakeApi
 from .test_metrics import parse
 from .test_page import read
+from .ui_samples import HISTORY, STATES, FakeApi
 
 TOKEN = "canary-token"
 

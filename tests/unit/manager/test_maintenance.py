@@ -18,7 +18,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.effects
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import maintenance, policy, status, verdict
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.config import ClusterConfig
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.history import History
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.maintenance import MemberOperation, Maintenance
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.maintenance import Maintenance, MemberOperation
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.policy import Rules, decide
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.recover import Cause
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.view import View
@@ -30,8 +30,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.durability import availability_risks
 from ansible_collections.lossless.mysql_ha.tests.unit.topology import situations
 
-from .peer import uuid_of
-from .story import SimulatedCluster
+from .fake_mysqld import uuid_of
+from .simulated_cluster import SimulatedCluster
 from .test_watch import TIMEOUT, Site
 
 CAUSE = Cause("healthy", (), "db1", uuid_of(1), 4)

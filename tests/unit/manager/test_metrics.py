@@ -9,11 +9,11 @@ from typing import Any
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import verdict
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.face import metrics, urgency
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import metrics, severity
 from hypothesis import given
 from hypothesis import strategies as st
 
-from .face_samples import HISTORY, NOW, STATES, cluster, maintenance, many, member, status
+from .ui_samples import HISTORY, NOW, STATES, cluster, maintenance, many, member, status
 
 NAME = re.compile(r"[a-zA-Z_:][a-zA-Z0-9_:]*")
 LABEL = re.compile(r'([a-zA-Z_][a-zA-Z0-9_]*)="((?:[^"\\\n]|\\\\|\\"|\\n)*)"')
@@ -148,7 +148,7 @@ def test_metrics_of_one_cluster() -> None:
 def test_exactly_one_verdict_and_one_action_are_set() -> None:
     for name, found in {**STATES, "odd": cluster(verdict="made_up", action=None)}.items():
         samples = parse(metrics.render(status({name: found}), [], NOW))
-        for family, words in (("verdict", verdict.VERDICTS), ("action", urgency.ACTIONS)):
+        for family, words in (("verdict", verdict.VERDICTS), ("action", severity.ACTIONS)):
             values = samples[f"mysql_ha_cluster_{family}"]
             assert sorted(values.values()) == [0.0] * (len(words) - 1) + [1.0], name
     assert of(samples, "mysql_ha_cluster_verdict", cluster="odd", verdict="unknown") == 1

@@ -11,12 +11,12 @@ import urllib.parse
 from typing import Any, Optional
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.face import page, urgency
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.face import style as page_style
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import page, severity
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import style as page_style
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from .face_samples import EXPLAINED, HISTORY, NOW, STATES, cluster, maintenance, many, member, recovery, status
+from .ui_samples import EXPLAINED, HISTORY, NOW, STATES, cluster, maintenance, many, member, recovery, status
 
 VOID = {"meta", "link", "input", "br", "hr", "img"}
 # Elements whose end tag is optional in HTML; the page closes them anyway.
@@ -221,13 +221,13 @@ def test_search_shows_only_matching_clusters() -> None:
     assert "9 of 300" in some and "shop-010" not in some and "r-40" not in some
 
 
-@pytest.mark.parametrize("level", urgency.LEVELS)
+@pytest.mark.parametrize("level", severity.LEVELS)
 def test_each_level_has_icon_and_label(level: str) -> None:
     """Colour is never the only indicator."""
     assert f'<symbol id="{level}"' in page_style.SIGNS
     shapes = re.findall(r"<symbol id=\"\w+\" viewBox=\"0 0 16 16\">(.*?)</symbol>", page_style.SIGNS)
-    assert len(set(shapes)) == len(urgency.LEVELS)
-    assert urgency.LEVELS[level] in read(every_page()["all"]).visible_text
+    assert len(set(shapes)) == len(severity.LEVELS)
+    assert severity.LEVELS[level] in read(every_page()["all"]).visible_text
 
 
 def test_light_and_dark_themes_define_same_colours() -> None:

@@ -9,7 +9,7 @@ import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import probe
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.dialect import Dialect
 
-from .peer import columns, uuid_of
+from .fake_mysqld import columns, uuid_of
 
 VARIABLES = (
     "rpl_semi_sync_source_enabled",

@@ -8,7 +8,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.protocol
 from hypothesis import given
 from hypothesis import strategies as st
 
-from .peer import failure, packet, result
+from .fake_mysqld import failure, packet, result
 
 CELLS = st.lists(st.one_of(st.none(), st.text(max_size=400)), min_size=1, max_size=30)
 

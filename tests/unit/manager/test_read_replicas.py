@@ -9,16 +9,21 @@ from typing import Any
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.effects import ReplicationLogin
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import returning
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import auto_repair
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.config import ClusterConfig
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.face import standing
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.failover_dry_run import simulate_failover
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.full_check import FullCheck
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.policy import NoAction
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.read_replicas import ReadReplicas
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.rehearsal import simulate_failover
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.sample import Sample
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.status import cluster_status
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.survey import FullCheck
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.verdict import HEALTHY, MemberState, Verdict, ClusterState
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import member_status
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.verdict import (
+    HEALTHY,
+    ClusterState,
+    MemberState,
+    Verdict,
+)
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.view import View
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import TermRow
@@ -37,7 +42,7 @@ def config(members: Any = MEMBERS) -> ClusterConfig:
 
 
 def test_outdated_config_does_not_register_read_replica_as_semi_sync() -> None:
-    assert returning.members_to_register(TERM, {"db3": FOLLOWS}, MEMBERS) == ()
+    assert auto_repair.members_to_register(TERM, {"db3": FOLLOWS}, MEMBERS) == ()
 
 
 @pytest.mark.parametrize(
@@ -55,7 +60,7 @@ def test_outdated_config_does_not_register_read_replica_as_semi_sync() -> None:
     ],
 )
 def test_read_replicas_that_need_repointing_are_selected(changes: dict[str, Any], found: bool) -> None:
-    assert bool(returning.read_replicas_to_repoint(TERM, {"db3": dataclasses.replace(FOLLOWS, **changes)})) == found
+    assert bool(auto_repair.read_replicas_to_repoint(TERM, {"db3": dataclasses.replace(FOLLOWS, **changes)})) == found
 
 
 def test_repointing_is_delayed_and_does_not_block_loop() -> None:
@@ -69,7 +74,7 @@ def test_repointing_is_delayed_and_does_not_block_loop() -> None:
     replicas = ReadReplicas(lines.append, clock=lambda: now[0])
     replicas.tick("ledger", ["db3"], follow)
     assert not tried.acquire(timeout=0.1)
-    now[0] = returning.RETRY_FIRST
+    now[0] = auto_repair.RETRY_FIRST
     for _tick in range(3):
         replicas.tick("ledger", ["db3"], follow)
     assert tried.acquire(timeout=10)
@@ -86,7 +91,9 @@ def status(replica: Sample, behind: float, survey: FullCheck | None = None) -> d
         "db1": MemberState(primary, primary, quiet_from=100.0, beat_from=100.0),
         "db3": MemberState(replica, replica, quiet_from=100.0),
     }
-    view = View(config(), ClusterState(marks, TERM, frozenset({"db3"})), Verdict(HEALTHY, (), "db1"), NoAction(), 0.0, 0.0)
+    view = View(
+        config(), ClusterState(marks, TERM, frozenset({"db3"})), Verdict(HEALTHY, (), "db1"), NoAction(), 0.0, 0.0
+    )
     return cluster_status(view, None, None, (), 100.0, 100.0, survey=survey)
 
 
@@ -94,7 +101,7 @@ def test_a_delayed_replica_within_its_delay_raises_no_alarm() -> None:
     cluster = status(FOLLOWS, 3600.0)
     shown = cluster["members"]["db3"]
     assert (shown["read_replica"], shown["replication_delay_s"], shown["lag_s"]) == (True, 3600, 0.0)
-    assert list(standing.describe_replication_problems(cluster, 100.0)) == []
+    assert list(member_status.describe_replication_problems(cluster, 100.0)) == []
 
 
 def test_delayed_replica_stalled_beyond_its_delay_raises_alarm() -> None:
@@ -104,7 +111,7 @@ def test_delayed_replica_stalled_beyond_its_delay_raises_alarm() -> None:
 
 def test_status_names_rejoin_command_for_errant_read_replica() -> None:
     cluster = status(dataclasses.replace(FOLLOWS, receiver="OFF"), 0.0, FullCheck(0.0, 2, errant={"db3": "a:1"}))
-    (advice,) = standing.describe_replication_problems(cluster, 100.0)
+    (advice,) = member_status.describe_replication_problems(cluster, 100.0)
     assert advice.endswith("lossless.mysql_ha.rejoin -e mysql_ha_returning=db3")
 
 

@@ -13,8 +13,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.sample i
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.verdict import Verdict
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import CONNECTING, OFF
 
-from .peer import uuid_of
-from .story import SimulatedCluster
+from .fake_mysqld import uuid_of
+from .simulated_cluster import SimulatedCluster
 
 
 class TrackedCluster(SimulatedCluster):
@@ -35,7 +35,9 @@ class TrackedCluster(SimulatedCluster):
 
     def tick(self, *, late: bool = False) -> Verdict:
         found = super().tick(late=late)
-        self.outlook = readiness.update_write_state(self.outlook, self.watched, found, self.timing, self.wall + self.now)
+        self.outlook = readiness.update_write_state(
+            self.outlook, self.watched, found, self.timing, self.wall + self.now
+        )
         return found
 
     @property

@@ -20,12 +20,12 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.plan im
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.report import Refused, Report
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import config, recover
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.config import ClusterConfig, Hook
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.face import urgency
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.history import History
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.recover import Cause, Recovery
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import severity
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.refusal import Reason, Refusal
 
-from .samples import cluster_file, manager_file
+from .config_samples import cluster_file, manager_file
 
 CAUSE = Cause("dead", ("db1 is unreachable",), "db1", "uuid-1", 2, {"uuid-2": 7}, silent=True)
 
@@ -114,17 +114,19 @@ def test_failover_completed_by_another_manager_is_no_refusal_and_runs_no_hooks(
     cluster: ClusterConfig, history: History, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     output: list[str] = []
-    monkeypatch.setattr(recover.hooks, "deliver", lambda hook, _facts: output.append(hook.name) or recover.hooks.DeliveryResult())
+    monkeypatch.setattr(
+        recover.hooks, "deliver", lambda hook, _facts: output.append(hook.name) or recover.hooks.DeliveryResult()
+    )
     hooked = with_hooks(cluster, [], [Hook("after", run=("/bin/true",))])
     recovery = Recovery(hooked, history, "/journal", do=Procedure(ended_elsewhere="run-a"))
     entry = recovery.automatic(CAUSE)
     recovery.run_after_hooks()
     assert (entry["outcome"], entry["new_primary"], entry["old_primary"]) == ("superseded", "db2", CAUSE.old_primary)
     assert (entry["refusal"], entry["codes"], output) == ([], [], [])
-    assert not urgency.is_unacknowledged(entry)
-    assert urgency.result_text(entry) == "already completed by another manager"
+    assert not severity.is_unacknowledged(entry)
+    assert severity.result_text(entry) == "already completed by another manager"
     mutant = Recovery(hooked, history, "/journal", do=Procedure())
-    assert urgency.is_unacknowledged(mutant.automatic(CAUSE))
+    assert severity.is_unacknowledged(mutant.automatic(CAUSE))
     mutant.run_after_hooks()
     assert output == ["after"]
 

@@ -25,7 +25,7 @@ from ansible_collections.lossless.mysql_ha.tests.unit.failover.runs import (
 )
 from ansible_collections.lossless.mysql_ha.tests.unit.failover.simulated import Cluster, Killed, LiveEffects
 
-from .samples import cluster_file, manager_file
+from .config_samples import cluster_file, manager_file
 
 RUNS = iter(range(10**9))
 

@@ -9,16 +9,20 @@ from typing import Any
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.effects import ReplicationLogin
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.config import ClusterConfig
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.face import metrics, page
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.policy import NoAction
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.sample import Sample, PollFailure
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.sample import PollFailure, Sample
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.status import cluster_status
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.verdict import MemberState, Verdict, ClusterState
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import metrics, page
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.verdict import (
+    ClusterState,
+    MemberState,
+    Verdict,
+)
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.view import View
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import TIMED_OUT, Member, TermRow
 
-from .peer import uuid_of
+from .fake_mysqld import uuid_of
 
 NOW = 1000.0
 """On the manager's monotonic clock. At the same moment the primary's clock reads 50 and the others' 90."""
@@ -65,7 +69,9 @@ def mark(number: int, **changes: Any) -> MemberState:
 
 def unreachable(number: int, **changes: Any) -> MemberState:
     """Build the state of a member that responded once and is now unreachable."""
-    return MemberState(PollFailure(f"db{number}", NOW - 0.4, NOW - 0.1, TIMED_OUT, "no answer"), sample(number, **changes))
+    return MemberState(
+        PollFailure(f"db{number}", NOW - 0.4, NOW - 0.1, TIMED_OUT, "no answer"), sample(number, **changes)
+    )
 
 
 def never(number: int) -> MemberState:

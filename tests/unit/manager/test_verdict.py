@@ -35,8 +35,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
 from hypothesis import given
 from hypothesis import strategies as st
 
-from .peer import uuid_of
-from .story import SimulatedCluster
+from .fake_mysqld import uuid_of
+from .simulated_cluster import SimulatedCluster
 
 DEATHS = (DEAD, DEAD_OR_ISOLATED)
 ACTED_ON = (*DEATHS, REPLICATION_CUT, DISK_FULL)
@@ -201,7 +201,9 @@ def test_stopped_receivers_are_not_a_partition() -> None:
     assert "bring back" in story.verdict.reasons[0]
 
 
-@pytest.mark.parametrize(("gone", "how", "verdict"), [((), SimulatedCluster.hang, DEAD_OR_ISOLATED), (("db2",), SimulatedCluster.kill, DEAD)])
+@pytest.mark.parametrize(
+    ("gone", "how", "verdict"), [((), SimulatedCluster.hang, DEAD_OR_ISOLATED), (("db2",), SimulatedCluster.kill, DEAD)]
+)
 def test_primary_gets_limited_time_to_start_after_power_failure(
     gone: tuple[str, ...], how: Callable[[SimulatedCluster], None], verdict: str
 ) -> None:
@@ -627,7 +629,9 @@ def test_mutant_with_broken_rule_is_detected(mutant: str, monkeypatch: pytest.Mo
 
 def test_mutant_counting_late_ticks_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     note = verdicts.record_tick
-    monkeypatch.setattr(verdicts, "record_tick", lambda watched, tick: note(watched, dataclasses.replace(tick, late=False)))
+    monkeypatch.setattr(
+        verdicts, "record_tick", lambda watched, tick: note(watched, dataclasses.replace(tick, late=False))
+    )
     assert any("late" in violations(seed) for seed in range(300))
 
 

@@ -20,11 +20,11 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.effects
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.plan import EMERGENCY, Request
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.report import Report
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.journal import Journal
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import api, returning, service, watch
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import api, auto_repair, service, watch
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.auto_repair import HOST_GRACE
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.config import ClusterConfig, Config, Hook
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.history import History
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.policy import Rules, Window
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.returning import HOST_GRACE
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.status import explain
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.verdict import Timing
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.view import View
@@ -33,8 +33,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session i
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member
 from ansible_collections.lossless.mysql_ha.tests.unit.topology import situations
 
-from .peer import FakeMysqld, columns, uuid_of
-from .samples import manager_file
+from .config_samples import manager_file
+from .fake_mysqld import FakeMysqld, columns, uuid_of
 
 TIMEOUT = 15.0
 ROOT = Path(__file__).resolve().parents[3]
@@ -234,7 +234,7 @@ def test_failed_receiver_is_restarted(site: Site) -> None:
 
 
 def test_stopped_receivers_are_started_when_writes_are_unavailable(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(returning, "OPERATOR_GRACE", 1.0)
+    monkeypatch.setattr(auto_repair, "OPERATOR_GRACE", 1.0)
     operations = Operations()
     site.start(maintain=operations, is_due=operations.is_due)
     site.wait_until_healthy()

@@ -20,7 +20,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.verdict i
     Verdict,
 )
 from ansible_collections.lossless.mysql_ha.tests.unit.binlog.samples import UUID, content, opened, whole
-from ansible_collections.lossless.mysql_ha.tests.unit.rejoin.test_rewind_doing import LAST, successor
+from ansible_collections.lossless.mysql_ha.tests.unit.rejoin.test_rewind_execution import LAST, successor
 from ansible_collections.lossless.mysql_ha.tests.unit.topology.situations import observe, primary, replica, term, uuid
 
 NEW = term(3, 1, primary=2)

@@ -17,7 +17,12 @@ from typing import Any
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils import journal
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog import archive
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.report import files, metrics, page, words
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.report import (
+    files,
+    formatting,
+    metrics,
+    page,
+)
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.keeper import config as keeper
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import config as manager
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.history import History
@@ -103,5 +108,5 @@ def test_consistency_report_renders(hosts: Path) -> None:
     place = files.ReportDestination(str(hosts / "control1" / STATE / "consistency/reports"), "lab")
     report = json.loads(Path(place.directory, f"{place.name}.json").read_text())
     assert files.last_passed(place) == report["started_at"]
-    assert words.passed(report) and words.headline(report) in page.render(report)
+    assert formatting.passed(report) and formatting.headline(report) in page.render(report)
     assert all(f'table="{entry["table"]}"' in metrics.render(report, "whole", None) for entry in report["tables"])

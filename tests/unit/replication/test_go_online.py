@@ -12,7 +12,10 @@ import pytest
 sys.path.insert(0, str(Path(__file__).parent))
 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import ExecutionOptions, StepExecutor
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import (
+    ExecutionOptions,
+    StepExecutor,
+)
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.steps import GoOnline
 from world import desired_state, lossless, uuid
 

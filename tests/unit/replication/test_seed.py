@@ -8,9 +8,9 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.copy import PreparedClone, CloneResult
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.foretold import PredictedDonor
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.copy import CloneResult, PreparedClone
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.plan import CloneFacts, Ready, Running, Unchanged
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.predicted_donor import PredictedDonor
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.progress import Progress
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import EMPTY, GtidSet
@@ -94,7 +94,9 @@ class Stage:
         self.log.append("decide")
         return self.verdicts[0] if len(self.verdicts) == 1 else self.verdicts.pop(0)
 
-    def follow(self, name: str, begun: PreparedClone, connect: Any, *, should_pause: Any, say: Any, **_options: Any) -> Any:
+    def follow(
+        self, name: str, begun: PreparedClone, connect: Any, *, should_pause: Any, say: Any, **_options: Any
+    ) -> Any:
         self.log.append("follow")
         say("a line", Progress("In Progress", "today"))
         ended = self.ends[0] if len(self.ends) == 1 else self.ends.pop(0)

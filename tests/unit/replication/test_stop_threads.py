@@ -15,7 +15,10 @@ sys.path.insert(0, str(Path(__file__).parent))
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication import repoint
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import ExecutionOptions, StepExecutor
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.effects import (
+    ExecutionOptions,
+    StepExecutor,
+)
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.replication.steps import StopThreads, WaitReceived
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.deadline import Deadline
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.dialect import Dialect

@@ -9,7 +9,7 @@ import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.manifest import File, Table
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import clients, dump, run
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.load import BackupFiles
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.backup_files import BackupFiles
 
 
 @pytest.mark.parametrize("there", [b"rowz", b"row", None])

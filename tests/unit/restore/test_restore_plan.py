@@ -10,7 +10,12 @@ import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.contents import Contents
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.manifest import MYDUMPER, MYSQLDUMP
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.refusal import Refusal
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.plan import HostFacts, RestorePlan, RestoreSpec, decide
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.plan import (
+    HostFacts,
+    RestorePlan,
+    RestoreSpec,
+    decide,
+)
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.request import parse_target
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.run import Report
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.target import (
@@ -30,13 +35,17 @@ def world() -> World:
     return schedule()
 
 
-def planned(world: World, target: Any, here: HostFacts = HERE, contents: Contents | None = None, **more: Any) -> RestorePlan:
+def planned(
+    world: World, target: Any, here: HostFacts = HERE, contents: Contents | None = None, **more: Any
+) -> RestorePlan:
     found = decide(contents or world.contents, RestoreSpec(target, **more), here)
     assert isinstance(found, RestorePlan), found
     return found
 
 
-def refused(world: World, target: Any, here: HostFacts = HERE, contents: Contents | None = None, **more: Any) -> Refusal:
+def refused(
+    world: World, target: Any, here: HostFacts = HERE, contents: Contents | None = None, **more: Any
+) -> Refusal:
     found = decide(contents or world.contents, RestoreSpec(target, **more), here)
     assert isinstance(found, Refusal), found
     return found

@@ -12,7 +12,11 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.coverage 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.retention import Plan, Policy, plan
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.events import GtidEvent
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.files import membership
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.target import TargetTracker, Moment, parse_single_gtid
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore.target import (
+    Moment,
+    TargetTracker,
+    parse_single_gtid,
+)
 from ansible_collections.lossless.mysql_ha.tests.unit.backup import test_coverage
 from ansible_collections.lossless.mysql_ha.tests.unit.backup.world import Backup, Commit, World
 from hypothesis import given, settings

@@ -9,19 +9,19 @@ import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.changes import changes
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.events import Kind
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.files import BinlogFile
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.heads import TransactionScanner
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.rows import Change
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.transaction_scanner import TransactionScanner
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.restore import changed_rows, search
-from ansible_collections.lossless.mysql_ha.tests.unit.binlog import filesmith, rowsmith, samples
+from ansible_collections.lossless.mysql_ha.tests.unit.binlog import file_builder, row_builder, samples
 
-FIELDS = [rowsmith.integer(3, 4)]
+FIELDS = [row_builder.integer(3, 4)]
 
 
 def did(kind, table, rows):
     number = len(table)
     return (
-        (int(Kind.TABLE_MAP), rowsmith.table_map(FIELDS, table=table, number=number)),
-        (int(kind), rowsmith.rows(1, rowsmith.image(FIELDS, [1]) * rows, number=number)),
+        (int(Kind.TABLE_MAP), row_builder.table_map(FIELDS, table=table, number=number)),
+        (int(kind), row_builder.rows(1, row_builder.image(FIELDS, [1]) * rows, number=number)),
     )
 
 
@@ -33,7 +33,7 @@ def found(tmp_path, data, **more):
 
 
 def test_delete_is_found_among_larger_transactions(tmp_path):
-    log = filesmith.Log()
+    log = file_builder.Log()
     wrong = log.transaction(*did(Kind.DELETE_ROWS, "orders", 2000))
     for _night in range(50):
         log.transaction(*did(Kind.DELETE_ROWS, "sessions", 3000), *did(Kind.WRITE_ROWS, "orders", 2500))
@@ -43,7 +43,7 @@ def test_delete_is_found_among_larger_transactions(tmp_path):
 
 
 def test_small_change_is_found_by_a_thorough_search(tmp_path):
-    log = filesmith.Log()
+    log = file_builder.Log()
     log.transaction(*did(Kind.DELETE_ROWS, "orders", 20), *did(Kind.WRITE_ROWS, "orders", 1))
     assert not found(tmp_path, log.data)
     assert [(each.what, each.rows) for each in found(tmp_path, log.data, thorough=True)] == [
@@ -53,11 +53,11 @@ def test_small_change_is_found_by_a_thorough_search(tmp_path):
 
 
 def test_drop_is_not_hidden_by_many_other_statements(tmp_path):
-    log = filesmith.Log()
+    log = file_builder.Log()
     texts = [r"CREATE TABLE other (id INT COMMENT 'a\nb')", "ALTER TABLE orders FORCE"]
     for number, text in enumerate(["DROP TABLE orders", *texts * 30], 1):
-        log.begin(number, inside=[filesmith.query(text, schema="bank")])
-        log.put(*filesmith.query(text, schema="bank"))
+        log.begin(number, inside=[file_builder.query(text, schema="bank")])
+        log.put(*file_builder.query(text, schema="bank"))
     shown = found(tmp_path, log.data)
     assert Counter(each.what for each in shown) == {"DROP TABLE": 1, "ALTER TABLE": 20, "CREATE TABLE": 3}
     assert "CREATE TABLE (table unknown), by" in shown[-2].as_result()["line"]
@@ -65,13 +65,13 @@ def test_drop_is_not_hidden_by_many_other_statements(tmp_path):
 
 def test_row_count_above_the_limit_is_a_lower_bound(tmp_path, monkeypatch):
     monkeypatch.setattr(changed_rows, "MAX_COUNTED_ROWS", 1000)
-    log = filesmith.Log()
+    log = file_builder.Log()
     log.transaction(*did(Kind.DELETE_ROWS, "orders", 1000) * 3)
     assert "DELETE of more than 1000 rows" in found(tmp_path, log.data)[0].as_result()["line"]
 
 
 def test_transaction_still_being_received_is_ignored(tmp_path):
-    log = filesmith.Log()
+    log = file_builder.Log()
     log.transaction(*did(Kind.DELETE_ROWS, "orders", 1000) * 500)
     assert not found(tmp_path, log.data[:-100])
 
@@ -85,7 +85,9 @@ def test_rows_in_real_binlogs_are_counted_with_any_chunk_size(name, size):
         for head in heads.read([data]):
             items = changes(file, head.offset, head.offset + head.length)
             wanted = Counter(each.operation for each in items if isinstance(each, Change))
-            counted = changed_rows.summarize_changes(log.transaction(head.offset, head.length, heads.form), None, count=True)
+            counted = changed_rows.summarize_changes(
+                log.transaction(head.offset, head.length, heads.form), None, count=True
+            )
             assert {operation: each.rows for operation, each in counted.items()} == wanted
             every += sum(wanted.values())
     assert every

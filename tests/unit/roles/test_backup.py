@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from .household import tasks, variable
+from .rendering import tasks, variable
 
 SECRETS = {
     "backup_stream_password": "canary of the stream",

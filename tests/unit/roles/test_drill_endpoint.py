@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from .household import HOSTS, variable
+from .rendering import HOSTS, variable
 
 VIP = {"mysql_ha_vip_addresses": ["10.0.0.100/24", "2001:db8::64"]}
 SIDECAR, CENTRAL = {"mysql_ha_haproxy_hosts": "app1"}, {"mysql_ha_haproxy_hosts": "control1"}

@@ -14,27 +14,27 @@ import pytest
 from ansible.parsing.dataloader import DataLoader
 from ansible.template import Templar, trust_as_template
 
-from . import household
+from . import rendering
 
-FILES = household.CHECKOUT / "roles" / "haproxy" / "files"
+FILES = rendering.CHECKOUT / "roles" / "haproxy" / "files"
 check = runpy.run_path(str(FILES / "preflight.py"))["check"]
 judge_member = runpy.run_path(str(FILES / "control.py"))["judge_member"]
-FACTS = {**household.FACTS, "lo": {"ipv6": [{"address": "::1"}]}, "default_ipv4": {"address": "192.168.0.5"}}
+FACTS = {**rendering.FACTS, "lo": {"ipv6": [{"address": "::1"}]}, "default_ipv4": {"address": "192.168.0.5"}}
 
 
 def render(role: str, host: str, expression: Any, own: dict[str, Any] | None = None, **given: Any) -> Any:
     """Render on ``host``, with app1 as a sidecar and control1 as a zone's proxy. ``own``: variables by host."""
-    known = household.variables(role, given)
+    known = rendering.variables(role, given)
     for name, variables in known["hostvars"].items():
-        variables["ansible_facts"] = {**FACTS, "all_ipv4_addresses": [household.HOSTS[name]]}
-        variables["groups"] = {**household.GROUPS, "mysql_haproxy": ["app1", "control1"]}
+        variables["ansible_facts"] = {**FACTS, "all_ipv4_addresses": [rendering.HOSTS[name]]}
+        variables["groups"] = {**rendering.GROUPS, "mysql_haproxy": ["app1", "control1"]}
         variables.update((own or {}).get(name, {}))
     expression = trust_as_template(f"{{{{ {expression} }}}}") if " " not in expression else expression
     return Templar(loader=DataLoader(), variables={**known, **known["hostvars"][host]}).template(expression)
 
 
 def configuration(version: str = "3.2", own: dict[str, Any] | None = None, **given: Any) -> str:
-    (template,) = (sink.expression for sink in household.sinks("haproxy") if sink.where == "haproxy.cfg.j2")
+    (template,) = (sink.expression for sink in rendering.sinks("haproxy") if sink.where == "haproxy.cfg.j2")
     plan = {"listen_addresses": ["127.0.0.1", "::1"], "servers": render("haproxy", "app1", "__haproxy_servers", own)}
     found = {
         "__haproxy_preflight": {"stdout": json.dumps(plan)},
@@ -86,7 +86,7 @@ def test_any_cluster_name_gives_a_distinct_instance_name() -> None:
 
 @pytest.mark.parametrize("playbook", ["site", "add_replica", "replace_server"])
 def test_haproxy_is_updated_after_the_keepers(playbook: str) -> None:
-    plays = household.load(household.CHECKOUT / "playbooks" / f"{playbook}.yml")
+    plays = rendering.load(rendering.CHECKOUT / "playbooks" / f"{playbook}.yml")
     roles = [role["role"].rpartition(".")[2] for play in plays for role in play.get("roles", [])]
     assert roles.index("vip") < roles.index("haproxy")
 

@@ -14,7 +14,7 @@ import yaml
 from ansible.parsing.dataloader import DataLoader
 from ansible.template import Templar, trust_as_template
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import config
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.face import cli, client
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.ui import cli, client
 from ansible_collections.lossless.mysql_ha.plugins.modules import mysql_failover
 
 ROLE = Path(__file__).resolve().parents[3] / "roles" / "manager"

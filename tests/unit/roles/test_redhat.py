@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from ansible.template import trust_as_template
 
-from .household import CHECKOUT, FACTS, evaluated, load, render_sink, sinks, tasks, variable
+from .rendering import CHECKOUT, FACTS, evaluated, load, render_sink, sinks, tasks, variable
 
 
 def facts(release: str, **changes: Any) -> dict[str, Any]:

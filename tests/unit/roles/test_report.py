@@ -9,7 +9,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from .household import CHECKOUT
+from .rendering import CHECKOUT
 
 
 def test_unwritable_report_warns_and_does_not_fail_the_play(tmp_path):

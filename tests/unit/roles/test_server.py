@@ -15,7 +15,7 @@ from ansible.plugins.test.core import TestModule as CoreTests
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin import config
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import local, settings
 
-from .household import render_sink, sinks, variable
+from .rendering import render_sink, sinks, variable
 
 ROLE = Path(__file__).resolve().parents[3] / "roles" / "server"
 VERSIONS = ("8.0.26", "8.0.36", "8.4.0", "9.7.4")

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from ansible.template import trust_as_template
 
-from .household import evaluated, tasks
+from .rendering import evaluated, tasks
 from .test_redhat import given
 
 APT = """mysql-server:

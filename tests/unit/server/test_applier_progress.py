@@ -8,10 +8,10 @@ import dataclasses
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.applier_progress import (
+    ApplierActivity,
     ApplierThread,
     Holder,
     StallTimer,
-    ApplierActivity,
     blocks,
 )
 

@@ -29,13 +29,13 @@ def test_executed_returns_gtid_executed() -> None:
 
 @pytest.mark.parametrize(("late", "found"), [(0, True), (1, False), (None, False)])
 def test_wait_executed_returns_whether_the_set_was_executed(late: Any, found: bool) -> None:
-    assert wait_executed(FakeSession({"late": late}), "u:1-7", patience=2.0, statement=1.0) is found  # type: ignore[arg-type]
+    assert wait_executed(FakeSession({"late": late}), "u:1-7", timeout=2.0, statement=1.0) is found  # type: ignore[arg-type]
 
 
 @pytest.mark.parametrize("patience", [0.0, 0.2, 95.0, 1e9])
 def test_execution_time_hint_is_not_shorter_than_the_timeout(patience: float) -> None:
     session = FakeSession({"late": 0})
-    wait_executed(session, "u:1-7", patience=patience, statement=30.0)  # type: ignore[arg-type]
+    wait_executed(session, "u:1-7", timeout=patience, statement=30.0)  # type: ignore[arg-type]
     hint = re.search(r"MAX_EXECUTION_TIME\((\d+)\)", session.sql)
     assert hint and 1 <= int(hint[1]) < 1 << 32, "0 stands for the session's own limit"
     assert int(hint[1]) >= min(patience * 1000, (1 << 32) - 1)

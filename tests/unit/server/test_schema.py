@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from typing import Any
 
 import pytest
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import schema, spoken_heartbeat
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import out_of_band_heartbeat, schema
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.dialect import Dialect
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import StatementFailed
 from ansible_collections.lossless.mysql_ha.tests.unit.topology.situations import beat, term, uuid
@@ -106,7 +106,7 @@ def test_old_plugins_are_queried_with_old_variable_names() -> None:
     session = RecordingSession(plugins="master")
     schema.write_term(session, term(), within=1.0)  # type: ignore[arg-type]
     schema.write_heartbeat(session, 7, within=1.0)  # type: ignore[arg-type]
-    own = schema.adapt_to_dialect(session, spoken_heartbeat._SELECT_CURRENT, within=1.0)  # type: ignore[arg-type]
+    own = schema.adapt_to_dialect(session, out_of_band_heartbeat._SELECT_CURRENT, within=1.0)  # type: ignore[arg-type]
     for sql in (session.statements[2][0], session.statements[-1][0], own):
         assert "@@GLOBAL.rpl_semi_sync_master_wait_for_slave_count" in sql and "semi_sync_source" not in sql
         assert "clients, wait_no_replica)" in re.sub(r"\s+", " ", sql), "column names must not be translated"

@@ -13,7 +13,11 @@ from typing import Any
 import pymysql
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import session as sessions
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import RawResult, Session, StatementFailed
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import (
+    RawResult,
+    Session,
+    StatementFailed,
+)
 
 
 class Unbuffered:

@@ -163,7 +163,9 @@ def test_levels_nest(places: tuple[tuple[str, str], ...]) -> None:
     """A cluster that survives the loss of the city also survives the loss of the zone and of the host."""
     own = member(1, zone="a", city="x")
     others = [member(i, zone=zone, city=city) for i, (zone, city) in enumerate(places, 2)]
-    host, zone_, city_ = (set(level.lost_acknowledgers) for level in durability.assess_durability(own, others, 1).levels)
+    host, zone_, city_ = (
+        set(level.lost_acknowledgers) for level in durability.assess_durability(own, others, 1).levels
+    )
     assert host <= zone_ <= city_
 
 

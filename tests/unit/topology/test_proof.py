@@ -25,8 +25,10 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.proof i
     collect_proof_facts,
     prove,
 )
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.testimony import SemiSyncReport as Judgement
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.testimony import evaluate_heartbeat
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.semi_sync_report import (
+    SemiSyncReport as Judgement,
+)
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.topology.semi_sync_report import evaluate_heartbeat
 
 from .situations import GOOD_SETTINGS, NOW, beat, frozen, gtids, receiver, replica, term, uuid
 

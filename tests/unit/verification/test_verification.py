@@ -14,7 +14,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.manifest 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import HaError
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.verification import config, page
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.verification.choice import next_backup
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.verification.rotation import next_backup
 
 ABLE = frozenset({"clone", "mydumper", "mysqldump"})
 

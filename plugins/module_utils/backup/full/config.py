@@ -11,9 +11,9 @@ from ...clone.copy import Throttle
 from ...config_file import MEMBER_OPTIONAL, MEMBER_REQUIRED, Document, Kind, read_private
 from ...server.session import Login
 from ...server.state import Member
+from ..file_codec import read_key
 from ..manifest import CLONE, METHODS
-from ..stored import read_key
-from .copied import Timeouts
+from .backup_job import Timeouts
 from .plan import BackupOptions
 from .run import Request
 

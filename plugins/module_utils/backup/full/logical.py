@@ -20,13 +20,13 @@ from ...errors import HaError
 from ...fault_points import reach
 from ...gtid import GtidSet
 from ...server.session import Session
+from ..file_codec import Writer, name_suffixes
 from ..manifest import File, Table
-from ..stored import Writer, name_suffixes
-from . import beside, content, exact_tables, keep
-from .copied import BackupResult, BackupJob
+from . import dump_accounts_and_programs, fallback_dump, finalize, table_checksums
+from .backup_job import BackupJob, BackupResult
 from .dump_rows import MydumperRowCounter, MysqldumpRowCounter
-from .running import ToolProcess
-from .snapshot import BackupLock, backup_lock, release_lock, open_together
+from .snapshot import BackupLock, backup_lock, open_together, release_lock
+from .tool_process import ToolProcess
 
 DUMP = "dump"
 _POLL_INTERVAL = 2.0
@@ -78,11 +78,19 @@ def _take(job: BackupJob, program: ToolProcess, steps: _DumpSteps) -> tuple[Gtid
             job.report_progress("blocking commits briefly to open a consistent snapshot")
             gtids = open_together(locker, readers, program, job.login.user, within=within)
             reach("backup:snapshot")
-            _write(job, beside.ACCOUNTS, beside.dump_accounts(locker, within=within))
-            _write(job, beside.TABLESPACES, beside.dump_tablespaces(locker, within=within))
+            _write(
+                job,
+                dump_accounts_and_programs.ACCOUNTS,
+                dump_accounts_and_programs.dump_accounts(locker, within=within),
+            )
+            _write(
+                job,
+                dump_accounts_and_programs.TABLESPACES,
+                dump_accounts_and_programs.dump_tablespaces(locker, within=within),
+            )
             with concurrent.futures.ThreadPoolExecutor(1) as executor:
                 counting = executor.submit(
-                    content.tables,
+                    table_checksums.tables,
                     readers,
                     checksums=job.checksums,
                     within=within,
@@ -166,8 +174,15 @@ def mysqldump(job: BackupJob) -> BackupResult:
     rows = MysqldumpRowCounter()
 
     def prepare(session: Session) -> None:
-        program.add("--databases", "--", *content.schemas(session, within=job.timeouts.statement))
-        rounded = sorted(map(".".join, content.tables_with_columns(session, exact_tables.FLOAT_COLUMNS, within=job.timeouts.statement)))
+        program.add("--databases", "--", *table_checksums.schemas(session, within=job.timeouts.statement))
+        rounded = sorted(
+            map(
+                ".".join,
+                table_checksums.tables_with_columns(
+                    session, fallback_dump.FLOAT_COLUMNS, within=job.timeouts.statement
+                ),
+            )
+        )
         if rounded:
             warnings.append(
                 f"mysqldump keeps only six digits of a FLOAT, which affects {len(rounded)} tables"
@@ -227,7 +242,7 @@ def pause(seconds: float) -> None:
 
 
 # --- mydumper --------------------------------------------------------------------------------------------------------
-_SYSTEM = f"^(?!({'|'.join(content.SYSTEM)})\\.)"
+_SYSTEM = f"^(?!({'|'.join(table_checksums.SYSTEM)})\\.)"
 _DUMPING = r"Thread \d+:? dumping"
 """Logged for the first object that mydumper writes. It writes nothing until all its threads have their snapshot."""
 
@@ -247,7 +262,7 @@ def mydumper(job: BackupJob) -> BackupResult:
         f"--port={job.source.port}",
         f"--outputdir={dump}",
         f"--threads={threads}",
-        f"--rows={exact_tables.ROWS}",
+        f"--rows={fallback_dump.ROWS}",
         f"--regex={_SYSTEM}",
         # Our own sessions hold the locks.
         "--no-locks",
@@ -261,10 +276,18 @@ def mydumper(job: BackupJob) -> BackupResult:
 
     def prepare(session: Session) -> None:
         os.mkdir(dump, 0o700)
-        _write(job, beside.PROGRAMS, beside.dump_stored_programs(session, within=within))
-        views.extend(content.views(session, within=within))
-        fallback_tables.update(content.tables_with_columns(session, exact_tables.COLUMNS_LOST_BY_MYDUMPER, within=within))
-        fallback_tables.update(exact_tables.tables_with_overflowing_keys(session, within=within, table_within=job.timeouts.copy))
+        _write(
+            job,
+            dump_accounts_and_programs.PROGRAMS,
+            dump_accounts_and_programs.dump_stored_programs(session, within=within),
+        )
+        views.extend(table_checksums.views(session, within=within))
+        fallback_tables.update(
+            table_checksums.tables_with_columns(session, fallback_dump.COLUMNS_LOST_BY_MYDUMPER, within=within)
+        )
+        fallback_tables.update(
+            fallback_dump.tables_with_overflowing_keys(session, within=within, table_within=job.timeouts.copy)
+        )
         omitted = program.file("omitted", "".join(f"{schema}.{table}\n" for schema, table in fallback_tables))
         program.add(f"--omit-from-file={omitted}")
 
@@ -277,7 +300,7 @@ def mydumper(job: BackupJob) -> BackupResult:
 
     def on_table(session: Session, schema: str, table: str) -> None:
         if (schema, table) in fallback_tables:
-            exact_tables.write(
+            fallback_dump.write(
                 session, schema, table, dump, lambda: pause(ahead()), within=within, table_within=job.timeouts.copy
             )
 
@@ -310,7 +333,7 @@ def mydumper(job: BackupJob) -> BackupResult:
         [view for view in views if not os.path.exists(os.path.join(dump, f"{view}-schema-view.sql"))]
     )
     rows = MydumperRowCounter()
-    files, data = keep.finalize_files(
+    files, data = finalize.finalize_files(
         job.directory,
         job.codec,
         threads=job.readers,

@@ -13,7 +13,7 @@ import shutil
 import subprocess
 from typing import Union
 
-from ...clone.copy import PreparedClone, CloneLogin, finish, follow, from_donor, prepare
+from ...clone.copy import CloneLogin, PreparedClone, finish, follow, from_donor, prepare
 from ...clone.facts import read_clone_facts
 from ...clone.progress import Progress
 from ...errors import HaError, defect
@@ -21,11 +21,11 @@ from ...fault_points import reach
 from ...gtid import GtidSet
 from ...server.session import Session
 from ..manifest import SETTINGS
-from ..own_server import RESTART, ScratchMysqld
 from ..programs import find
-from . import content, write_back
-from .copied import BackupResult, BackupJob
-from .running import ToolProcess
+from ..scratch_mysqld import RESTART, ScratchMysqld
+from . import table_checksums, write_back
+from .backup_job import BackupJob, BackupResult
+from .tool_process import ToolProcess
 
 DATA = "data"
 _PLUGIN = "--plugin-load-add=mysql_clone.so"
@@ -179,7 +179,7 @@ def _check(job: BackupJob, server: ScratchMysqld) -> BackupResult:
     sessions = [server.session(start_within=job.timeouts.start) for _reader in range(job.readers)]
     try:
         executed = str(sessions[0].one("SELECT @@GLOBAL.gtid_executed AS gtids", within=within)["gtids"])
-        tables = content.tables(
+        tables = table_checksums.tables(
             sessions,
             checksums=job.checksums,
             within=within,

@@ -134,7 +134,9 @@ def _reason(code: str, message: str, next_step: str, **evidence: Any) -> Reason:
 class _Checks:
     """The checks for one backup request."""
 
-    def __init__(self, options: BackupOptions, observation: Observation, sources: Mapping[str, SourceFacts], host: BackupHost) -> None:
+    def __init__(
+        self, options: BackupOptions, observation: Observation, sources: Mapping[str, SourceFacts], host: BackupHost
+    ) -> None:
         self.options = options
         self.observation = observation
         self.sources = sources

@@ -21,12 +21,12 @@ from ...server.session import Login, Session
 from ...server.state import Member
 from ...topology.observe import Members
 from .. import background, manifest
+from ..file_codec import FileCodec
 from ..manifest import CLONE, MYDUMPER, MYSQLDUMP, XTRABACKUP, Manifest
 from ..repository import FULL, Repository, make_directory
-from ..stored import FileCodec
-from . import keep, logical, look, physical
-from .copied import BackupResult, BackupJob, Timeouts
-from .plan import MYSQLPUMP, PROGRAMS, BackupHost, Program, BackupPlan, BackupOptions, decide
+from . import finalize, logical, physical, read_facts
+from .backup_job import BackupJob, BackupResult, Timeouts
+from .plan import MYSQLPUMP, PROGRAMS, BackupHost, BackupOptions, BackupPlan, Program, decide
 
 _METHODS: Mapping[str, Callable[[BackupJob], BackupResult]] = {
     CLONE: physical.clone_backup,
@@ -72,9 +72,11 @@ def plan(members: Members, request: Request) -> BackupPlan:
     else:
         within = request.timeouts.statement
         observation = members.observe(within=within)
-        sources = look.read_sources(members, observation, within=within, catch_up_timeout=request.catch_up_timeout)
+        sources = read_facts.read_sources(
+            members, observation, within=within, catch_up_timeout=request.catch_up_timeout
+        )
         data = (source.clone.variables.get("datadir", "") for source in sources.values())
-        here = look.read_backup_host(request.directory, method, request.program, data)
+        here = read_facts.read_backup_host(request.directory, method, request.program, data)
         verdict = decide(request.options, observation, sources, here)
     if isinstance(verdict, Refusal):
         raise verdict.as_error()
@@ -93,7 +95,7 @@ def back_up(
     connections = Members(members, login, connect_within=request.timeouts.statement)
     try:
         with repository.writing(FULL, request.timeouts.lock):
-            keep.remove_interrupted(repository.full)
+            finalize.remove_interrupted(repository.full)
             backup_plan = plan(connections, request)
             return _execute(repository, connections, backup_plan, request, report_progress)
     except OSError as error:
@@ -148,7 +150,7 @@ def _execute(
             )
         )
         reach("backup:checked")
-        files, data = keep.finalize_files(
+        files, data = finalize.finalize_files(
             directory,
             codec,
             copied.files,
@@ -179,7 +181,7 @@ def _execute(
         durable_file.replace(os.path.join(directory, manifest.MANIFEST), manifest.text(completed), mode=0o640).close()
     except (HaError, OSError):
         # The partial backup may be large, and the binlog archiver needs the disk space.
-        keep.remove_interrupted(repository.full)
+        finalize.remove_interrupted(repository.full)
         raise
     return dataclasses.replace(backup_plan, warnings=backup_plan.warnings + copied.warnings), completed
 
@@ -226,7 +228,9 @@ def report(
         warnings = values.pop("warnings")
         return Report({**values, **_ended("")}, warnings)
     repository = Repository.open(request.directory, request.cluster, create=True)
-    state = background.follow_in_background(repository.full, work, run=str((under_way or {}).get("run", "")), seconds=pause_after)
+    state = background.follow_in_background(
+        repository.full, work, run=str((under_way or {}).get("run", "")), seconds=pause_after
+    )
     if state.result is None:
         return Report({"finished": False, "progress": {"line": state.line}, "under_way": {"run": state.run}})
     values = dict(state.result)

@@ -49,7 +49,9 @@ def take(settings: config.Config, log: Say, sleep: Callable[[float], object] = t
     log(f"{manifest.name} of {manifest.source} is complete: {size(manifest.size)}, {len(manifest.tables)} tables")
 
 
-def _back_up_with_retries(settings: config.Config, log: Say, sleep: Callable[[float], object]) -> tuple[BackupPlan, Manifest]:
+def _back_up_with_retries(
+    settings: config.Config, log: Say, sleep: Callable[[float], object]
+) -> tuple[BackupPlan, Manifest]:
     left = settings.tries
     while True:
         left -= 1

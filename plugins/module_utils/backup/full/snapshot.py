@@ -17,7 +17,7 @@ from typing import Callable, Iterator, Optional, Protocol, Sequence
 
 from ...errors import HaError
 from ...gtid import GtidSet
-from ...server import running
+from ...server import processlist_query
 from ...server.session import Session, StatementFailed
 
 LOCK_WAIT_TIMEOUT = 2
@@ -28,7 +28,9 @@ _OPENED_WITHIN = 10.0
 _POLL_INTERVAL = 0.12
 """InnoDB refreshes INNODB_TRX only if it has not been read for 0.1 s."""
 # An applier thread shows the user who started it, at least up to 8.0.33.
-CLIENT_THREADS = "PROCESSLIST_ID <> CONNECTION_ID() AND NAME NOT LIKE 'thread/sql/replica%' AND NAME NOT LIKE '%/slave%'"
+CLIENT_THREADS = (
+    "PROCESSLIST_ID <> CONNECTION_ID() AND NAME NOT LIKE 'thread/sql/replica%' AND NAME NOT LIKE '%/slave%'"
+)
 _LONG_STATEMENTS = (
     "SELECT COUNT(*) AS number FROM performance_schema.threads WHERE PROCESSLIST_COMMAND IN ('Query', 'Execute')"
     f" AND {CLIENT_THREADS} AND PROCESSLIST_TIME >= 2"
@@ -173,7 +175,7 @@ def _wait_for(locker: Session, program: Program, user: str, within: float, sleep
     while True:
         sleep(_POLL_INTERVAL)
         begun = program.has_begun()
-        (row,) = running.query(locker, _BY_INNODB, _BY_EVENTS, (str(program.number), user), within=within)
+        (row,) = processlist_query.query(locker, _BY_INNODB, _BY_EVENTS, (str(program.number), user), within=within)
         opened = int(row["number"])
         if (begun and opened >= program.snapshots) or not program.still_runs():
             return

@@ -15,7 +15,7 @@ import time
 from typing import Iterator
 
 from ... import durable_file
-from ..stored import FileCodec, name_suffixes
+from ..file_codec import FileCodec, name_suffixes
 
 _EVERY = 0.25
 _MIN_SIZE = 8 << 20

@@ -24,13 +24,13 @@ from ...errors import HaError
 from .. import index, index_file, manifest
 from ..index import Entry, Epoch, Removed
 from ..manifest import Manifest
-from ..reading import REMOVED_LOG, check_names
 from ..repository import FULL, IDENTITY, OFFSITE, STREAM, Repository, unrelated_entries
+from ..repository_reader import REMOVED_LOG, check_names
 from . import config, names
-from .choice import DownloadPlan, assemble_segments, plan_download, path_of
 from .copy import holds_cluster, log_to_journal
-from .fetching import Fetcher
-from .here import INDEX_PATH
+from .download_plan import DownloadPlan, assemble_segments, path_of, plan_download
+from .fetch_files import Fetcher
+from .local_inventory import INDEX_PATH
 from .plan import is_index_chain
 from .record import Record
 from .remote import Remote
@@ -303,7 +303,9 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
     os.umask(0o027)
     try:
         settings = config.load(options.config)
-        download = RepositoryDownload(settings.directory, settings.cluster, settings.remote, report_progress=log_to_journal)
+        download = RepositoryDownload(
+            settings.directory, settings.cluster, settings.remote, report_progress=log_to_journal
+        )
         found = download.run(newest=options.newest)
     except HaError as error:
         log_to_journal(str(error))

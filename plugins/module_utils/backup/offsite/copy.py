@@ -19,9 +19,9 @@ from ...clone.progress import size
 from ...errors import HaError
 from ..repository import IDENTITY, OFFSITE, Repository
 from . import config, names
-from .fetching import digest
-from .here import INDEX_PATH, LocalInventory
-from .plan import STEP_ITEMS, STEP_SIZE, Item, Step, RemoteState, is_index_chain, step
+from .fetch_files import digest
+from .local_inventory import INDEX_PATH, LocalInventory
+from .plan import STEP_ITEMS, STEP_SIZE, Item, RemoteState, Step, is_index_chain, step
 from .record import Record
 from .remote import Remote
 

@@ -186,7 +186,11 @@ class OffsiteState:
 
 
 def standing(
-    cluster: str, entries: Sequence[Entry], fulls: Sequence[FullBackup], missing: frozenset[tuple[str, str]], behind: int
+    cluster: str,
+    entries: Sequence[Entry],
+    fulls: Sequence[FullBackup],
+    missing: frozenset[tuple[str, str]],
+    behind: int,
 ) -> OffsiteState:
     """Compute the state of the off-site copy.
 

@@ -16,8 +16,8 @@ import os
 from typing import Any, Mapping, Optional
 
 from ... import durable_file
-from ..reading import STATUS
 from ..repository import OFFSITE, Repository
+from ..repository_reader import STATUS
 
 READ = "read.jsonl"
 

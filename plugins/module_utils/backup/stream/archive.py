@@ -18,13 +18,13 @@ from ... import durable_file
 from ...binlog.events import GtidEvent
 from ...errors import HaError
 from ...gtid import EMPTY, GtidSet
-from .. import index, index_file, stored
+from .. import file_codec, index, index_file
+from ..file_codec import PLAIN, FileCodec
 from ..index import RESET, Closed, Entry, Epoch
 from ..names import binlog_sort_key
 from ..repository import Repository, make_directory
-from ..stored import PLAIN, FileCodec
-from .part import ENDING, PartialBinlog
-from .plan import NewEpoch, Resume, ArchivePosition
+from .partial_binlog import ENDING, PartialBinlog
+from .plan import ArchivePosition, NewEpoch, Resume
 
 INDEX, STATUS = "index.jsonl", "status.json"
 
@@ -133,7 +133,9 @@ class Archive:
             return ArchivePosition()
         if self._part is not None:
             part = self._part
-            return ArchivePosition(self._epoch.server_uuid, part.file, part.size, part.contents.begins, False, self.durable)
+            return ArchivePosition(
+                self._epoch.server_uuid, part.file, part.size, part.contents.begins, False, self.durable
+            )
         if self._last is not None:
             return ArchivePosition(self._epoch.server_uuid, self._last.file, self._last.size, 0, True, self.durable)
         # Do not report unrecoverable transactions as missing a second time.
@@ -236,7 +238,7 @@ class Archive:
         with _writing(part.path):
             digest = part.digest()
             part.close()
-        found, stored_as = part.contents, part.file + stored.name_suffixes(self._codec)
+        found, stored_as = part.contents, part.file + file_codec.name_suffixes(self._codec)
         summary = (found.previous or EMPTY, found.gtids, found.transactions, found.first, found.last)
         closed = Closed(self.epoch, part.file, stored_as, part.size, digest, digest, *summary)
         self._last = closed
@@ -258,8 +260,8 @@ class Archive:
                 os.unlink(f"{final}.new")
             handle = os.open(f"{final}.new", os.O_RDWR | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o640)
             try:
-                writer = stored.Writer(handle, self._codec)
-                for chunk in stored.read_chunks(path, self._codec.key):
+                writer = file_codec.Writer(handle, self._codec)
+                for chunk in file_codec.read_chunks(path, self._codec.key):
                     writer.write(chunk)
                 writer.close()
                 os.fsync(handle)

@@ -9,13 +9,13 @@ from typing import Any, Mapping
 from ...config_file import Document, Kind, read_private
 from ...server.session import Login
 from ...server.state import Member
-from ..stored import FileCodec, read_key
-from . import client, native
+from ..file_codec import FileCodec, read_key
+from . import mysqlbinlog_engine, native_engine
 
 DIRECTORY = "/etc/lossless-mysql-ha/backup"
 """The directory of these files, one per cluster."""
 
-ENGINES = (native.NAME, client.NAME)
+ENGINES = (native_engine.NAME, mysqlbinlog_engine.NAME)
 
 _NEXT_STEP = "Correct the variables of the backup role and run it again."
 _MISSING_HINT = "Run the backup role, which writes this file."
@@ -36,7 +36,7 @@ class Config:
     login: Login
     server_id: int
     codec: FileCodec
-    engine: str = native.NAME
+    engine: str = native_engine.NAME
     program: str = ""
 
 
@@ -46,7 +46,7 @@ _OPTIONAL: Mapping[str, tuple[Kind, Any]] = {
     "ca": (str, ""),
     "compress": (bool, False),
     "key_file": (str, ""),
-    "engine": (str, native.NAME),
+    "engine": (str, native_engine.NAME),
     "program": (str, ""),
 }
 _MEMBER_REQUIRED: Mapping[str, Kind] = {"name": str, "host": str}

@@ -85,7 +85,12 @@ Decision = Union[Resume, NewEpoch, Wait, Refusal]
 
 
 def decide(
-    known: ArchivePosition, source: Source, previous: Callable[[str], GtidSet], *, diverged: bool = False, has_key: bool = False
+    known: ArchivePosition,
+    source: Source,
+    previous: Callable[[str], GtidSet],
+    *,
+    diverged: bool = False,
+    has_key: bool = False,
 ) -> Decision:
     """Decide how to continue archiving from this source.
 

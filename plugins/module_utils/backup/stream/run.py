@@ -19,12 +19,12 @@ from ...errors import HaError
 from ...refusal import Refusal
 from ...server.session import StatementFailed
 from ...server.state import Member
+from ..file_codec import PLAIN, FileCodec
 from ..repository import STREAM, Repository
-from ..stored import PLAIN, FileCodec
 from . import plan
 from .archive import STATUS, Archive, unwritable
 from .copier import Copier
-from .source import PacketReader, Connect, find_primary
+from .source import Connect, PacketReader, find_primary
 
 STREAMING, CONNECTING, STOPPED, FAILED = "streaming", "connecting", "stopped", "failed"
 
@@ -185,7 +185,9 @@ class BinlogArchiver:
         if decision.alone:
             self._log(f"{name} never received these unacknowledged transactions: {decision.alone}")
 
-    def _receive(self, reader: PacketReader, copier: Copier, archive: Archive, silence: float, timeout_factor: int) -> None:
+    def _receive(
+        self, reader: PacketReader, copier: Copier, archive: Archive, silence: float, timeout_factor: int
+    ) -> None:
         """Receive and store events until the primary changes or the archiver stops.
 
         :param timeout_factor: multiplies ``silence`` until the first new data arrives. A source sends nothing while it

@@ -14,8 +14,8 @@ from typing import Optional, Sequence
 
 from ...errors import HaError
 from ..repository import Repository
-from . import client, config
-from .native import Native
+from . import config, mysqlbinlog_engine
+from .native_engine import Native
 from .run import BinlogArchiver
 from .source import Connect
 
@@ -40,8 +40,8 @@ def main(arguments: Optional[Sequence[str]] = None) -> int:
             return 0
         repository = Repository.open(settings.directory, settings.cluster, create=True)
         connect: Connect = functools.partial(Native, settings.login, settings.server_id)
-        if settings.engine == client.NAME:
-            connect = client.Clients(settings.login, settings.server_id, settings.program)
+        if settings.engine == mysqlbinlog_engine.NAME:
+            connect = mysqlbinlog_engine.Clients(settings.login, settings.server_id, settings.program)
         stream = BinlogArchiver(repository, settings.members, settings.engine, connect, log, settings.codec)
         for number in (signal.SIGTERM, signal.SIGINT):
             signal.signal(number, lambda _number, _frame: stream.stop())

@@ -16,12 +16,12 @@ from typing import Any, Callable, Iterator, Optional
 from ... import durable_file
 from ...errors import HaError
 from ...gtid import EMPTY, GtidSet
-from .. import index, stored
+from .. import file_codec, index
 from ..index import Closed, Epoch, Removed
 from ..repository import Repository
 from .archive import INDEX, STATUS
 from .contents import read
-from .part import ENDING
+from .partial_binlog import ENDING
 
 _CHUNK = 1 << 20
 Say = Callable[[str], None]
@@ -87,7 +87,7 @@ def verified(directory: str, key_file: str = "", report_progress: Say = lambda _
 
     :raises HaError: ``stream_broken`` with every problem; and as ``verify``.
     """
-    found = verify(Repository.open(directory), stored.read_key(key_file) if key_file else None, report_progress)
+    found = verify(Repository.open(directory), file_codec.read_key(key_file) if key_file else None, report_progress)
     if found.problems:
         first = found.problems[0]
         position = "" if first.offset is None else f", at byte {first.offset}"
@@ -130,7 +130,7 @@ def _file(repository: Repository, entry: Closed, key: Optional[bytes]) -> Iterat
     if digest.hexdigest() == entry.stored_sha256:
         return
     try:
-        broken = read(stored.read_chunks(path, key)).broken
+        broken = read(file_codec.read_chunks(path, key)).broken
         at, why = (broken.offset, str(broken)) if broken else (None, "its checksum does not match the index")
     except HaError as error:
         offset = error.evidence.get("offset")
@@ -160,7 +160,7 @@ def _open_file(repository: Repository, epoch: str, key: Optional[bytes]) -> Iter
 
         def counted(path: str = path) -> Iterator[bytes]:
             nonlocal readable
-            for chunk in stored.read_chunks(path, key, unfinished=True):
+            for chunk in file_codec.read_chunks(path, key, unfinished=True):
                 readable += len(chunk)
                 yield chunk
 

@@ -21,11 +21,11 @@ from contextlib import ExitStack, contextmanager, suppress
 from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
 from ...errors import HaError
-from ...rows.barrier import reading
+from ...rows.session_settings import reading
 from ...server.session import Session, StatementFailed
 from ..failures import AHEAD
 from ..findings import DIFFERENT, ERROR, LAGGING, PASS, SKIPPED, UNSTABLE
-from ..masked import redact
+from ..redaction import redact
 from . import verdict as judge
 from .assertions import ZERO_ROWS, Assertion
 from .verdict import VERDICTS, AssertionRounds, Comparison, Result, Verdict, ZeroRowsState

@@ -23,7 +23,7 @@ import time
 from typing import Callable
 
 from ...errors import HaError
-from ...server.running import CANNOT_CONVERT
+from ...server.processlist_query import CANNOT_CONVERT
 from ...server.session import Row, Session, StatementFailed
 from .window import SECOND, Activity, Transaction
 

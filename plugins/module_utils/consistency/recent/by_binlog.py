@@ -13,9 +13,9 @@ from typing import Callable, Iterable, Iterator, Mapping
 
 from ...server.session import Session
 from .. import findings
+from ..chunk_compare import Limits, WholeTable
 from ..queries import Key, Table
 from ..recheck import BATCH
-from ..whole import Limits, WholeTable
 
 
 class RecentByBinlog(WholeTable):

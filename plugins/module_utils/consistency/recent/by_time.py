@@ -22,10 +22,10 @@ from ...errors import HaError
 from ...rows.lookup import Bound
 from ...server.session import Session
 from .. import findings
+from ..chunk_compare import ChunkProgress, Limits, ReplicaProgress, WholeTable
 from ..chunks import IntegerKeySplitter
 from ..findings import TableResult
 from ..queries import Table
-from ..whole import ChunkProgress, Limits, ReplicaProgress, WholeTable
 from .queries import RecentTable
 from .time_column import TimeColumn, describe_limitations, span
 from .window import SECOND, Window

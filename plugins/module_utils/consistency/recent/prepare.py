@@ -28,7 +28,7 @@ from ...server.session import Session, StatementFailed
 from ..checkpoint import State
 from ..queries import Key
 from .activity import activity
-from .memory import RecentState
+from .stored_state import RecentState
 from .window import Activity, Policy
 
 

@@ -7,7 +7,7 @@ from typing import Any, Mapping, Optional
 
 from ...errors import HaError
 from ..findings import DIFFERENT
-from .words import advice, lines, passed
+from .formatting import advice, lines, passed
 
 _SHOWN = 6
 

@@ -22,11 +22,11 @@ import string
 from typing import Any, Mapping, Optional
 
 from ... import durable_file
+from ...coerce import real, utc
 from ...errors import HaError, defect
-from ...plain_words import real, utc
+from . import formatting as report_words
 from . import metrics
 from . import page as report_page
-from . import words as report_words
 
 KEEP = 50
 PRIVATE, PUBLIC = 0o640, 0o644

@@ -15,9 +15,9 @@ from __future__ import annotations
 
 from typing import Iterable, Iterator, Optional, Sequence
 
-from ...plain_words import mapping, real
+from ...coerce import mapping, real
 from ..findings import BY_SEVERITY, PASS
-from .words import Fields, entries, severity_rank, passed, table_name
+from .formatting import Fields, entries, passed, severity_rank, table_name
 
 EVERY = 1000
 """Up to this many tables, every table is exported."""

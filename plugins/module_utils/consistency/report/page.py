@@ -11,12 +11,12 @@ from __future__ import annotations
 import html
 from typing import Any, Iterable, Sequence
 
-from ...plain_words import mapping, real, sequence, utc
+from ...coerce import mapping, real, sequence, utc
 from .. import findings
 from ..findings import BY_SEVERITY, COUNT, EXTRA, MISSING, PASS, VALUE
-from . import words as report_words
+from . import formatting as report_words
+from .formatting import ASSERTION, LABELS, MODES, SERVER, Fields, Finding, format_count
 from .style import ICONS, STYLE, TONES
-from .words import ASSERTION, LABELS, MODES, SERVER, Fields, Finding, format_count
 
 OPENED = 40
 """Findings shown in full; the others get one line each."""
@@ -425,7 +425,8 @@ def _assertion(entry: Fields, report: Fields) -> str:
     )
     count = len(sequence(entry.get("differences")))
     shown = (
-        f'<tr><td></td><td colspan="5"><details{" open" if count <= 10 else ""}><summary>{text(format_count(count, "row"))}'
+        f'<tr><td></td><td colspan="5"><details{" open" if count <= 10 else ""}>'
+        f"<summary>{text(format_count(count, 'row'))}"
         f'</summary><table class="images">{rows}</table></details></td></tr>'
         if rows
         else ""
@@ -472,7 +473,11 @@ def _repair_card(entry: Fields) -> str:
     statements = [str(each) for each in sequence(entry.get("sql"))]
     shown = "\n".join(statements[:STATEMENTS])
     left = len(statements) - STATEMENTS
-    more = f"<p><small>And {text(format_count(left, 'statement'))} more, in the JSON report.</small></p>" if left > 0 else ""
+    more = (
+        f"<p><small>And {text(format_count(left, 'statement'))} more, in the JSON report.</small></p>"
+        if left > 0
+        else ""
+    )
     sql = (
         f"<details><summary>{text(format_count(len(statements), 'statement'))}</summary>"
         f'<pre class="value">{_statement(shown)}</pre>{more}</details>'

@@ -39,7 +39,9 @@ def commit_is_acknowledged(login: Login, term: int, *, within: float) -> bool:
     return True
 
 
-def create_account(session: Session, table: TableName, into: TableName, host: str, password: str, *, within: float) -> str:
+def create_account(
+    session: Session, table: TableName, into: TableName, host: str, password: str, *, within: float
+) -> str:
     """Create the account with privileges on the table ``into`` only.
 
     :returns: the user name.

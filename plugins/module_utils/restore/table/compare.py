@@ -17,9 +17,9 @@ from ...rows.layout import Layout
 from ...rows.lookup import Bound, Range, quoted, within
 from ...server.session import Session
 from . import policy
+from .checkpoints import DIFFERENT, ONLY_LIVE, ONLY_RESTORED, CompareCheckpoint
 from .definition import Facts
-from .pages import with_values, table_sql
-from .part import DIFFERENT, ONLY_LIVE, ONLY_RESTORED, CompareCheckpoint
+from .pages import table_sql, with_values
 
 LISTED = 5
 MOST_WITHOUT_KEY = 1_000_000
@@ -76,7 +76,9 @@ class Comparison:
         return int(self._query_one(f"SELECT COUNT(*) AS number FROM {table_sql(facts.named)}")["number"])
 
     # --- with a key --------------------------------------------------------------------------------------------------
-    def _compare_range(self, one: Facts, other: Facts, columns: Sequence[str], checkpoint: CompareCheckpoint, rows: int) -> int:
+    def _compare_range(
+        self, one: Facts, other: Facts, columns: Sequence[str], checkpoint: CompareCheckpoint, rows: int
+    ) -> int:
         """Compare the next key range of one table with the other table. Return the number of rows read."""
         table = Table(one.named, one.layout)
         row = self._session.one(*table.boundary(Range(checkpoint.after, None), rows), within=self._statement)

@@ -304,4 +304,6 @@ def differences(live: Definition, restored: Definition) -> tuple[str, ...]:
 
 
 def _normalized_parts(definition: Definition) -> list[str]:
-    return [normalize_definition(each.text) for each in definition.parts if each.kind != FOREIGN] + [normalize_definition(definition.tail)]
+    return [normalize_definition(each.text) for each in definition.parts if each.kind != FOREIGN] + [
+        normalize_definition(definition.tail)
+    ]

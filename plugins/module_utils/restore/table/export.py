@@ -16,9 +16,9 @@ from ...consistency.queries import Table
 from ...errors import HaError
 from ...server.session import Session
 from . import statements
+from .checkpoints import ExportCheckpoint
 from .definition import TableSnapshot, identifier
 from .pages import PAGE_LIMITS, PageLimits, RowReader
-from .part import ExportCheckpoint
 
 _HEAD = """-- {table} as it was at {moment}
 SET NAMES utf8mb4;

@@ -18,8 +18,8 @@ from .definition import (
     body_of,
     garbled_labels,
     identifier,
-    quote_table,
     parse,
+    quote_table,
     with_labels,
 )
 

@@ -11,11 +11,11 @@ from ...rows import literals
 from ...rows.lookup import quoted, within
 from ...server.session import StatementFailed
 from . import policy
-from .beside import Primary
+from .checkpoints import MergeCheckpoint
 from .definition import Facts, ForeignKey, KeyPart
-from .pages import PAGE_LIMITS, PageLimits, next_page, with_values, table_sql
-from .part import MergeCheckpoint
+from .pages import PAGE_LIMITS, PageLimits, next_page, table_sql, with_values
 from .send import WRITE_SETTINGS
+from .staging_table import Primary
 
 _TRIES = 5
 _RETRYABLE = frozenset({1062, 1205, 1213})
@@ -51,7 +51,8 @@ class Merge:
             if {part.column for part in key} <= {column.name for column in restored.layout.columns}
         )
         self._insert = (
-            f"INSERT INTO {table_sql(live.named)} ({columns}) SELECT {columns} FROM {table_sql(restored.named)} WHERE {free}"
+            f"INSERT INTO {table_sql(live.named)} ({columns})"
+            f" SELECT {columns} FROM {table_sql(restored.named)} WHERE {free}"
         )
         self._parents = " AND ".join(
             _has_parent(key, ours)
@@ -107,7 +108,9 @@ def _has_parent(key: ForeignKey, ours: str) -> str:
         return " AND ".join(f"{table}.{quoted(there)} = {ours}.{quoted(here)}" for here, there in pairs)
 
     none = " OR ".join(f"{ours}.{quoted(name)} IS NULL" for name in key.columns)
-    return f"({none} OR ({is_in(ours)}) OR EXISTS (SELECT 1 FROM {table_sql(key.parent)} AS above WHERE {is_in('above')}))"
+    return (
+        f"({none} OR ({is_in(ours)}) OR EXISTS (SELECT 1 FROM {table_sql(key.parent)} AS above WHERE {is_in('above')}))"
+    )
 
 
 def _same(key: Sequence[KeyPart], ours: str) -> str:

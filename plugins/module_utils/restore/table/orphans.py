@@ -8,9 +8,9 @@ from typing import Optional, Sequence
 from ...binlog.statement_names import TableName
 from ...consistency.queries import Table
 from ...rows.lookup import Bound, Range, quoted, within
-from .beside import Primary
 from .definition import Facts, ForeignKey
-from .pages import with_values, table_sql
+from .pages import table_sql, with_values
+from .staging_table import Primary
 
 _BATCH_ROWS = 50_000
 
@@ -47,7 +47,9 @@ def _in_ranges(
             row = primary.session.one(*table.boundary(Range(after, None), _BATCH_ROWS), within=primary.within)
             upto = table.key_of(row) if row else None
         condition, values = within(restored.layout, Range(after, upto))
-        sql = f"SELECT COUNT(*) AS number FROM {table_sql(restored.named)} WHERE {' AND '.join([condition, *conditions])}"
+        sql = (
+            f"SELECT COUNT(*) AS number FROM {table_sql(restored.named)} WHERE {' AND '.join([condition, *conditions])}"
+        )
         numbers.append(int(primary.session.one(*with_values(sql, values), within=primary.within)["number"]))
         if upto is None:
             return numbers

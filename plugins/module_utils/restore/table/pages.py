@@ -11,7 +11,7 @@ from ...consistency.queries import Table
 from ...errors import HaError
 from ...rows import literals
 from ...rows.layout import ColumnFacts
-from ...rows.lookup import Bound, Range, Statement, RowLookupError, quoted, within
+from ...rows.lookup import Bound, Range, RowLookupError, Statement, quoted, within
 from ...server.session import Session, StatementFailed
 from . import statements
 from .definition import identifier
@@ -108,7 +108,10 @@ class RowReader:
         while True:
             page = next_page(self._session, self._table, after, self._bounds, statement=self._statement)
             condition, values = _within(self._table, page.range)
-            sql = f"SELECT {self._row} FROM {table_sql(self._table.named)} WHERE {condition} ORDER BY {order_by_key(self._table)}"
+            sql = (
+                f"SELECT {self._row} FROM {table_sql(self._table.named)}"
+                f" WHERE {condition} ORDER BY {order_by_key(self._table)}"
+            )
             yield page, self._texts(with_values(sql, values))
             if page.range.upto is None:
                 return

@@ -31,7 +31,8 @@ def _swap_refusals(live: Optional[Facts], restored: Facts, orphans: Mapping[Tabl
                 "recover_definition_changed",
                 f"{_name(live.named)} was altered after the restore point: {'; '.join(other[:_MAX_LISTED])}",
                 {"differences": list(other)},
-                f"Use ALTER TABLE {quote_table(restored.named)} to make the definitions match and swap again, or merge.",
+                f"Use ALTER TABLE {quote_table(restored.named)} to make the definitions match and swap again,"
+                " or merge.",
             )
         if live.children:
             children = ", ".join(map(_name, live.children))

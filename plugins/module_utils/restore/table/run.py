@@ -13,20 +13,28 @@ from ...binlog.statement_names import TableName
 from ...consistency.queries import Table
 from ...errors import HaError
 from ...refusal import Refusal
-from ...rows import barrier
+from ...rows import session_settings
 from ...server.session import Login, Session
 from ...server.state import Member
 from ..instance import RestoredCopy
-from . import facts, names, orphans, policy, tell
-from .beside import Primary
+from . import facts, names, orphans, policy, summary
+from .checkpoints import (
+    Checkpoint,
+    CompareCheckpoint,
+    ExportCheckpoint,
+    MergeCheckpoint,
+    SendCheckpoint,
+    dump_checkpoint,
+    load_checkpoint,
+)
 from .compare import Comparison
 from .definition import Facts, TableSnapshot
 from .export import export, path_of
-from .followers import ReplicaThrottle
 from .merge import Merge
 from .names import StagingNames
-from .part import CompareCheckpoint, MergeCheckpoint, SendCheckpoint, Checkpoint, ExportCheckpoint, dump_checkpoint, load_checkpoint
+from .replica_throttle import ReplicaThrottle
 from .send import WRITE_SETTINGS, send
+from .staging_table import Primary
 from .swap import Swap
 
 
@@ -61,7 +69,11 @@ class Pausing:
 def _paused(checkpoint: Checkpoint, line: str, changed: bool, **more: Any) -> Report:
     return Report(
         changed,
-        {"finished": False, "progress": {"line": line}, "under_way": {**dump_checkpoint(checkpoint), "changed": changed, **more}},
+        {
+            "finished": False,
+            "progress": {"line": line},
+            "under_way": {**dump_checkpoint(checkpoint), "changed": changed, **more},
+        },
     )
 
 
@@ -89,7 +101,7 @@ class _Copy:
         instance.start(program_of("mysqld", request.program).path, metadata["options"], within=request.start)
         self.session = instance.session(within=request.statement)
         try:
-            barrier.prepare(self.session, statement=request.statement)
+            session_settings.prepare(self.session, statement=request.statement)
             found = facts.read(self.session, request.table, within=request.statement)
             if found is None:
                 raise HaError(
@@ -101,7 +113,9 @@ class _Copy:
             self.facts: Facts = found
             contents_id = f"{metadata['gtid_executed']} without {metadata['left_out']}"
             mark = names.mark(request.table.table, str(metadata["moment"]), contents_id)
-            self.snapshot = facts.read_snapshot(self.session, found, mark, str(metadata["moment"]), within=request.statement)
+            self.snapshot = facts.read_snapshot(
+                self.session, found, mark, str(metadata["moment"]), within=request.statement
+            )
         except HaError:
             self.session.close()
             raise
@@ -169,7 +183,7 @@ def send_rows(
         )
         followers = ReplicaThrottle(others, login, catch_up_timeout=catch_up_timeout, statement=request.statement)
         try:
-            barrier.prepare(primary_session, statement=request.statement, settings=WRITE_SETTINGS)
+            session_settings.prepare(primary_session, statement=request.statement, settings=WRITE_SETTINGS)
             into = TableName(request.table.schema, copy.snapshot.staging.arriving)
             send(
                 copy.session,
@@ -271,7 +285,11 @@ def abort_transfer(request: StagingRequest) -> Report:
 
 def complete_and_compare(request: StagingRequest, rows: int, pausing: Pausing) -> Report:
     """Complete the staging table, compare it with the live table and list the possible actions."""
-    paused, checkpoint, changed = pausing.begin(), load_checkpoint(CompareCheckpoint, pausing.under_way), pausing.changed()
+    paused, checkpoint, changed = (
+        pausing.begin(),
+        load_checkpoint(CompareCheckpoint, pausing.under_way),
+        pausing.changed(),
+    )
     with request.primary() as primary:
         if request.snapshot is not None and not pausing.under_way and not request.check_only:
             changed = primary.complete(request.snapshot, rows)
@@ -317,12 +335,12 @@ def _compare(
     lines = (
         []
         if merged is None
-        else tell.format_merge(request.table, merged, checkpoint.only_restored, live.children if live else ())
+        else summary.format_merge(request.table, merged, checkpoint.only_restored, live.children if live else ())
     )
-    lines += tell.format_comparison(request.table, staging, moment, checkpoint, live=live is not None)
-    lines += tell.format_garbled(restored.definition)
+    lines += summary.format_comparison(request.table, staging, moment, checkpoint, live=live is not None)
+    lines += summary.format_garbled(restored.definition)
     if live is not None and request.snapshot is not None:
-        lines += tell.format_dropped_objects(policy.dropped_objects(live, request.snapshot))
+        lines += summary.format_dropped_objects(policy.dropped_objects(live, request.snapshot))
     numbers = {
         name: getattr(checkpoint, name) for name in ("restored", "live", "only_restored", "only_live", "different")
     }
@@ -331,7 +349,7 @@ def _compare(
         restored=staging.restored,
         rows={**numbers, "examples": checkpoint.examples},
         against={action: [reason.as_result() for reason in reasons] for action, reasons in against.items()},
-        summary=[*lines, *tell.next_steps(request.table, staging, checkpoint, against, live=live is not None)],
+        summary=[*lines, *summary.next_steps(request.table, staging, checkpoint, against, live=live is not None)],
     )
 
 
@@ -349,10 +367,10 @@ def swap_tables(request: StagingRequest) -> Report:
         swap = Swap(primary, staging, request.snapshot)
         changed = swap.run(dry=request.check_only)
         aside = staging.before in primary.names()
-        others = [] if changed else tell.format_other_restores(request.table, primary.restored())
+        others = [] if changed else summary.format_other_restores(request.table, primary.restored())
     if others and not aside:
         return _finished(False, summary=["Nothing was swapped.", *others])
-    lines = tell.format_swap(request.table, staging, swap.renamed, changed=changed, aside=aside)
+    lines = summary.format_swap(request.table, staging, swap.renamed, changed=changed, aside=aside)
     return _finished(changed, summary=[*lines, *others])
 
 
@@ -393,5 +411,5 @@ def drop_restored_table(request: StagingRequest) -> Report:
             return _finished(bool(names.marks(request.table.table, primary.names(), names.RESTORED)), summary=[])
         changed = primary.discard(request.snapshot)
         name = f"{request.table.schema}.{request.table.table}"
-        others = tell.format_other_restores(request.table, primary.restored())
+        others = summary.format_other_restores(request.table, primary.restored())
         return _finished(changed, summary=others or [f"There is no restored table for {name} on the primary."])

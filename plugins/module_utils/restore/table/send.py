@@ -16,9 +16,9 @@ from ...errors import HaError
 from ...rows.lookup import Range, Statement
 from ...server.session import Session, StatementFailed
 from . import statements
-from .followers import ReplicaThrottle
+from .checkpoints import SendCheckpoint
 from .pages import PAGE_LIMITS, PageLimits, RowReader
-from .part import SendCheckpoint
+from .replica_throttle import ReplicaThrottle
 
 KEEP_UP_EVERY = 16 << 20
 """Bytes sent between two waits for the replicas."""

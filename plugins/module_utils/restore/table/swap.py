@@ -14,9 +14,9 @@ from ...binlog.statement_names import TableName
 from ...errors import HaError
 from ...refusal import Refusal
 from . import orphans, policy
-from .beside import Primary, no_restored_table_error
 from .definition import CHECK, Definition, Facts, ForeignKey, TableSnapshot, identifier, quote_table
 from .names import StagingNames
+from .staging_table import Primary, no_restored_table_error
 
 _COUNTER = re.compile(r"AUTO_INCREMENT=(\d+)")
 

@@ -1,0 +1,66 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""Input and result types shared by all backup methods."""
+
+from __future__ import annotations
+
+import dataclasses
+from typing import Callable, Sequence
+
+from ...clone.copy import Throttle
+from ...gtid import GtidSet
+from ...server.session import Login, Session
+from ...server.state import Member
+from ..file_codec import FileCodec
+from ..manifest import File, Table
+
+
+@dataclasses.dataclass(frozen=True)
+class Timeouts:
+    """Timeouts in seconds.
+
+    ``statement``: for one statement; ``start``: for the local mysqld; ``copy``: for the whole copy; ``lock``: for
+    another backup or for retention to release the repository.
+    """
+
+    statement: float = 15.0
+    start: float = 300.0
+    copy: float = 86400.0
+    lock: float = 0.0
+
+
+@dataclasses.dataclass(frozen=True)
+class BackupJob:
+    """The input of a backup method.
+
+    :param directory: the target directory, which exists and is empty.
+    :param connect: opens another connection to the source.
+    :param readers: the number of sessions that read in parallel.
+    :param report_progress: called with a line of progress.
+    """
+
+    source: Member
+    login: Login
+    connect: Callable[[], Session]
+    program: str
+    directory: str
+    codec: FileCodec
+    throttle: Throttle
+    checksums: bool
+    readers: int
+    timeouts: Timeouts
+    data: int
+    report_progress: Callable[[str], None]
+
+
+@dataclasses.dataclass(frozen=True)
+class BackupResult:
+    """A checked copy. ``gtids``: exactly the transactions that it contains.
+
+    :param files: the files that are already finalized; ``data``: their original size in bytes.
+    """
+
+    gtids: GtidSet
+    tables: Sequence[Table]
+    files: tuple[File, ...] = ()
+    data: int = 0
+    warnings: tuple[str, ...] = ()

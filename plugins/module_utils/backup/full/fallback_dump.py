@@ -1,0 +1,123 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""Dump, in mydumper's file format, the tables that mydumper 0.10 would silently corrupt.
+
+It omits invisible columns and columns with an expression default (including CURRENT_TIMESTAMP), and keeps only six
+digits of a FLOAT. Tables that it would never finish splitting into chunks are dumped here too.
+"""
+
+from __future__ import annotations
+
+import os
+from typing import Any, Callable
+
+from ...errors import HaError
+from ...rows import literals
+from ...server.session import Session, identifier
+from . import table_checksums
+
+FLOAT_COLUMNS = "DATA_TYPE = 'float' AND GENERATION_EXPRESSION = ''"
+COLUMNS_LOST_BY_MYDUMPER = f"({FLOAT_COLUMNS}) OR LOCATE('DEFAULT_GENERATED', EXTRA) OR LOCATE('INVISIBLE', EXTRA)"
+"""SQL conditions on columns, for ``tables_with_columns``."""
+ROWS = 1_000_000
+"""Approximate number of rows per file."""
+_STATEMENT_SIZE = 1 << 20
+"""Approximate size of a statement in bytes."""
+_HEAD = (
+    b"SET NAMES utf8mb4;\n"
+    b"SET foreign_key_checks = 0, time_zone = '+00:00', sql_mode = 'ALLOW_INVALID_DATES,NO_AUTO_VALUE_ON_ZERO';\n"
+)
+_CHUNK_KEYS = """SELECT DISTINCT s.TABLE_SCHEMA AS `schema`, s.TABLE_NAME AS `table`, s.COLUMN_NAME AS name
+    FROM information_schema.STATISTICS s JOIN information_schema.COLUMNS c USING (TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME)
+    WHERE s.SEQ_IN_INDEX = 1 AND c.DATA_TYPE IN ('smallint', 'mediumint', 'int', 'bigint')
+    AND (s.INDEX_NAME = 'PRIMARY' OR (s.TABLE_SCHEMA, s.TABLE_NAME) NOT IN (SELECT TABLE_SCHEMA, TABLE_NAME
+        FROM information_schema.TABLE_CONSTRAINTS WHERE CONSTRAINT_TYPE = 'PRIMARY KEY'))"""
+
+
+def tables_with_overflowing_keys(session: Session, *, within: float, table_within: float) -> set[tuple[str, str]]:
+    """Return the tables whose largest key is negative or needs 64 bits: mydumper's unsigned counter overflows."""
+    base_tables, found = set(table_checksums.table_names(session, within=within)), set()
+    for row in session.query(_CHUNK_KEYS, within=table_within):
+        schema, table, key = (str(row[part]) for part in ("schema", "table", "name"))
+        if (schema, table) in base_tables:
+            sql = f"SELECT MAX({identifier(key)}) AS largest FROM {identifier(schema)}.{identifier(table)}"
+            if not 0 <= int(session.one(sql, within=table_within)["largest"] or 0) < 1 << 63:
+                found.add((schema, table))
+    return found
+
+
+def write(
+    session: Session,
+    schema: str,
+    table: str,
+    dump: str,
+    throttle: Callable[[], None],
+    *,
+    within: float,
+    table_within: float,
+) -> None:
+    """Write the definition and rows of one table as this session sees them.
+
+    :param throttle: called after each statement; blocks until more may be written.
+    :raises HaError: ``copy_incomplete``, ``repository_unusable``, or a session's error.
+    """
+    named = f"{identifier(schema)}.{identifier(table)}"
+    if "/" in named:
+        raise _incomplete(named, "its name contains a slash and cannot be a file name")
+    prefix = os.path.join(dump, f"{schema}.{table}")
+    definition = session.one(f"SHOW CREATE TABLE {named}", within=within)["Create Table"]
+    _append(f"{prefix}-schema.sql", f"{definition};\n".encode())
+    columns = literals.written(table_checksums.layout(session, schema, table, within=within))
+    insert = (
+        f"INSERT INTO {identifier(table)} ({', '.join(identifier(each.name) for each in columns)}) VALUES\n".encode()
+    )
+    rows: list[bytes] = []
+    buffered = written = 0
+
+    def flush() -> None:
+        nonlocal buffered, written
+        _append(f"{prefix}.{written // ROWS:05}.sql", insert + b",\n".join(rows) + b";\n")
+        buffered, written = 0, written + len(rows)
+        rows.clear()
+        throttle()
+
+    def add_row(row: tuple[Any, ...]) -> None:
+        nonlocal buffered
+        if row[0] is None:
+            raise _incomplete(named, "one of its rows is larger than max_allowed_packet as SQL text")
+        rows.append(literals.one_line(row[0]))
+        buffered += len(row[0])
+        if buffered >= _STATEMENT_SIZE:
+            flush()
+
+    try:
+        session.each_row(
+            f"SELECT {literals.row(columns).replace('%%', '%')} FROM {named}", add_row, within=table_within
+        )
+    except HaError:
+        session.close()
+        raise
+    if rows:
+        flush()
+
+
+def _append(path: str, statement: bytes) -> None:
+    try:
+        with open(path, "ab") as file:
+            file.writelines((b"" if file.tell() else _HEAD, statement))
+    except OSError as error:
+        # The session would mistake a bare OSError for a connection failure.
+        raise HaError(
+            "repository_unusable",
+            f"{path}: {error.strerror}",
+            evidence={"path": path, "errno": error.errno},
+            next_step="Free up disk space or repair the file system, then take the backup again.",
+        ) from error
+
+
+def _incomplete(named: str, why: str) -> HaError:
+    return HaError(
+        "copy_incomplete",
+        f"{named} cannot be dumped: {why}",
+        evidence={"table": named},
+        next_step="Use the method clone.",
+    )

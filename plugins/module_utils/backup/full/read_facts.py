@@ -1,0 +1,104 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""Collect the facts for planning a full backup: the members, the backup host and the repository. Read-only."""
+
+from __future__ import annotations
+
+import contextlib
+import grp
+import os
+import pwd
+from typing import Iterable, Optional
+
+from ...clone.facts import read_clone_facts, server_uuid_of
+from ...errors import HaError
+from ...refusal import Reason
+from ...server.executed import wait_executed
+from ...server.session import Session
+from ...server.state import Observation
+from ...topology.diagnose import primary_of_record
+from ...topology.observe import Members
+from ..programs import program_of
+from ..repository import FULL, shared
+from .plan import PROGRAMS, BackupHost, Program, SourceFacts
+from .snapshot import CLIENT_THREADS
+
+_RUNNING_STATEMENTS = (
+    "SELECT COUNT(*) AS number FROM performance_schema.threads WHERE PROCESSLIST_COMMAND IN ('Query', 'Execute')"
+    f" AND {CLIENT_THREADS}"
+)
+
+
+def read_sources(
+    members: Members, observation: Observation, *, within: float, catch_up_timeout: float
+) -> dict[str, SourceFacts]:
+    """Read the backup-specific facts of the reachable members.
+
+    :param catch_up_timeout: seconds for a replica to apply what the primary had executed.
+    """
+    name, _uuid = primary_of_record(observation)
+    primary_gtids = str(observation.states[name].executed) if name in observation.states and name else ""
+
+    def read_facts(session: Session) -> SourceFacts:
+        state = observation.states[session.name]
+        late = bool(primary_gtids) and session.name != name and (state.receiver is not None or state.in_quorum)
+        if late:
+            late = not wait_executed(session, primary_gtids, timeout=catch_up_timeout, statement=within)
+        return SourceFacts(
+            read_clone_facts(session, members.login.user, within=within),
+            late=late,
+            at_work=int(session.one(_RUNNING_STATEMENTS, within=within)["number"]),
+        )
+
+    within_all = 3 * within + catch_up_timeout
+    found = members.on_each(list(observation.states), read_facts, within=within_all)
+    return {
+        each: outcome
+        if isinstance(outcome, SourceFacts)
+        else SourceFacts(unknown=_unreachable_reason(each, outcome, within_all))
+        for each, outcome in found.items()
+    }
+
+
+def _unreachable_reason(name: str, error: Optional[HaError], within: float) -> Reason:
+    if error is None:
+        return Reason(
+            "member_does_not_answer",
+            f"{name}: no response within {within:g} s",
+            {"member": name},
+            "Check the server's load and its error log.",
+        )
+    return Reason(error.code, error.message, error.evidence, error.next_step)
+
+
+def read_backup_host(directory: str, method: str, program: str, data: Iterable[str]) -> BackupHost:
+    """Read the facts of the backup host.
+
+    :param data: the data directories that the servers report; some may be on this host.
+    """
+    existing = directory
+    while not os.path.isdir(existing):
+        existing = os.path.dirname(existing) or "/"
+    filesystem = os.statvfs(existing)
+    return BackupHost(
+        Program(*program_of(PROGRAMS[method], program)),
+        filesystem.f_bavail * filesystem.f_frsize,
+        owner=_other_writer(directory) if existing == directory else "",
+        source=next(filter(None, map(server_uuid_of, filter(None, data))), ""),
+    )
+
+
+def _other_writer(directory: str) -> str:
+    """Return the user that should write to the repository, or "" if that is the current user.
+
+    In a repository shared by several users (``custody``), this is the user named like the group with write access.
+    """
+    full = os.path.join(directory, FULL)
+    with contextlib.suppress(OSError, KeyError):
+        if shared(full):
+            group = os.stat(full).st_gid
+            return "" if group == os.getegid() else grp.getgrgid(group).gr_name
+    owner = os.stat(directory).st_uid
+    try:
+        return "" if owner == os.geteuid() else pwd.getpwuid(owner).pw_name
+    except KeyError:
+        return str(owner)

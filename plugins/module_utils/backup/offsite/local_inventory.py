@@ -1,0 +1,183 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""The local files that must be copied off-site: everything that is closed. Read-only; takes no lock."""
+
+from __future__ import annotations
+
+import json
+import os
+from typing import Iterable, Iterator, Mapping, Optional, Sequence
+
+from ...errors import HaError
+from .. import manifest
+from ..contents import Contents, FullBackup
+from ..index import Closed, Entry, Removed
+from ..repository import FULL, IDENTITY, STREAM, Repository
+from ..repository_reader import INDEX, REMOVED_LOG, Reader, entries
+from . import names
+from .download_plan import path_of
+from .plan import Item, OffsiteState, RemoteState, require_not_ahead, segments, standing, verified_length
+
+INDEX_PATH = f"{STREAM}/{INDEX}"
+
+
+class LocalInventory:
+    """A snapshot of the local repository; ``refresh`` updates it.
+
+    :param lost: locally damaged files by their path in the repository, with the reason. They are not copied, and files
+        that depend on them do not wait for them.
+    """
+
+    def __init__(self, repository: Repository) -> None:
+        self._repository = repository
+        self._reader = Reader(repository)
+        self._contents = Contents(repository.cluster)
+        self._fulls: list[tuple[FullBackup, Item]] = []
+        self._text = b""
+        self._entries: tuple[Entry, ...] = ()
+        self._closed: dict[tuple[str, str], Closed] = {}
+        self.lost: dict[str, str] = {}
+
+    def refresh(self) -> None:
+        """:raises HaError: ``archive_unreadable``."""
+        self._contents = self._reader.read()
+        manifests = [(full, self._manifest(full)) for full in self._contents.fulls if not full.problem]
+        self._fulls = [(full, item) for full, item in manifests if item.size]
+        self._fulls.sort(key=lambda each: (each[0].manifest.finished_at, each[0].name), reverse=True)
+        text = self._whole_lines(INDEX_PATH)
+        if text == self._text:
+            return
+        try:
+            # The index may have grown since it was read.
+            found = zip(range(text.count(b"\n")), entries(self._path(INDEX_PATH)))
+            self._entries = tuple(entry for _line, entry in found)
+        except HaError as error:
+            self.lost[INDEX_PATH] = error.message
+            return
+        self._text = text
+        self._closed = {(each.epoch, each.file): each for each in self._entries if isinstance(each, Closed)}
+        for entry in self._entries:
+            if isinstance(entry, Removed):
+                self._closed.pop((entry.epoch, entry.file), None)
+
+    def upload_groups(self, remote: RemoteState) -> Iterator[Sequence[Iterable[Item]]]:
+        """Yield the upload groups for ``plan.step``. The binlog is first: it is small, and every full backup needs it.
+
+        :raises HaError: ``offsite_ahead``, ``manifest_broken``, ``archive_unreadable``.
+        """
+        identity = Item.of(IDENTITY, self._whole_lines(IDENTITY))
+        if not remote.has(identity):
+            # The identity comes first, so that a non-empty remote always shows its cluster.
+            yield [[identity]]
+            return
+        if INDEX_PATH not in self.lost:
+            require_not_ahead(INDEX_PATH, len(self._text), remote)
+            pieces = self._pieces(remote)
+            unread = [piece for piece in pieces if not remote.has(piece) and remote.unread(piece)]
+            if unread:
+                # Verify these first: never append to an index that may belong to another repository.
+                yield [unread]
+                return
+            yield [pieces]
+            yield [self._files(remote)]
+        yield [self._growing(f"{FULL}/{REMOVED_LOG}", remote)]
+        for full, item in self._fulls:
+            if remote.has(item):
+                yield [self._growing(f"{FULL}/{manifest.proofs_of(full.name)}", remote)]
+            elif not any(f"{FULL}/{full.name}/{file.path}" in self.lost for file in full.manifest.files):
+                yield [self._files_of(full), [item]]
+
+    def standing(self, remote: RemoteState) -> OffsiteState:
+        """Return the state of the off-site copy for the catalogue."""
+        length, end = 0, verified_length(self._pieces(remote), remote)
+        seen: list[Entry] = []
+        for line, entry in zip(self._text.split(b"\n"), self._entries):
+            length += len(line) + 1
+            if length > end:
+                break
+            seen.append(entry)
+        fulls = [full for full, item in self._fulls if remote.has(item)]
+        missing = [entry for entry in self._closed.values() if not self._is_uploaded(entry, remote)]
+        behind = sum(self._must_upload_first(entry, remote) for entry in missing) + len(self._fulls) - len(fulls)
+        absent = frozenset((entry.epoch, entry.stored) for entry in missing)
+        return standing(self._repository.cluster, seen, fulls, absent, behind)
+
+    def manifests(self) -> Mapping[str, Item]:
+        """Return the manifest of each full backup that is complete locally."""
+        return {full.name: item for full, item in self._fulls}
+
+    # --- the archived binlog -----------------------------------------------------------------------------------------
+    @staticmethod
+    def _is_uploaded(entry: Closed, remote: RemoteState) -> bool:
+        # The size is not needed: a file counts only after its checksum was read back.
+        return remote.has(Item(path_of(entry), 0, entry.stored_sha256))
+
+    def _must_upload_first(self, entry: Entry, remote: RemoteState) -> bool:
+        """Return whether this entry's file must be uploaded before its index line may be."""
+        if not isinstance(entry, Closed) or (entry.epoch, entry.file) not in self._closed:
+            return False
+        gone = (entry.epoch, entry.stored) in self._contents.absent or path_of(entry) in self.lost
+        return not gone and not self._is_uploaded(entry, remote)
+
+    def _pieces(self, remote: RemoteState) -> Sequence[Item]:
+        end = 0
+        for line, entry in zip(self._text.split(b"\n"), self._entries):
+            if self._must_upload_first(entry, remote):
+                break
+            end += len(line) + 1
+        return segments(INDEX_PATH, self._text, remote, end)
+
+    def _files(self, remote: RemoteState) -> Iterator[Item]:
+        for entry in self._closed.values():
+            if self._must_upload_first(entry, remote):
+                size = self._size(path_of(entry))
+                if size is not None:
+                    yield Item(path_of(entry), size, entry.stored_sha256)
+
+    # --- full backups ------------------------------------------------------------------------------------------------
+    def _manifest(self, full: FullBackup) -> Item:
+        path = f"{FULL}/{full.name}/{manifest.MANIFEST}"
+        return Item.of(path, self._whole_lines(path))
+
+    def _files_of(self, full: FullBackup) -> Iterator[Item]:
+        top = f"{FULL}/{full.name}"
+        for file in full.manifest.files:
+            if not names.is_safe_path(file.path):
+                raise HaError("manifest_broken", f"{top}: its manifest lists an invalid path {file.path[:100]!r}")
+            yield Item(f"{top}/{file.path}", file.size, file.sha256)
+        empty = sorted(self._empty_directories(self._path(top)))
+        if empty:
+            yield Item.of(f"{top}/{names.DIRECTORIES}", json.dumps(empty).encode())
+
+    @staticmethod
+    def _empty_directories(top: str) -> Iterator[str]:
+        """Yield the empty directories. A remote stores only files, and mysqld cannot drop a schema without one."""
+        for parent, directories, files in os.walk(top):
+            if not directories and not files:
+                yield os.path.relpath(parent, top)
+
+    # --- files -------------------------------------------------------------------------------------------------------
+    def _path(self, path: str) -> str:
+        return os.path.join(self._repository.directory, path)
+
+    def _size(self, path: str) -> Optional[int]:
+        """Return a file's size; None if retention removed it, or it is unreadable until the ownership transfer."""
+        try:
+            return os.stat(self._path(path)).st_size if os.access(self._path(path), os.R_OK) else None
+        except FileNotFoundError:
+            return None
+
+    def _growing(self, path: str, remote: RemoteState) -> Iterator[Item]:
+        text = self._whole_lines(path)
+        require_not_ahead(path, len(text), remote)
+        yield from segments(path, text, remote)
+
+    def _whole_lines(self, path: str) -> bytes:
+        """Return a file's content without an incomplete last line; b"" if it does not exist."""
+        try:
+            with open(self._path(path), "rb") as file:
+                text = file.read()
+        except FileNotFoundError:
+            return b""
+        except OSError as error:
+            raise HaError("archive_unreadable", f"{path}: {error.strerror}") from error
+        return text[: text.rfind(b"\n") + 1]

@@ -1,0 +1,233 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""The full check of a cluster (``survey_every``), run every few minutes and soon after a change.
+
+A tick only sees which replicas are connected. Whether the next failover would be proven lossless also depends on
+settings, replication filters, errant transactions and the semi-sync state in the primary's heartbeat. The full check
+reads all of these, as ``explain`` does, and runs a failover dry run on them (``failover_dry_run.py``), so the page
+shows blockers before a failover is needed. One thread checks all clusters in turn; the monitoring loop never waits for
+it.
+"""
+
+from __future__ import annotations
+
+import concurrent.futures
+import dataclasses
+import functools
+import random
+import time
+from typing import Any, Callable, Mapping, Optional
+
+from ..clone.facts import is_alive, read_progress
+from ..clone.progress import LOCAL
+from ..errors import HaError
+from ..refusal import Reason
+from ..server import keeper_report, schema
+from ..server.state import PENDING, Observation
+from ..topology.diagnose import ERRANT, LOSSLESS_UNCERTAIN, Diagnosis, diagnose
+from ..topology.observe import Members
+from . import readiness
+from .config import ClusterConfig
+from .failover_dry_run import simulate_failover
+from .sample import Sample
+from .view import View
+
+TIMEOUT = 2.0
+"""Timeout for the responses of all members, in seconds."""
+
+STAGGER = 0.5
+"""Seconds between the first checks of two clusters: a newly started manager has to check all of them."""
+
+MIN_INTERVAL = 10.0
+"""Minimum seconds between two checks after a change, or after a check that found a problem."""
+
+
+@dataclasses.dataclass(frozen=True)
+class FullCheck:
+    """The result of a full check.
+
+    * ``at``: epoch seconds. ``revision``: of the current membership record.
+    * ``elected``: the replica that would be promoted. ``reasons``: why none would be.
+    * ``risks``: sentences about problems that do not block a failover.
+    * ``doing``: the members with a running clone or consistency check, and its progress.
+    * ``errant``: the errant transactions of each member that has any.
+    * ``outages``: why clients cannot reach the primary although it commits, from its keeper's report.
+    """
+
+    at: float
+    revision: int
+    elected: str = ""
+    reasons: tuple[Reason, ...] = ()
+    risks: tuple[str, ...] = ()
+    doing: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    errant: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    outages: tuple[str, ...] = ()
+    outage_since: Optional[float] = None
+
+
+RunCheck = Callable[[ClusterConfig, Mapping[str, str]], FullCheck]
+
+
+def run_full_check(config: ClusterConfig, stuck: Mapping[str, str]) -> FullCheck:
+    """Run a full check on all members of a cluster. ``stuck``: see ``simulate_failover``."""
+    pool = Members(config.candidates, config.login, connect_within=TIMEOUT)
+    try:
+        observation = pool.observe(within=TIMEOUT)
+        found = diagnose(observation, acknowledgement=config.acknowledgement)
+        doing = _running_tasks(pool, observation, found)
+        outages, routing = keeper_report.findings(pool.keeper_reports(observation, within=TIMEOUT), found.primary)
+    finally:
+        pool.close()
+    rehearsed = simulate_failover(config, observation, stuck)
+    revision = observation.term.revision if observation.term else 0
+    errant = {name: str(gtids) for name, gtids in found.errant.items()}
+    all_risks = (*risks(found), *routing)
+    return FullCheck(
+        observation.wall, revision, rehearsed.elected, rehearsed.reasons, all_risks, doing, errant, outages
+    )
+
+
+def risks(found: Diagnosis) -> tuple[str, ...]:
+    """Return the risks that polling cannot see: uncertain losslessness, errant transactions, configuration drift."""
+    sentences = list(found.reasons) if found.verdict == LOSSLESS_UNCERTAIN else []
+    out = found.term.out_of_service if found.term else {}
+    away = {m.name for m in found.term.members if m.server_uuid in out} if found.term else set()
+    for name, server in found.servers.items():
+        if name in away:
+            continue
+        sentences += [f"{name}: {reason}" for reason in server.reasons if server.verdict == ERRANT]
+        sentences += [
+            f"{name}: {drift.name} is {drift.actual}, not {drift.expected}"
+            for drift in server.drift
+            if not (drift.safety and found.verdict == LOSSLESS_UNCERTAIN)
+        ]
+    return tuple(sentences)
+
+
+def _running_tasks(pool: Members, observation: Observation, found: Diagnosis) -> dict[str, str]:
+    """Return the running clone or consistency check of each member that is not semi-sync yet. Queries only if any."""
+    term = found.term
+    if term is None:
+        return {}
+    counted = {m.server_uuid for m in term.acknowledgers} | {term.primary_uuid}
+    states = observation.states
+    others = [s for s in states.values() if s.server_uuid not in counted]
+    doing = {}
+    if others and found.primary in states:
+        returns = _read(lambda: schema.read_rejoin_states(pool.session(str(found.primary)), within=TIMEOUT)) or {}
+        doing = {s.name: "is being compared with the primary" for s in others if returns.get(s.server_uuid) == PENDING}
+    for state in others:
+        session = pool.session(state.name)
+        clone = _read(functools.partial(read_progress, session, within=TIMEOUT))
+        if clone is None or clone.source == LOCAL:
+            continue
+        if _read(functools.partial(is_alive, session, clone, within=TIMEOUT)):
+            share = f", {100 * clone.data // clone.estimate} %" if clone.estimate else ""
+            doing[state.name] = f"is being cloned from {clone.source}{share}"
+    return doing
+
+
+def _read(ask: Callable[[], Any]) -> Any:
+    """Return the result of a query, or None if the server no longer responds."""
+    try:
+        return ask()
+    except HaError:
+        return None
+
+
+@dataclasses.dataclass
+class _CheckState:
+    """The check state of one cluster. ``due`` is monotonic. ``seen``: the polled state before the last check.
+
+    ``doubtful``: the last check found a problem. It is shown only if the next check finds one too, which filters out
+    transient findings under load.
+    """
+
+    due: float
+    began: float = 0.0
+    seen: Any = None
+    busy: bool = False
+    found: Optional[FullCheck] = None
+    had_findings: bool = False
+
+
+class FullChecks:
+    """The last full check of each cluster. The main loop calls ``tick``, which never blocks."""
+
+    def __init__(
+        self,
+        on_error: Callable[[str, BaseException], None],
+        *,
+        ask: RunCheck = run_full_check,
+        clock: Callable[[], float] = time.monotonic,
+        chance: Callable[[], float] = random.random,
+    ) -> None:
+        self._on_error = on_error
+        self._ask = ask
+        self._clock = clock
+        self._chance = chance
+        self._known: dict[str, _CheckState] = {}
+        self._worker = concurrent.futures.ThreadPoolExecutor(1, "survey")
+
+    def of(self, cluster: str) -> Optional[FullCheck]:
+        known = self._known.get(cluster)
+        return known.found if known else None
+
+    def tick(self, view: View) -> None:
+        """Start a full check if one is due.
+
+        No check runs while writes are unavailable: a primary with blocked commits reports no semi-sync state, and a
+        lost primary is handled by a failover, which makes its own observation.
+        """
+        config, watched = view.config, view.watched
+        if not config.survey_every or view.outlook.writes not in (readiness.OPEN, readiness.UNSAFE):
+            return
+        if not readiness.is_reachable(watched, view.verdict.primary):
+            return
+        now = self._clock()
+        # A change in connections, write state or replication filters makes the last result out of date.
+        samples = [mark.answer for mark in watched.marks.values() if isinstance(mark.answer, Sample)]
+        filters = {sample.name: sample.filters for sample in samples if sample.filters}
+        keepers = {sample.name for sample in samples if sample.keeper_ok}
+        seen = (view.outlook.writes, watched.attached, watched.term.revision if watched.term else 0, filters, keepers)
+        known = self._known.get(config.name)
+        if known is None:
+            known = self._known[config.name] = _CheckState(now + MIN_INTERVAL / 2 + STAGGER * len(self._known))
+        if known.busy or (
+            now < known.due and (seen == known.seen or known.found is None or now < known.began + MIN_INTERVAL)
+        ):
+            return
+        known.busy, known.began, known.seen = True, now, seen
+        stuck = readiness.stuck_members(watched, view.verdict.primary)
+        self._worker.submit(self._check, config, known, stuck).add_done_callback(self._on_done)
+
+    def _check(self, config: ClusterConfig, known: _CheckState, stuck: Mapping[str, str]) -> None:
+        every = min(config.survey_every, MIN_INTERVAL)
+        try:
+            found = self._ask(config, stuck)
+            good, confirmed = not (found.reasons or found.risks or found.outages), known.had_findings
+            if found.outages:
+                since = known.found.outage_since if known.found else None
+                found = dataclasses.replace(found, outage_since=since or found.at)
+            if good or confirmed:
+                known.found = found
+                every = config.survey_every if good else min(config.survey_every, 3 * MIN_INTERVAL)
+            elif known.found is not None:
+                known.found = dataclasses.replace(known.found, doing=found.doing)
+            known.had_findings = not good
+        except HaError as error:
+            self._on_error(config.name, error)
+        finally:
+            # Jitter spreads the checks of hundreds of clusters.
+            known.due = self._clock() + every * (0.5 + self._chance() / 2)
+            known.busy = False
+
+    def _on_done(self, done: concurrent.futures.Future[None]) -> None:
+        error = None if done.cancelled() else done.exception()
+        if error is not None:
+            self._on_error("", error)
+
+    def forget(self, cluster: str) -> None:
+        self._known.pop(cluster, None)
+
+    def close(self) -> None:
+        self._worker.shutdown(wait=True, cancel_futures=True)

@@ -1,0 +1,206 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""A cluster's backup status as text: whether the PITR window is covered, and how to fix it if not. Pure.
+
+The backup host's catalogue (``backup/catalogue.py``) is untrusted input: a value of the wrong type counts as unknown.
+Its key ``promise`` describes the PITR window.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+from typing import Any, Iterator, Mapping, Optional
+
+from ...coerce import mapping, real, sequence, utc
+from .formatting import age, seconds
+from .member_status import Fields
+
+DAY = 86400.0
+PASS = "pass"
+"""The verdict of a successful restore verification."""
+KEPT, YOUNG, BROKEN = "kept", "young", "broken"
+STATES = (KEPT, YOUNG, BROKEN)
+UNKNOWN_AFTER = 300.0
+"""Seconds without a response from the backup host before the backups need attention."""
+OFFSITE_AFTER = 86400.0
+"""Seconds without a complete off-site copy before the backups need attention."""
+
+
+@dataclasses.dataclass(frozen=True)
+class BackupStatus:
+    """A cluster's backup status.
+
+    ``attention``: whether an operator is needed. ``headline``: a sentence without its full stop. ``why``: one sentence
+    for each problem. ``facts``: pairs of label and value, for display.
+    """
+
+    attention: bool
+    headline: str
+    why: tuple[str, ...] = ()
+    next_step: str = ""
+    facts: tuple[tuple[str, str], ...] = ()
+    state: str = ""
+
+
+def catalogue(cluster: Fields) -> Fields:
+    """Return the last catalogue received from the backup host, or an empty mapping."""
+    return mapping(mapping(cluster.get("backups")).get("catalogue"))
+
+
+def assess_backups(cluster: Fields, now: float) -> Optional[BackupStatus]:
+    """Assess the cluster's backups. Return None if it has no backup host configured."""
+    known = mapping(cluster.get("backups"))
+    if not known:
+        return None
+    data = catalogue(cluster)
+    trouble, old = str(known.get("trouble") or ""), age(known.get("known_at"), now)
+    unreachable = bool(trouble) and (old is None or old > UNKNOWN_AFTER)
+    if not data:
+        if not trouble:
+            return BackupStatus(False, "backup host not polled yet")
+        return BackupStatus(True, "backup status unknown", (f"{trouble}.",), _UNREACHABLE_HINT)
+    window = mapping(data.get("promise"))
+    state = str(window.get("state"))
+    why = [f"{trouble}. This backup status is {seconds(old)} old."] if trouble else []
+    why += [f"{_capitalize(window.get('why'))}."] if state == BROKEN and window.get("why") else []
+    why += [f"{sentence}." for sentence in map(_failure, failed_schedules(data))]
+    damages = [mapping(damage) for damage in sequence(data.get("damages"))]
+    why += [f"Unreadable: {damage.get('message')}." for damage in damages]
+    why += [
+        f"{full.get('name')} cannot be restored: {full.get('problem')}." for full in fulls(data) if full.get("problem")
+    ]
+    why += [
+        f"{full.get('name')} failed restore verification: {full.get('verdict')}." for full in failed_verifications(data)
+    ]
+    offsite = mapping(data.get("offsite"))
+    lacking = age(offsite.get("whole_at"), now)
+    lacks_copies = lacking is not None and lacking > OFFSITE_AFTER
+    why += [f"The off-site copy is failing: {offsite['trouble']}."] if offsite.get("trouble") else []
+    steps = [
+        window.get("mend") if state == BROKEN else "",
+        _UNREACHABLE_HINT if unreachable else "",
+        _OFFSITE_HINT if lacks_copies else "",
+    ]
+    steps += [each.get("next_step") for each in (*failed_schedules(data), *damages)]
+    return BackupStatus(
+        # A problem that only time can fix does not ask for attention, so that it cannot mask the next problem.
+        attention=_needs_operator(window, state)
+        or unreachable
+        or lacks_copies
+        or bool(damages or failed_schedules(data) or failed_verifications(data)),
+        headline=_headline(data, window, state),
+        why=tuple(why),
+        next_step=" ".join(dict.fromkeys(str(step) for step in steps if step)),
+        facts=tuple(_facts(cluster, data, now)),
+        state=state if state in STATES else "",
+    )
+
+
+def _needs_operator(window: Fields, state: str) -> bool:
+    return state not in (KEPT, YOUNG) and real(window.get("until")) is None
+
+
+_UNREACHABLE_HINT = (
+    "Run systemctl status lossless-mysql-ha-catalogue on the backup host, and check that the manager can reach it."
+)
+_OFFSITE_HINT = "The off-site copy is incomplete: run journalctl -u lossless-mysql-ha-offsite on the backup host."
+
+
+def _capitalize(value: Any) -> str:
+    words = str(value)
+    return words[:1].upper() + words[1:]
+
+
+def _headline(data: Fields, window: Fields, state: str) -> str:
+    days = f"{real(window.get('days')) or 0:g} days"
+    if state == KEPT:
+        return f"PITR covers the last {days}"
+    if state == YOUNG:
+        since, until = utc(window.get("since")), utc(window.get("until"))
+        return f"PITR covers the time since {since}; the full {days} from {until}"
+    if not sequence(data.get("covered")):
+        return "nothing can be restored"
+    lost = missing_seconds(data)
+    return (
+        f"PITR is missing {seconds(lost)} of the last {days}"
+        if lost
+        else f"PITR coverage of the last {days} is unknown"
+    )
+
+
+def missing_seconds(data: Fields) -> float:
+    """Return the number of seconds in the PITR window that cannot be restored."""
+    at = real(data.get("at")) or 0.0
+    begin = at - (real(mapping(data.get("promise")).get("days")) or 0.0) * DAY
+    return sum(max(0.0, end - max(start, begin)) for start, end, _why in gaps(data))
+
+
+def gaps(data: Fields) -> tuple[tuple[float, float, str], ...]:
+    """Return the start, end and cause of each PITR gap. An open gap ends at the catalogue's time."""
+    found = []
+    for gap in map(mapping, sequence(data.get("gaps"))):
+        start, end = real(gap.get("start")), real(gap.get("end"))
+        if start is not None:
+            found.append((start, end if end is not None else real(data.get("at")) or start, str(gap.get("why") or "")))
+    return tuple(found)
+
+
+def fulls(data: Fields) -> tuple[Mapping[str, Any], ...]:
+    """Return the full backups, oldest first."""
+    return tuple(map(mapping, sequence(data.get("fulls"))))
+
+
+def failed_schedules(data: Fields) -> tuple[Mapping[str, Any], ...]:
+    """Return the schedules whose last full backup failed."""
+    return tuple(map(mapping, sequence(data.get("failed"))))
+
+
+def _failure(failure: Fields) -> str:
+    times = real(failure.get("times")) or 1
+    often = f"failed {times:g} times, first" if times > 1 else "failed"
+    return f"The full backup {failure.get('schedule')} {often} at {utc(failure.get('since'))}: {failure.get('why')}"
+
+
+def count_damaged(data: Fields) -> int:
+    """Count the repository parts that cannot be read or restored."""
+    return len(sequence(data.get("damages"))) + sum(bool(full.get("problem")) for full in fulls(data))
+
+
+def failed_verifications(data: Fields) -> tuple[Mapping[str, Any], ...]:
+    """Return the full backups whose last restore verification did not pass."""
+    return tuple(full for full in fulls(data) if full.get("verdict") not in ("", None, PASS))
+
+
+def last_full(data: Fields) -> Optional[float]:
+    """Return when the newest restorable full backup finished."""
+    done = [real(full.get("finished_at")) for full in fulls(data) if not full.get("problem")]
+    return max((at for at in done if at is not None), default=None)
+
+
+def last_verified(data: Fields) -> Optional[float]:
+    """Return when a backup last passed restore verification."""
+    proven = [real(full.get("proven_at")) for full in fulls(data)]
+    return max((at for at in proven if at is not None), default=None)
+
+
+def archiver_lag(cluster: Fields, now: float) -> Optional[float]:
+    """Return the binlog archiver's lag in seconds, plus the time for which the backup host has been unreachable."""
+    known = mapping(cluster.get("backups"))
+    given = real(mapping(catalogue(cluster).get("stream")).get("behind_s"))
+    unreachable = age(known.get("known_at"), now) if known.get("trouble") else 0.0
+    return None if given is None else given + (unreachable or 0.0)
+
+
+def _facts(cluster: Fields, data: Fields, now: float) -> Iterator[tuple[str, str]]:
+    taken, proven = last_full(data), last_verified(data)
+    yield "last full backup", f"{seconds(age(taken, now))} ago" if taken is not None else "none"
+    yield "last verified", f"{seconds(age(proven, now))} ago" if proven is not None else "never"
+    stream = mapping(data.get("stream"))
+    late = archiver_lag(cluster, now)
+    state = str(stream.get("state") or "")
+    state_suffix = "" if state in ("", "streaming") else f", {state}"
+    yield "binlog archiver", f"lag {seconds(late)}{state_suffix}" if late is not None else "none"
+    offsite = mapping(data.get("offsite"))
+    if offsite:
+        left = real(offsite.get("behind"))
+        through = f"complete until {utc(offsite['through'])}" if real(offsite.get("through")) else "nothing yet"
+        yield "off-site", f"{through}, {left:g} pending" if left else through

@@ -1,0 +1,130 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""The status of a cluster's members as text: which are reachable, replicating or rejoining. Pure."""
+
+from __future__ import annotations
+
+from typing import Any, Iterator, Mapping
+
+from ...coerce import mapping, real
+from ...topology.lineage import rejoin_command
+from .formatting import age, natural, seconds
+
+Fields = Mapping[str, Any]
+
+RECONNECT_GRACE_S = 60.0
+"""Seconds in which a restarted, repointed or demoted server should replicate again. No advice is given earlier."""
+
+
+def unreachable_members(cluster: Fields) -> tuple[str, ...]:
+    """Return the unreachable members, except those out of service, which are expected to be unreachable."""
+    return tuple(name for name, member in members(cluster) if not is_reachable(member) and not is_out(member))
+
+
+def is_out(member: Fields) -> bool:
+    """Return whether an operator took the member out of service."""
+    return bool(member.get("out_of_service"))
+
+
+def out_of_service(cluster: Fields) -> dict[str, str]:
+    """Return the members that are out of service, with the reasons."""
+    return {name: str(member.get("out_of_service")) for name, member in members(cluster) if is_out(member)}
+
+
+def disconnected_members(cluster: Fields) -> tuple[str, ...]:
+    """Return the reachable in-service replicas that receive nothing from the primary, and so cannot acknowledge."""
+    primary = cluster.get("primary")
+    if not primary:
+        return ()
+    return tuple(
+        name
+        for name, member in members(cluster)
+        if name != primary and is_reachable(member) and not is_out(member) and link(member, cluster)[0] != "on"
+    )
+
+
+def is_reachable(member: Fields) -> bool:
+    return member.get("answer") == "ok"
+
+
+def members(cluster: Fields) -> tuple[tuple[str, Fields], ...]:
+    """Return the members: the primary first, then the others by name."""
+    found = [(str(name), mapping(member)) for name, member in mapping(cluster.get("members")).items()]
+    primary = cluster.get("primary")
+    return tuple(sorted(found, key=lambda entry: (entry[0] != primary, natural(entry[0]))))
+
+
+def traits(member: Fields) -> list[str]:
+    """Describe a replica's non-default configuration."""
+    delay = real(member.get("replication_delay_s"))
+    if delay:
+        return [f"read replica, delayed by {seconds(delay)}"]
+    if member.get("read_replica"):
+        return ["read replica"]
+    return ["never promoted"] if member.get("never_promote") else []
+
+
+def link(member: Fields, cluster: Fields) -> tuple[str, str]:
+    """Return a replica's link state (on, stuck, trying, off, astray or none) and its label.
+
+    ``astray`` means a wrong replication source. An unreachable source is known only by its server_uuid.
+    """
+    receiver, source, primary = member.get("receiver") or "", member.get("source"), cluster.get("primary")
+    if member.get("group_state"):
+        return {"ON": "on", "CONNECTING": "trying"}.get(receiver, "off"), str(member["group_state"])
+    if source and primary and source not in (primary, cluster.get("primary_uuid")):
+        return "astray", f"wrong source {source}"
+    if receiver == "ON":
+        return ("stuck", "not receiving") if member.get("stuck") else ("on", "replicating")
+    if receiver == "CONNECTING":
+        return "trying", "connecting"
+    if receiver == "OFF":
+        return "off", "stopped"
+    return "none", "no source" if is_reachable(member) else "unknown"
+
+
+def stalled_appliers(cluster: Fields) -> dict[str, float]:
+    """Return the members whose applier makes no progress, with the duration in seconds."""
+    still = {name: real(member.get("applies_nothing_s")) for name, member in members(cluster) if not is_out(member)}
+    return {name: lasted for name, lasted in still.items() if lasted is not None}
+
+
+def describe_replication_problems(cluster: Fields, now: float) -> Iterator[str]:
+    """Yield a sentence for each replica with a replication problem: what is in progress, or what to do."""
+    found = dict(members(cluster))
+    advised = []
+    for name in disconnected_members(cluster):
+        member = found[name]
+        lasted = age(member.get("loose_since"), now)
+        since = f" for {seconds(lasted)}" if lasted is not None else ""
+        if member.get("doing"):
+            yield f"{name} {member['doing']}: it will replicate from the primary automatically afterwards."
+        elif member.get("read_replica") and member.get("errant"):
+            yield f"Read replica {name} has errant transactions ({member['errant']}). Run: {rejoin_command(name)}"
+        elif member.get("stuck"):
+            yield f"{name} is connected to the primary but not receiving: {member['stuck']}."
+        elif lasted is not None and lasted < RECONNECT_GRACE_S:
+            yield f"{name} is not replicating from the primary{since}" + (
+                ": its host is rejoining it automatically." if member.get("returning") else ": it may be reconnecting."
+            )
+        elif member.get("returning"):
+            yield (
+                f"{name} is back but not replicating from the primary{since}: run"
+                " journalctl -u lossless-mysql-ha-rejoin on its host."
+            )
+        else:
+            advised.append(name)
+    if advised:
+        yield (
+            f"{', '.join(advised)} {'is' if len(advised) == 1 else 'are'} not replicating from the primary: run the"
+            " playbook lossless.mysql_ha.site."
+        )
+    for name, still in stalled_appliers(cluster).items():
+        yield (
+            f"{name} is receiving but has applied nothing for {seconds(still)}: its disk may be full, or a lock or a"
+            " long transaction is blocking the applier."
+            + ("" if found[name].get("read_replica") else " It cannot be promoted until the applier continues.")
+        )
+    for name, member in found.items():
+        if member.get("returning") and link(member, cluster)[0] == "on":
+            why = member.get("doing") or "is waiting to be registered"
+            yield f"{name} replicates from the primary but is not a semi-sync replica yet: it {why}."

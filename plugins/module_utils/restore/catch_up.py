@@ -1,0 +1,73 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""Replicate from the live primary into a restored copy, as an isolated asynchronous replica.
+
+The copy acknowledges nothing, because semi-sync is off. No failover can promote it, because it is not in the membership
+record and listens on no port.
+"""
+
+from __future__ import annotations
+
+import time
+from typing import Callable
+
+from ..errors import HaError
+from ..gtid import GtidSet
+from ..replication import repoint
+from ..server.executed import executed, wait_executed
+from ..server.read import read_state
+from ..server.session import Login, Session
+from ..server.state import OFF, Member
+
+_POLL_INTERVAL = 2.0
+
+
+def start_replication(copy: Session, primary: Member, login: Login, *, server_id: int, within: float) -> None:
+    """Start replication from the primary and wait until the receiver is connected.
+
+    :param login: the ``stream`` (binlog archiver) or ``replication`` account.
+    :param server_id: must be unused in the cluster, because a replica skips events that carry its own server_id.
+    :raises HaError: see ``repoint``; the receiver cannot connect.
+    """
+    copy.execute("SET GLOBAL server_id = %s", (server_id,), within=within)
+    state = read_state(copy, within=within)
+    repoint.repoint(copy, state, primary, login.user, login.password, ca=login.ca, within=within)
+    repoint.wait_connected(copy, within=within)
+
+
+def wait_until_caught_up(
+    copy: Session, primary: Session, *, within: float, stall_timeout: float, on_progress: Callable[[str], None]
+) -> GtidSet:
+    """Wait until the copy has applied the primary's gtid_executed as of this call.
+
+    :param stall_timeout: seconds without progress before failing.
+    :returns: that GTID set.
+    :raises HaError: ``copy_stands_still``, ``applier_broken``.
+    """
+    target_gtids = GtidSet.parse(executed(primary, within=within))
+    left = len(target_gtids - GtidSet.parse(executed(copy, within=within)))
+    total, last_progress = left, time.monotonic()
+    while not wait_executed(copy, str(target_gtids), timeout=_POLL_INTERVAL, statement=within):
+        threads = repoint.read_threads(copy, within=within)
+        if threads.applier_error:
+            raise repoint.applier_broken(copy.name, threads.applier_error, threads.applier_message)
+        if threads.receiver == OFF:
+            raise _stalled_error(
+                f"its receiver has stopped: {threads.receiver_message}", target_gtids - threads.executed
+            )
+        now_left = len(target_gtids - threads.executed)
+        if now_left != left:
+            left, last_progress = now_left, time.monotonic()
+        elif time.monotonic() - last_progress > stall_timeout:
+            raise _stalled_error(f"it has applied nothing for {stall_timeout:g} s", target_gtids - threads.executed)
+        on_progress(f"catching up with {primary.name}: {total - left} of {total} transactions")
+    return target_gtids
+
+
+def _stalled_error(why: str, missing: GtidSet) -> HaError:
+    return HaError(
+        "copy_stands_still",
+        f"the restored copy cannot catch up with the primary: {why}",
+        evidence={"missing": str(missing)},
+        next_step="Keep the binlog archiver running, so that the copy is never older than the primary's oldest binlog."
+        " Then run it again.",
+    )

@@ -1,0 +1,267 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""The steps of one restore.
+
+Every check that needs no server comes first, so that a damaged file is not reported only after an hour.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import os
+import shutil
+import tempfile
+import time
+from typing import Any, Callable, Sequence
+
+from ..backup import manifest, programs
+from ..backup.repository import FULL, Repository
+from ..backup.scratch_mysqld import ScratchMysqld
+from ..binlog.files import membership
+from ..coerce import utc
+from ..errors import HaError
+from ..fault_points import reach
+from ..gtid import EMPTY, GtidSet, union
+from ..refusal import Refusal
+from ..server.session import Session
+from . import clients, dump, partial_restore, replay, wait_for_archiver
+from .backup_files import BackupFiles
+from .instance import LOGIN, RestoredCopy
+from .plan import MYSQLBINLOG, PROGRAMS, REDO, HostFacts, decide
+from .relay_logs import RelayLogs, binlog_paths
+from .request import Request
+from .target import Before, Through
+
+_MEMORY_SHARE = 4
+_LEAST_MEMORY, _MOST_MEMORY = 128 << 20, 4 << 30
+_RESTORE_OPTIONS = (
+    "--super-read-only=OFF",
+    "--read-only=OFF",
+    # Start without grant tables: the source's root password is unknown.
+    "--skip-grant-tables",
+    "--max-allowed-packet=1G",
+    # Accept whatever the source accepted when it was written.
+    "--innodb-strict-mode=OFF",
+    "--loose-restrict-fk-on-non-standard-key=OFF",
+    "--loose-mysql-native-password=ON",
+    "--plugin-load-add=auth_socket.so",
+    # Durability is not needed until the copy is complete.
+    f"--loose-innodb-redo-log-capacity={REDO}",
+    "--innodb-flush-log-at-trx-commit=0",
+)
+"""mysqld options used during the restore."""
+_NEEDS_ALL_TABLES = frozenset({"replay_failed", "replay_inexact", "restore_program_failed"})
+"""Errors that can mean that a transaction after the backup needs tables that were not loaded."""
+
+
+@dataclasses.dataclass
+class _Phases:
+    """Duration of each phase, in seconds."""
+
+    seconds: dict[str, float] = dataclasses.field(default_factory=dict)
+    _since: float = dataclasses.field(default_factory=time.monotonic)
+
+    def end(self, name: str) -> None:
+        now = time.monotonic()
+        self.seconds[name] = round(self.seconds.get(name, 0.0) + now - self._since, 3)
+        self._since = now
+
+
+class RestoreJob:
+    """One restore. The constructor plans it and stores the result in ``plan``.
+
+    :raises HaError: the restore was refused (all reasons are in the evidence); from any method, it failed.
+    :raises OSError: from any method, for the copy's directory.
+    """
+
+    def __init__(self, request: Request, on_progress: Callable[[str], None] = lambda _line: None) -> None:
+        self._request = request
+        self._on_progress = on_progress
+        self._phases = _Phases()
+        self._repository = Repository.open(request.directory, request.cluster)
+        self._contents = wait_for_archiver.read(self._repository)
+        self._copy = RestoredCopy(request.into)
+        self._mysqld = programs.program_of("mysqld", request.program)
+        self._without = union(gtid.as_set() for gtid in request.without)
+        free_bytes = shutil.disk_usage(_existing_ancestor(request.into)).free + self._copy.size
+        host = HostFacts(
+            self._mysqld.version, frozenset(filter(programs.find, PROGRAMS)), free_bytes, request.key is not None
+        )
+        verdict = decide(self._contents, request.spec, host, self._without)
+        if isinstance(verdict, Refusal):
+            raise verdict.as_error()
+        self.plan = verdict
+        directory = os.path.join(self._repository.directory, FULL, verdict.full.name)
+        self._backup = BackupFiles(directory, request.key, request.workers, on_progress)
+
+    def describe_plan(self) -> list[str]:
+        """Describe the plan, and any later transactions on the tables of skipped ones. Leaves nothing on disk."""
+        if not self._without:
+            return [self.plan.sentence]
+        with tempfile.TemporaryDirectory(dir=_existing_ancestor(os.path.dirname(self._request.into))) as parent:
+            return [
+                self.plan.sentence,
+                *(each.sentence for each in self._write_relay_logs(parent).tables_affected_by(self._without)),
+            ]
+
+    def restore(self) -> dict[str, Any]:
+        """Restore the copy and leave it running. Return its metadata."""
+        only = self._partial_restore_files()
+        self._phases.end("deciding")
+        try:
+            metadata = self._restore(only)
+        except HaError as error:
+            if not only or error.code not in _NEEDS_ALL_TABLES:
+                raise
+            self._on_progress("the requested tables cannot be restored on their own; restoring all tables")
+            metadata = self._restore(())
+        reach("restore:complete")
+        self._copy.start(self._mysqld.path, metadata["options"], within=self._request.timeouts.start)
+        self._phases.end("starting")
+        return {**metadata, "phases": self._phases.seconds}
+
+    def _partial_restore_files(self) -> tuple[manifest.File, ...]:
+        """Return the backup files that may suffice for the requested tables; empty if all files are needed."""
+        if self._request.spec.replay == MYSQLBINLOG:
+            # Replay with mysqlbinlog cannot filter tables.
+            return ()
+        files = partial_restore.files_for_tables(self.plan.full, self._request.tables)
+        return () if partial_restore.have_foreign_keys(self._backup, files) else files
+
+    def _restore(self, only: Sequence[manifest.File]) -> dict[str, Any]:
+        request, full = self._request, self.plan.full
+        self._copy.begin()
+        relay = self._write_relay_logs(self._copy.directory)
+        affected = relay.tables_affected_by(self._without)
+        if only and not partial_restore.only_row_events(relay.files, request.tables, membership(full.gtids)):
+            only = ()
+        self._phases.end("stream")
+        reach("restore:read")
+        self._backup.check(only or full.files)
+        with ScratchMysqld(self._mysqld.path, self._copy.data, full.settings) as server:
+            loaded = self._load(server, only, relay)
+            self._phases.end("full_backup")
+            reach("restore:loaded")
+            self._replay(server, relay, partial=bool(only))
+            self._phases.end("executing")
+            reach("restore:executed")
+            server.stop(within=request.timeouts.start)
+        shutil.rmtree(relay.directory)
+        moment = relay.last_at / 1e6 if relay.last else full.finished_at
+        metadata = {
+            "cluster": self._repository.cluster,
+            "backup": full.name,
+            "gtid_executed": str(full.gtids | relay.gtids),
+            "left_out": str(self._without),
+            "ends_early": self.plan.ends_early,
+            "accounts_failed": loaded.accounts_failed,
+            "inexact": list(loaded.inexact),
+            "resting_on_it": [each._asdict() for each in affected],
+            "tables": request.table_names if only else [],
+            "transactions": len(relay.gtids),
+            "last": str(relay.last.gtid) if relay.last else "",
+            "last_at": moment,
+            "moment": utc(moment),
+            "login": os.path.join(self._copy.directory, LOGIN),
+            "asked": request.asked,
+            "options": [f"--{name.replace('_', '-')}={value}" for name, value in full.settings.items()],
+        }
+        self._copy.mark_complete(metadata)
+        self._phases.end("settling")
+        return metadata
+
+    def _write_relay_logs(self, parent: str) -> RelayLogs:
+        """Write the archived binlogs from the backup up to the target as relay logs."""
+        full, files, status = self.plan.full, self.plan.files, self._contents.status
+        target = self._request.spec.target
+        relay = RelayLogs(os.path.join(parent, "relay"), full.gtids, target, self._without)
+        relay.write(binlog_paths(self._repository, files, status), files, self._request.key, self._on_progress)
+        if status is not None and not relay.reached and any(each.entry is None for each in files):
+            # The binlog still being received has no checksum, and is read only up to its first incomplete event.
+            missing = status.durable - (status.previous or EMPTY) - full.gtids - relay.gtids
+            if missing:
+                raise HaError(
+                    "stored_damaged",
+                    f"cannot read {status.file} of {status.epoch} as far as it was received: {missing} is missing",
+                    evidence={"file": status.file, "missing": str(missing)},
+                    next_step="Restart the binlog archiver, which fetches the rest again, or choose an earlier target.",
+                )
+        if isinstance(target, (Through, Before)) and not relay.reached:
+            raise HaError(
+                "restore_unreachable",
+                f"{target.gtid} is not in the archived binlogs",
+                next_step="Give a point in time instead; mysql-ha backups shows the PITR window.",
+            )
+        unknown = self._without - relay.gtids
+        if unknown:
+            raise HaError(
+                "restore_target_unclear",
+                f"cannot skip these transactions, because they are not between the backup and the target: {unknown}",
+                evidence={"without": str(unknown), "backup": full.name},
+                next_step="Look up their GTIDs with mysql_binlog_stream (state searched), or choose an older backup.",
+            )
+        return relay
+
+    def _load(self, server: ScratchMysqld, only: Sequence[manifest.File], relay: RelayLogs) -> dump.LoadResult:
+        """Load the full backup and leave the server running."""
+        full, start = self.plan.full, self._request.timeouts.start
+        physical = full.method in manifest.PHYSICAL
+        if physical:
+            self._backup.unpack(full.files, self._copy.directory)
+        else:
+            server.initialise()
+        server.start(*replay.options(relay.directory, self._request.workers), *_RESTORE_OPTIONS, _buffer_pool_option())
+        server.session(start_within=start).close()
+        if physical:
+            return dump.LoadResult()
+        return dump.load(full, self._backup, only, server, os.path.join(self._copy.directory, "rows"), within=start)
+
+    def _replay(self, server: ScratchMysqld, relay: RelayLogs, *, partial: bool) -> None:
+        request, full, within = self._request, self.plan.full, self._request.timeouts.statement
+        session = server.session(start_within=request.timeouts.start)
+        _enable_accounts(
+            session, full, self._copy, self._repository.cluster, within, request.table_names if partial else []
+        )
+        if partial:
+            replay.filter_tables(session, request.tables, within=within)
+        replay.skip_transactions(session, request.without, within=within)
+        replayer = replay.Replay(
+            session,
+            full.gtids | relay.gtids,
+            within=within,
+            stall_timeout=request.timeouts.still,
+            on_progress=self._on_progress,
+        )
+        if relay.gtids and request.spec.replay == MYSQLBINLOG:
+            replayer.by_client(relay, clients.mysql_command(server.socket, os.path.join(self._copy.directory, LOGIN)))
+        elif relay.gtids:
+            replayer.by_appliers(relay)
+        session.close()
+
+
+def _existing_ancestor(path: str) -> str:
+    """Return the directory itself, or its nearest existing ancestor."""
+    while not os.path.isdir(path):
+        path = os.path.dirname(path) or "/"
+    return path
+
+
+def _buffer_pool_option() -> str:
+    total = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
+    return f"--innodb-buffer-pool-size={max(_LEAST_MEMORY, min(total // _MEMORY_SHARE, _MOST_MEMORY))}"
+
+
+def _enable_accounts(
+    session: Session, full: manifest.Manifest, copy: RestoredCopy, cluster: str, within: float, tables: Sequence[str]
+) -> None:
+    """Check that gtid_executed matches the manifest, enable the grant tables and create the operator's account."""
+    executed_gtids = GtidSet.parse(str(session.one("SELECT @@GLOBAL.gtid_executed AS gtids", within=within)["gtids"]))
+    if executed_gtids != full.gtids:
+        raise HaError(
+            "replay_inexact",
+            f"the GTID set of {full.name} does not match its manifest",
+            evidence={"more": str(executed_gtids - full.gtids), "missing": str(full.gtids - executed_gtids)},
+            next_step="Restore from another full backup, and report this error with its evidence.",
+        )
+    session.execute("RESET REPLICA ALL", within=within)
+    session.execute("FLUSH PRIVILEGES", within=within)
+    copy.create_account(session, cluster, within=within, tables=tables)
