@@ -24,7 +24,7 @@ NAMES = {
 
 
 def imports() -> str:
-    moved = [f"from {UTILS}.{old.rpartition('.')[0]} import {old.rpartition('.')[2]}" for old in MOVED]
+    moved = ["from {} import {}".format(*f"{UTILS}.{old}".rsplit(".", 1)) for old in MOVED]
     return "\n".join(moved + [f"from {UTILS}.{room} import {', '.join(names)}" for room, names in NAMES.items()])
 
 
