@@ -26,6 +26,9 @@
     policy_rc_d: 101
     fail_on_autoremove: true
   register: __haproxy_installed
+  changed_when: true
+  # Check mode does not update the package index, which may be empty on a new host.
+  failed_when: __haproxy_installed is failed and not (ansible_check_mode and 'No package matching' in __haproxy_installed.msg)
   when: ansible_facts.os_family == 'Debian' and __haproxy_missing_packages | length > 0
   vars:
     __haproxy_missing_packages: >-

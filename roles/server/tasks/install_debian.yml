@@ -53,6 +53,10 @@
     fail_on_autoremove: "{{ __server_is_guest | default(false) }}"
   environment:
     PERCONA_TELEMETRY_DISABLE: "1"
+  register: __server_apt
+  changed_when: true
+  # Check mode does not update the package index, which may be empty on a new host.
+  failed_when: __server_apt is failed and not (ansible_check_mode and 'No package matching' in __server_apt.msg)
   when: __server_missing_packages | length > 0
   vars:
     __server_missing_packages: >-

@@ -22,6 +22,9 @@
   ansible.builtin.package:
     name: "{{ server_install }}"
     state: present
+  register: __server_package_result
+  # Check mode does not update the package index, which may be empty on a new host.
+  failed_when: __server_package_result is failed and not (ansible_check_mode and 'No package matching' in __server_package_result.msg)
   when: not __server_without_module
   vars: &family
     __server_without_module: >-
