@@ -32,7 +32,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
     REFUSED,
     TLS_FAILED,
 )
-from hypothesis import given
+from hypothesis import example, given
 from hypothesis import strategies as st
 
 from .fake_mysqld import uuid_of
@@ -561,13 +561,15 @@ def inject_event(story: SimulatedCluster, chance: random.Random) -> bool:
     elif what == 11:
         story.wall += chance.uniform(-1e5, 1e5)
     late = what == 12
+    stale = False
     if late:
         answers = story.poll()
         story.advance(chance.uniform(0.3, 20.0))
-        if chance.random() < 0.5:
+        stale = chance.random() < 0.5
+        if stale:
             story.poll = lambda: answers  # type: ignore[method-assign]
     story.tick(late=late)
-    if late and "look" in vars(story):
+    if stale:
         del story.poll  # type: ignore[method-assign]
     return late
 
@@ -592,6 +594,7 @@ def violations(seed: int, steps: int = 120) -> str:
 
 
 @given(st.integers(0, 2**32))
+@example(4294967295)  # fails if the stale responses of a late poll are also returned by later polls
 def test_no_event_sequence_leads_to_false_verdict(seed: int) -> None:
     assert violations(seed) == ""
 
