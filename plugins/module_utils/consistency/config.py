@@ -245,6 +245,8 @@ def _limits(document: Document, given: Any) -> Limits:
     kinds = {name: (int if isinstance(default, int) else NUMBER, default) for name, default in defaults.items()}
     values = document.fields(given, ("limits",), {}, kinds)
     for name, value in values.items():
-        if value < 0 or (not value and name in _MUST_BE_POSITIVE):
+        if name in _MUST_BE_POSITIVE and value <= 0:
             raise document.invalid(("limits", name), f"{name} must be greater than 0")
+        if value < 0:
+            raise document.invalid(("limits", name), f"{name} must be 0 or greater")
     return Limits(**{field: values[name] for name, field in LIMITS.items()})

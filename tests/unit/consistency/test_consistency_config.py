@@ -106,7 +106,7 @@ def member(**changes: Any) -> Callable[[], list[dict[str, Any]]]:
         ({"exclude": [7]}, "", "a string"),
         ({"limits": {"max_differences": 0}}, "", "greater than 0"),
         ({"limits": {"statement_timeout": -1}}, "", "greater than 0"),
-        ({"limits": {"lock_timeout": -1}}, "", "greater than 0"),
+        ({"limits": {"lock_timeout": -1}}, "", "lock_timeout must be 0 or greater"),
         ({"limits": {"max_differences": 1.5}}, "", "an integer"),
         ({"limits": {"nonsense": 1}}, "", "unknown key"),
         ({"keep": -1}, "keep", "negative"),
