@@ -34,14 +34,6 @@ options:
         binlogs after the full backup.
     type: path
     required: true
-  directory:
-    description:
-      - The backup repository. Required for O(state=present).
-    type: path
-  cluster:
-    description:
-      - The cluster that the repository must belong to. By default any cluster is accepted.
-    type: str
   backup:
     description:
       - Name of the full backup. The default is the newest one taken by clone.
@@ -63,51 +55,9 @@ options:
     description:
       - The CA certificate. Required for O(state=present).
     type: path
-  key_file:
-    description:
-      - The encryption key file, if the repository is encrypted.
-    type: path
-  workers:
-    description:
-      - Number of reader threads and of applier threads.
-    type: int
-    default: 4
-  program:
-    description:
-      - Path of C(mysqld). By default it is looked up by name.
-    type: path
-  progress_every:
-    description:
-      - Seconds between progress lines; V(0) disables them.
-    type: float
-    default: 5.0
-  statement_timeout:
-    description:
-      - Timeout in seconds for one statement.
-    type: float
-    default: 60.0
-  start_timeout:
-    description:
-      - Timeout in seconds for starting and for stopping the server.
-    type: float
-    default: 600.0
-  still_timeout:
-    description:
-      - Fail if no transaction is applied for this many seconds.
-    type: float
-    default: 3600.0
-  pause_after:
-    description:
-      - Seconds after which the module returns while the restore continues; V(0) waits until it ends.
-      - Internal; set by the action plugin.
-    type: float
-    default: 0.0
-  under_way:
-    description:
-      - The state that the module returned when it paused, used to resume. Internal; set by the action plugin.
-    type: dict
 extends_documentation_fragment:
   - lossless.mysql_ha.attributes
+  - lossless.mysql_ha.restore
 notes:
   - Run it on the backup host, as the owner of the repository.
   - >-

@@ -33,14 +33,6 @@ options:
         binlogs after the full backup.
     type: path
     required: true
-  directory:
-    description:
-      - The backup repository. Required for O(state=present).
-    type: path
-  cluster:
-    description:
-      - The cluster that the repository must belong to. By default any cluster is accepted.
-    type: str
   until:
     description:
       - >-
@@ -88,51 +80,9 @@ options:
     type: str
     choices: [relay_logs, mysqlbinlog]
     default: relay_logs
-  key_file:
-    description:
-      - The encryption key file, if the repository is encrypted.
-    type: path
-  workers:
-    description:
-      - Number of reader threads and of applier threads.
-    type: int
-    default: 4
-  program:
-    description:
-      - Path of C(mysqld). By default it is looked up by name.
-    type: path
-  progress_every:
-    description:
-      - Seconds between progress lines; V(0) disables them.
-    type: float
-    default: 5.0
-  statement_timeout:
-    description:
-      - Timeout in seconds for one statement.
-    type: float
-    default: 60.0
-  start_timeout:
-    description:
-      - Timeout in seconds for starting and for stopping the copy's server.
-    type: float
-    default: 600.0
-  still_timeout:
-    description:
-      - Fail if no transaction is applied for this many seconds.
-    type: float
-    default: 3600.0
-  pause_after:
-    description:
-      - Seconds after which the module returns while the restore continues; V(0) waits until it ends.
-      - Internal; set by the action plugin.
-    type: float
-    default: 0.0
-  under_way:
-    description:
-      - The state that the module returned when it paused, used to resume. Internal; set by the action plugin.
-    type: dict
 extends_documentation_fragment:
   - lossless.mysql_ha.attributes
+  - lossless.mysql_ha.restore
 notes:
   - Run it on the backup host, as the owner of the repository.
   - Check mode reports every reason for a refusal, or returns the plan.

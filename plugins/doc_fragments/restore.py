@@ -1,0 +1,64 @@
+# GNU General Public License v3.0+ (see COPYING or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Documentation of the options that mysql_restore and mysql_donor share."""
+
+from __future__ import annotations
+
+
+class ModuleDocFragment:
+    """Options for restoring a backup into a directory and starting a server on it."""
+
+    DOCUMENTATION = r"""
+options:
+  directory:
+    description:
+      - The backup repository. Required for O(state=present).
+    type: path
+  cluster:
+    description:
+      - The cluster that the repository must belong to. By default any cluster is accepted.
+    type: str
+  key_file:
+    description:
+      - The encryption key file, if the repository is encrypted.
+    type: path
+  workers:
+    description:
+      - Number of reader threads and of applier threads.
+    type: int
+    default: 4
+  program:
+    description:
+      - Path of C(mysqld). By default it is looked up by name.
+    type: path
+  progress_every:
+    description:
+      - Seconds between progress lines; V(0) disables them.
+    type: float
+    default: 5.0
+  statement_timeout:
+    description:
+      - Timeout in seconds for one statement.
+    type: float
+    default: 60.0
+  start_timeout:
+    description:
+      - Timeout in seconds for starting and for stopping the restored server.
+    type: float
+    default: 600.0
+  still_timeout:
+    description:
+      - Fail if no transaction is applied for this many seconds.
+    type: float
+    default: 3600.0
+  pause_after:
+    description:
+      - Seconds after which the module returns while the restore continues; V(0) waits until it ends.
+      - Internal; set by the action plugin.
+    type: float
+    default: 0.0
+  under_way:
+    description:
+      - The state that the module returned when it paused, used to resume. Internal; set by the action plugin.
+    type: dict
+"""
