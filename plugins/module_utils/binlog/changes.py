@@ -6,7 +6,7 @@ from __future__ import annotations
 from typing import Iterator, NamedTuple, Optional
 
 from . import events
-from .events import GTID_KINDS, Kind
+from .events import GTID_KINDS
 from .files import BinlogFile
 from .rows import Decoder
 from .rows_json import Item
@@ -36,7 +36,6 @@ def all_changes(file: BinlogFile) -> Iterator[GtidChange]:
     gtid = ""
     for kind, body, form in file.contents(len(events.MAGIC), file.size):
         if kind in GTID_KINDS:
-            begin = events.decode_gtid_tagged(body) if kind == Kind.GTID_TAGGED else events.decode_gtid(body, kind)
-            gtid = str(begin.gtid or "")
+            gtid = str(events.decode_any_gtid(kind, body).gtid or "")
         for item in decoder.feed(kind, body, form):
             yield GtidChange(gtid, item)

@@ -9,16 +9,26 @@ at a time, in two copies; for a large compressed transaction, one inner event at
 from __future__ import annotations
 
 import io
-import struct
 import zlib
 from typing import Iterator, NamedTuple, Optional
 
 from ..errors import HaError
 from . import events
-from .events import CHECKSUM_LENGTH, CONTROL_KINDS, GTID_KINDS, HEADER_LENGTH, MAGIC, FormatDescription, Kind, malformed
+from .events import (
+    CHECKSUM_LENGTH,
+    CONTROL_KINDS,
+    CRC32_RESIDUE,
+    GTID_KINDS,
+    HEADER,
+    HEADER_LENGTH,
+    KIND_AND_LENGTH,
+    MAGIC,
+    FormatDescription,
+    Kind,
+    malformed,
+)
 from .files import BinlogFile, Content, contents_of
 
-_HEADER = struct.Struct("<IBIIIH")
 _LARGE = 1 << 20
 """Size in bytes above which a compressed transaction is streamed instead of held in memory."""
 
@@ -92,7 +102,7 @@ class EventScanner:
                 if len(buffer) < HEADER_LENGTH:
                     self.stop = Stop(offset, f"incomplete event header ({len(buffer)} bytes)")
                     return
-            _timestamp, kind, _server, length, _position, flags = _HEADER.unpack_from(buffer, at)
+            _timestamp, kind, _server, length, _position, flags = HEADER.unpack_from(buffer, at)
             end = offset + length
             description = kind == Kind.FORMAT_DESCRIPTION
             form = self.form
@@ -136,11 +146,10 @@ class EventScanner:
                 if length < HEADER_LENGTH + CHECKSUM_LENGTH:
                     self.stop = Stop(offset, f"an event of {length} bytes, too short for a checksum")
                     return
-                checksum = data[-CHECKSUM_LENGTH:]
-                data = data[:-CHECKSUM_LENGTH]
-                if zlib.crc32(data) != int.from_bytes(checksum, "little"):
+                if zlib.crc32(data) != CRC32_RESIDUE:
                     self.stop = Stop(offset, f"checksum mismatch in a {events.kind_name(kind)} event")
                     return
+                data = data[:-CHECKSUM_LENGTH]
             self.whole = end
             yield ScannedEvent(kind, data, HEADER_LENGTH, offset, end, flags)
             offset = end
@@ -163,9 +172,9 @@ class EventScanner:
         if not form.trailer:
             return True
         checksum = 0
-        for chunk in self._file.raw(offset, end - CHECKSUM_LENGTH):
+        for chunk in self._file.raw(offset, end):
             checksum = zlib.crc32(chunk, checksum)
-        return b"".join(self._file.raw(end - CHECKSUM_LENGTH, end)) == checksum.to_bytes(CHECKSUM_LENGTH, "little")
+        return checksum == CRC32_RESIDUE
 
     def _header_at(self, offset: int) -> bytes:
         """Read the event header at another offset in the file."""
@@ -178,7 +187,7 @@ class EventScanner:
             return offset == self._file.size
         if len(header) < HEADER_LENGTH:
             return False
-        _timestamp, kind, _server, length, _position, _flags = _HEADER.unpack(header)
+        kind, length = KIND_AND_LENGTH.unpack(header)
         fits = kind in GTID_KINDS or kind in CONTROL_KINDS
         return fits and HEADER_LENGTH <= length <= self._file.size - offset
 

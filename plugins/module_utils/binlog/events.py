@@ -27,6 +27,15 @@ MAGIC = b"\xfebin"
 ENCRYPTED_MAGIC = b"\xfdbin"
 HEADER_LENGTH = 19
 CHECKSUM_LENGTH = 4
+HEADER = struct.Struct("<IBIIIH")
+"""The layout of the common event header; the fields are those of ``Header``."""
+KIND_AND_LENGTH = struct.Struct("<4xB4xI6x")
+"""The same layout, for loops that need only the event's type and length."""
+CRC32_RESIDUE = 0x2144DF1C
+"""The CRC-32 of any data that is followed by its own CRC-32.
+
+An event is intact if the CRC-32 of all its bytes has this value. Readers compare it inline, to save a call per event.
+"""
 
 
 START_V3 = 1
@@ -195,9 +204,6 @@ class Header:
     flags: int
 
 
-_HEADER = struct.Struct("<IBIIIH")
-
-
 def decode_header(data: bytes) -> Header:
     """Decode the common event header.
 
@@ -205,13 +211,18 @@ def decode_header(data: bytes) -> Header:
     """
     if len(data) != HEADER_LENGTH:
         raise malformed("event header", f"only {len(data)} of {HEADER_LENGTH} bytes")
-    header = Header(*_HEADER.unpack(data))
+    header = Header(*HEADER.unpack(data))
     if header.length < HEADER_LENGTH:
         why = "only zero bytes" if not any(data) else f"invalid event length {header.length}"
         raise malformed("event header", why)
     if header.kind == 0:
         raise malformed("event header", "event type 0")
     return header
+
+
+def append_checksum(event: bytes) -> bytes:
+    """Return the event followed by its CRC-32. The length in its header must already include the checksum."""
+    return event + zlib.crc32(event).to_bytes(CHECKSUM_LENGTH, "little")
 
 
 def kind_name(kind: int) -> str:
@@ -299,8 +310,13 @@ def format_not_in_use(event: bytes) -> bytes:
 
 
 def format_checksum_valid(event: bytes) -> bool:
-    closed = format_not_in_use(event)
-    return zlib.crc32(closed[:-CHECKSUM_LENGTH]) == int.from_bytes(closed[-CHECKSUM_LENGTH:], "little")
+    """Return whether a FORMAT_DESCRIPTION event is intact. Its checksum is computed without the in-use flag."""
+    return zlib.crc32(format_not_in_use(event)) == CRC32_RESIDUE
+
+
+def format_has_checksums(event: bytes) -> bool:
+    """Return whether a FORMAT_DESCRIPTION event declares checksums for the events after it, without validating it."""
+    return event[-CHECKSUM_LENGTH - 1] == ChecksumAlgorithm.CRC32
 
 
 # GTIDs
@@ -348,6 +364,14 @@ server. The seven-byte timestamp is read together with the first byte of the tra
 @functools.lru_cache(maxsize=256)
 def _uuid(raw: bytes) -> str:
     return str(UUID(bytes=raw))
+
+
+def decode_any_gtid(kind: int, body: bytes) -> GtidEvent:
+    """Decode an event of any type in ``GTID_KINDS``.
+
+    :raises HaError: ``binlog_event_malformed``.
+    """
+    return decode_gtid_tagged(body) if kind == Kind.GTID_TAGGED else decode_gtid(body, kind)
 
 
 def decode_gtid(body: bytes, kind: int) -> GtidEvent:
@@ -728,10 +752,8 @@ def decode(kind: int, body: bytes, format_: FormatDescription) -> Decoded:
 
     :raises HaError: ``binlog_event_malformed``.
     """
-    if kind in (Kind.GTID, Kind.ANONYMOUS_GTID):
-        return decode_gtid(body, kind)
-    if kind == Kind.GTID_TAGGED:
-        return decode_gtid_tagged(body)
+    if kind in GTID_KINDS:
+        return decode_any_gtid(kind, body)
     if kind == Kind.TABLE_MAP:
         return decode_table_map(body, format_)
     if kind in ROWS_KINDS:

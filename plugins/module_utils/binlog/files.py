@@ -31,6 +31,7 @@ from . import events
 from .events import (
     CHECKSUM_LENGTH,
     CONTROL_KINDS,
+    CRC32_RESIDUE,
     ENCRYPTED_MAGIC,
     GTID_KINDS,
     HEADER_LENGTH,
@@ -249,7 +250,7 @@ class BinlogFile:
                     break
                 got += len(chunk)
                 checksum = zlib.crc32(chunk, checksum)
-            if self._read(trailer) != checksum.to_bytes(trailer, "little"):
+            if zlib.crc32(self._read(trailer), checksum) != CRC32_RESIDUE:
                 raise _Stop(offset, f"checksum mismatch in a {events.kind_name(header.kind)} event")
         elif description:
             event = raw + body + self._read(trailer)
@@ -324,7 +325,7 @@ class BinlogFile:
         """
         for event in self._good_events_from(offset):
             if event.kind in GTID_KINDS and event.header.end_log_pos == event.end & 0xFFFFFFFF:
-                return event.offset, _decode_begin(event).gtid
+                return event.offset, events.decode_any_gtid(event.kind, event.body).gtid
         return None
 
     def transactions(self, wanted: Optional[GtidSet] = None, *, begin: int = 0) -> Iterator[Transaction]:
@@ -365,7 +366,7 @@ class BinlogFile:
                     yield builder.done(complete=False)
                     builder = None
                 try:
-                    announced = _decode_begin(event)
+                    announced = events.decode_any_gtid(event.kind, event.body)
                 except HaError as error:
                     stop = _Stop(event.offset, error.message)
                     break
@@ -456,14 +457,14 @@ class BinlogFile:
         raw = buffer[start : start + HEADER_LENGTH]
         if len(raw) < HEADER_LENGTH:
             return None
-        header = Header(*events._HEADER.unpack(raw))
+        header = Header(*events.HEADER.unpack(raw))
         whole = buffer[start : start + header.length]
         if not HEADER_LENGTH < header.length <= _LARGEST_GTID_EVENT or len(whole) < header.length:
             return None
         # If the FORMAT_DESCRIPTION event itself is corrupt, checksums may be on or off.
         for trailer in (self._format.trailer,) if self._format else (CHECKSUM_LENGTH, 0):
             if trailer:
-                good = zlib.crc32(whole[:-trailer]).to_bytes(trailer, "little") == whole[-trailer:]
+                good = zlib.crc32(whole) == CRC32_RESIDUE
             else:
                 good = header.end_log_pos == (offset + header.length) & 0xFFFFFFFF
             body = whole[HEADER_LENGTH : len(whole) - trailer]
@@ -601,12 +602,6 @@ _TRANSACTION_KINDS = frozenset(
 """Event types that belong to a transaction even if its GTID event was not seen."""
 
 
-def _decode_begin(event: Event) -> GtidEvent:
-    if event.kind == Kind.GTID_TAGGED:
-        return events.decode_gtid_tagged(event.body)
-    return events.decode_gtid(event.body, event.kind)
-
-
 def _closes(header: Header) -> bool:
     """Return whether this event closes the file. (A relay log also contains the source's artificial ROTATE.)"""
     if header.kind == Kind.ROTATE:
@@ -617,7 +612,7 @@ def _closes(header: Header) -> bool:
 def _is_decodable(event: Event) -> bool:
     try:
         if event.kind in GTID_KINDS:
-            _decode_begin(event)
+            events.decode_any_gtid(event.kind, event.body)
         elif event.kind == Kind.ROTATE:
             events.decode_rotate(event.body)
     except HaError:

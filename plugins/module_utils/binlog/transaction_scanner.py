@@ -6,13 +6,11 @@ The GTID event gives the transaction's length, so the scan jumps straight to the
 
 from __future__ import annotations
 
-import struct
 from typing import Iterable, Iterator, NamedTuple, Optional
 
 from . import events
-from .events import GTID_KINDS, HEADER_LENGTH, MAGIC, FormatDescription, GtidEvent, Kind
+from .events import GTID_KINDS, HEADER_LENGTH, KIND_AND_LENGTH, MAGIC, FormatDescription, GtidEvent, Kind
 
-_KIND_AND_LENGTH = struct.Struct("<4xB4xI6x")
 _TIMESTAMP_OFFSET = HEADER_LENGTH + 42
 """Offset of the commit timestamp in a GTID event: after the flags, UUID, number and two logical clock fields."""
 _HAS_ORIGINAL_TIMESTAMP = 1 << 55
@@ -52,12 +50,13 @@ class TransactionScanner:
         :raises HaError: ``binlog_event_malformed``, ``binlog_version_unsupported``.
         """
         remainder, base, following = b"", 0, len(MAGIC)
+        unpack = KIND_AND_LENGTH.unpack_from
         for piece in pieces:
             buffer = remainder + piece if remainder else piece
             size = len(buffer)
             at = following - base
             while at + _LARGEST_GTID_EVENT <= size:
-                kind, length = _KIND_AND_LENGTH.unpack_from(buffer, at)
+                kind, length = unpack(buffer, at)
                 if kind == Kind.GTID or kind == Kind.ANONYMOUS_GTID:
                     moment = int.from_bytes(buffer[at + _TIMESTAMP_OFFSET : at + _TIMESTAMP_OFFSET + 7], "little")
                     length_offset = at + _TIMESTAMP_OFFSET + (14 if moment & _HAS_ORIGINAL_TIMESTAMP else 7)
@@ -93,7 +92,7 @@ class TransactionScanner:
         while remainder:
             if len(remainder) < HEADER_LENGTH:
                 return
-            kind, length = _KIND_AND_LENGTH.unpack_from(remainder)
+            kind, length = unpack(remainder)
             if len(remainder) < length or length < HEADER_LENGTH:
                 return
             if kind in GTID_KINDS:
@@ -109,7 +108,6 @@ class TransactionScanner:
 
     def event(self, data: bytes) -> GtidEvent:
         """Decode the GTID event at the start of ``data``."""
-        kind, length = _KIND_AND_LENGTH.unpack_from(data)
+        kind, length = KIND_AND_LENGTH.unpack_from(data)
         trailer = events.CHECKSUM_LENGTH if self.form is None or self.form.trailer else 0
-        body = data[HEADER_LENGTH : length - trailer]
-        return events.decode_gtid_tagged(body) if kind == Kind.GTID_TAGGED else events.decode_gtid(body, kind)
+        return events.decode_any_gtid(kind, data[HEADER_LENGTH : length - trailer])

@@ -6,14 +6,24 @@ The file is read once. Only the GTID event of each transaction is decoded, since
 
 from __future__ import annotations
 
-import struct
 import zlib
 from typing import Callable
 
-from ..backup.stream.contents import CRC32, CRC32_RESIDUE, gtid_event
-from ..binlog.events import CHECKSUM_LENGTH, GTID_KINDS, HEADER_LENGTH, MAGIC, GtidEvent, Kind
+from ..binlog.events import (
+    CHECKSUM_LENGTH,
+    CRC32_RESIDUE,
+    GTID_KINDS,
+    HEADER,
+    HEADER_LENGTH,
+    KIND_AND_LENGTH,
+    MAGIC,
+    GtidEvent,
+    Kind,
+    append_checksum,
+    decode_any_gtid,
+    format_has_checksums,
+)
 
-_KIND_AND_LENGTH = struct.Struct("<4xB4xI6x")
 _FOREIGN_SERVER_ID = 0xFFFFFFFF
 """A server_id that differs from the restored copy's."""
 
@@ -61,13 +71,9 @@ class TruncationFinder:
             return b""
         body = len(MAGIC).to_bytes(8, "little") + following.encode()
         length = HEADER_LENGTH + len(body) + self._trailer
-        event = (
-            struct.pack(
-                "<IBIIIH", 0, Kind.ROTATE, _FOREIGN_SERVER_ID, length, (self.keep_bytes + length) & 0xFFFFFFFF, 0
-            )
-            + body
-        )
-        return event + zlib.crc32(event).to_bytes(CHECKSUM_LENGTH, "little")[: self._trailer]
+        end = (self.keep_bytes + length) & 0xFFFFFFFF
+        event = HEADER.pack(0, Kind.ROTATE, _FOREIGN_SERVER_ID, length, end, 0) + body
+        return append_checksum(event) if self._trailer else event
 
     def feed(self, piece: bytes) -> bool:
         """Process the next chunk. Return whether more of the file is needed."""
@@ -81,20 +87,20 @@ class TruncationFinder:
                 return True
             if len(buffer) - at < HEADER_LENGTH:
                 break
-            kind, length = _KIND_AND_LENGTH.unpack_from(buffer, at)
+            kind, length = KIND_AND_LENGTH.unpack_from(buffer, at)
             length = max(length, HEADER_LENGTH)
             needs_decoding = kind in GTID_KINDS or kind == Kind.FORMAT_DESCRIPTION
             if needs_decoding and len(buffer) - at < length:
                 break
             self._begins, self._kind = self._next, kind
             if kind == Kind.FORMAT_DESCRIPTION:
-                self._trailer = CHECKSUM_LENGTH if buffer[at + length - CHECKSUM_LENGTH - 1] == CRC32 else 0
+                self._trailer = CHECKSUM_LENGTH if format_has_checksums(buffer[at : at + length]) else 0
             elif needs_decoding:
                 if self._trailer and zlib.crc32(buffer[at : at + length]) != CRC32_RESIDUE:
                     # Checksum mismatch: neither the event's timestamp nor its length can be trusted.
                     self._ended = True
                     return False
-                event = gtid_event(kind, buffer[at + HEADER_LENGTH : at + length - self._trailer])
+                event = decode_any_gtid(kind, buffer[at + HEADER_LENGTH : at + length - self._trailer])
                 if not self._includes(event):
                     self._ended = True
                     return False

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import struct
 import uuid
+import zlib
 
 import pytest
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog import events
@@ -14,6 +15,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import Gtid
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from . import file_builder
 from .samples import NAMES, content, opened
 
 
@@ -209,3 +211,34 @@ def test_gtid_fast_path_matches_slow_path_for_any_changed_byte(length: bytes) ->
         for value in range(256):
             other = body[:place] + bytes([value]) + body[place + 1 :]
             assert read(events.decode_gtid, other) == read(events._gtid_by_fields, other)
+
+
+def test_header_layouts_agree() -> None:
+    raw = file_builder.header(Kind.XID, 12, begin=100, flags=8)
+    assert events.HEADER.unpack(raw) == (1, Kind.XID, 7, 31, 131, 8)
+    assert events.KIND_AND_LENGTH.unpack(raw) == (Kind.XID, 31)
+    assert events.HEADER.size == events.KIND_AND_LENGTH.size == events.HEADER_LENGTH
+
+
+@given(st.binary(), st.integers(0))
+def test_only_intact_event_has_crc32_residue(data: bytes, bit: int) -> None:
+    event = bytearray(events.append_checksum(data))
+    assert event[: -events.CHECKSUM_LENGTH] == data
+    assert zlib.crc32(event) == events.CRC32_RESIDUE
+    event[bit // 8 % len(event)] ^= 1 << bit % 8
+    assert zlib.crc32(event) != events.CRC32_RESIDUE
+
+
+@pytest.mark.parametrize("checksum", [True, False])
+def test_format_description_declares_whether_events_have_checksums(checksum: bool) -> None:
+    data = bytes(file_builder.Log(checksum=checksum).data[len(events.MAGIC) :])
+    _kind, length = events.KIND_AND_LENGTH.unpack_from(data)
+    assert events.format_has_checksums(data[:length]) is checksum
+
+
+def test_decode_any_gtid_decodes_plain_tagged_and_anonymous_events() -> None:
+    origin = file_builder.UUID
+    assert events.decode_any_gtid(Kind.GTID, file_builder.plain(5, origin, "", 300)).gtid == events.Gtid(origin, "", 5)
+    tagged = events.decode_any_gtid(Kind.GTID_TAGGED, file_builder.tagged(5, origin, "blue", 300))
+    assert tagged.gtid == events.Gtid(origin, "blue", 5)
+    assert events.decode_any_gtid(Kind.ANONYMOUS_GTID, bytes(25)).gtid is None

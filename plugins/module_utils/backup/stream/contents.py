@@ -7,28 +7,27 @@ Verifies every event's checksum, and collects the GTIDs, offsets and commit time
 from __future__ import annotations
 
 import dataclasses
-import struct
 import zlib
 from typing import Iterable, Iterator, NamedTuple, Optional
 
 from ...binlog import events
-from ...binlog.events import CHECKSUM_LENGTH, CONTROL_KINDS, GTID_KINDS, HEADER_LENGTH, MAGIC, GtidEvent, Kind
+from ...binlog.events import (
+    CHECKSUM_LENGTH,
+    CONTROL_KINDS,
+    CRC32_RESIDUE,
+    GTID_KINDS,
+    HEADER,
+    HEADER_LENGTH,
+    MAGIC,
+    GtidEvent,
+    Kind,
+)
 from ...errors import HaError
 from ...gtid import EMPTY, GtidSet
 
-CRC32_RESIDUE = 0x2144DF1C
-"""The CRC-32 of any data that is followed by its own CRC-32."""
-CRC32 = 1
-"""The checksum algorithm code in a Format_description event."""
-_HEADER = struct.Struct("<IBIIIH")
 _NOTABLE = GTID_KINDS | CONTROL_KINDS
 _LARGEST = 1 << 28
 """Maximum size in bytes of an event that is held in memory."""
-
-
-def gtid_event(kind: int, body: bytes) -> GtidEvent:
-    """:raises HaError: ``binlog_event_malformed``."""
-    return events.decode_gtid_tagged(body) if kind == Kind.GTID_TAGGED else events.decode_gtid(body, kind)
 
 
 class GtidCollector:
@@ -75,6 +74,7 @@ def walk(chunks: Iterable[bytes]) -> Iterator[Event]:
     source = iter(chunks)
     buffer, at, offset = b"", 0, 0
     checksums = True
+    unpack = HEADER.unpack_from
 
     def more(wanted: int) -> bool:
         nonlocal buffer, at
@@ -95,7 +95,7 @@ def walk(chunks: Iterable[bytes]) -> Iterator[Event]:
     while len(buffer) > at or more(1):
         if len(buffer) - at < HEADER_LENGTH and not more(HEADER_LENGTH):
             raise Broken(offset, "the file ends inside an event header")
-        _when, kind, _server, length, position, _flags = _HEADER.unpack_from(buffer, at)
+        _when, kind, _server, length, position, _flags = unpack(buffer, at)
         if length < HEADER_LENGTH or position != (offset + length) & 0xFFFFFFFF:
             raise Broken(offset, f"an event of {length} bytes that ends at {position}")
         notable = kind in _NOTABLE
@@ -114,8 +114,7 @@ def walk(chunks: Iterable[bytes]) -> Iterator[Event]:
             if notable:
                 body = chunk
         if kind == Kind.FORMAT_DESCRIPTION:
-            checksums = body[-CHECKSUM_LENGTH - 1] == CRC32
-            # This checksum was computed before the in-use flag was set.
+            checksums = events.format_has_checksums(body)
             valid = events.format_checksum_valid(body)
         else:
             valid = not checksums or crc == CRC32_RESIDUE
@@ -170,7 +169,7 @@ def read(chunks: Iterable[bytes]) -> Contents:
             at = event.offset
             if event.kind in GTID_KINDS:
                 close(event.offset)
-                opened = event.offset, gtid_event(event.kind, event.body)
+                opened = event.offset, events.decode_any_gtid(event.kind, event.body)
             elif event.kind in CONTROL_KINDS:
                 close(event.offset)
                 found.size = event.end

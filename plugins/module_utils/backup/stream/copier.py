@@ -14,30 +14,29 @@ import zlib
 from typing import Optional, Protocol, Union
 
 from ...binlog import events
-from ...binlog.events import CHECKSUM_LENGTH, GTID_KINDS, HEADER_LENGTH, Kind
+from ...binlog.events import (
+    CHECKSUM_LENGTH,
+    CONTROL_KINDS,
+    CRC32_RESIDUE,
+    GTID_KINDS,
+    HEADER,
+    HEADER_LENGTH,
+    Kind,
+    decode_any_gtid,
+)
 from ...errors import HaError
 from ...gtid import GtidSet
 from . import protocol
-from .contents import CRC32, CRC32_RESIDUE, gtid_event
 
-_HEAD = struct.Struct("<IBIBIIIH")
+_HEAD = struct.Struct("<IB" + HEADER.format.lstrip("<"))
 """A packet's length and sequence number, its status byte, and the header of its event."""
 _BEFORE = 5
 """Bytes of a packet before the event."""
-_ARTIFICIAL = 0x20
+_ARTIFICIAL = int(events.Flag.ARTIFICIAL)
 _LARGE = 1 << 20
 """Events of this size or more are passed on in chunks, because one can be a gigabyte."""
-_HEARTBEATS = (27, 41)
-_NOTABLE = frozenset(
-    {
-        Kind.ROTATE,
-        Kind.STOP,
-        Kind.FORMAT_DESCRIPTION,
-        *GTID_KINDS,
-        Kind.PREVIOUS_GTIDS,
-        *_HEARTBEATS,
-    }
-)
+_HEARTBEATS = (Kind.HEARTBEAT, Kind.HEARTBEAT_V2)
+_NOTABLE = GTID_KINDS | CONTROL_KINDS
 
 
 class Sink(Protocol):
@@ -125,7 +124,7 @@ class Copier:
                 if kind in GTID_KINDS:
                     self._expect(position, length, log_position, kind)
                     self._begin(
-                        gtid_event(kind, bytes(view[begin + HEADER_LENGTH : stop - checksums * CHECKSUM_LENGTH])),
+                        decode_any_gtid(kind, bytes(view[begin + HEADER_LENGTH : stop - checksums * CHECKSUM_LENGTH])),
                         position,
                     )
                 elif kind in _NOTABLE:
@@ -195,7 +194,7 @@ class Copier:
         if kind == Kind.FORMAT_DESCRIPTION:
             if zlib.crc32(event) != CRC32_RESIDUE:
                 raise self._damaged("the checksum of the Format_description event is wrong")
-            self._checksums = event[-CHECKSUM_LENGTH - 1] == CRC32
+            self._checksums = events.format_has_checksums(event)
         # An artificial event, which is in no file, may or may not have a checksum.
         checked = self._checksums if log_position and not flags & _ARTIFICIAL else zlib.crc32(event) == CRC32_RESIDUE
         body = event[HEADER_LENGTH : -CHECKSUM_LENGTH if checked else None]

@@ -9,9 +9,8 @@ at that position, just as the source does.
 from __future__ import annotations
 
 import struct
-import zlib
 
-from ...binlog.events import HEADER_LENGTH, MAGIC, Kind
+from ...binlog.events import CHECKSUM_LENGTH, HEADER, HEADER_LENGTH, MAGIC, Kind, append_checksum
 from ...errors import HaError
 from .protocol import LARGEST
 
@@ -19,7 +18,6 @@ _HEAD = struct.Struct("<IB")
 """The header of an event's only packet: its length, sequence number 0, and OK."""
 _LENGTH = struct.Struct("<9xI")
 """The length field of an event header."""
-_EVENT = struct.Struct("<IBIIIH")
 _ARTIFICIAL = 0x20
 
 
@@ -33,8 +31,7 @@ def heartbeat_event(file: str) -> bytes:
 
 
 def _event_packet(kind: int, body: bytes, flags: int) -> bytes:
-    event = _EVENT.pack(0, kind, 0, HEADER_LENGTH + len(body) + 4, 0, flags) + body
-    event += struct.pack("<I", zlib.crc32(event))
+    event = append_checksum(HEADER.pack(0, kind, 0, HEADER_LENGTH + len(body) + CHECKSUM_LENGTH, 0, flags) + body)
     return _HEAD.pack(len(event) + 1, 0) + event
 
 
