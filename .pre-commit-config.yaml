@@ -5,22 +5,22 @@ repos:
   - repo: local
     hooks:
       - id: ruff-check
-        name: ruff finds nothing
+        name: Lint Python with ruff
         entry: build/venv/bin/ruff check --force-exclude
         language: system
         types: [python]
       - id: ruff-format
-        name: Python has its form (make format)
+        name: Check Python formatting (make format)
         entry: build/venv/bin/ruff format --force-exclude --check
         language: system
         types: [python]
       - id: yamllint
-        name: yamllint finds nothing
+        name: Lint YAML with yamllint
         entry: build/venv/bin/yamllint --strict
         language: system
         types: [yaml]
       - id: leaks
-        name: no secret, and nothing that belongs to one machine
-        entry: build/venv/bin/python -m pytest -q tests/gates/test_package.py -k belongs_to_one_machine
+        name: Check for secrets and machine-specific content
+        entry: build/venv/bin/python -m pytest -q tests/gates/test_package.py -k machine_specific_content
         language: system
         pass_filenames: false

@@ -3,13 +3,13 @@ SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
 
-# Of `make drill` primary_crash, of `make drills` all.
+# Default: primary_crash for `make drill`, all scenarios for `make drills`.
 SCENARIO ?=
 LAB_STATE_DIR ?= build/lab$(if $(LAB_NAME),-$(LAB_NAME))
 export LAB_STATE_DIR
 yes = $(filter yes Yes YES,$(1))
 
-# These need routed zones and HAProxy, and get a lab of their own beside the ordinary one (lab/README.md).
+# These need routed zones and HAProxy, and run in a separate lab next to the main one (lab/README.md).
 ROUTED_DRILLS := routed_crash routed_partition routed_shutdown balancer read_replicas
 ifeq ($(SCENARIO),read_replicas)
 export LAB_DB_HOSTS ?= 5
@@ -22,7 +22,7 @@ else ifneq ($(if $(LAB_NAME),,$(call yes,$(LAB_ROUTED))),)
 LAB_COMPANION := $(or $(LAB_COMPANION),routed)
 endif
 export LAB_COMPANION
-# The benchmarks measure HAProxy beside the VIP.
+# The benchmarks measure HAProxy as well as the VIP.
 ifneq ($(filter bench bench-load,$(MAKECMDGOALS)),)
 export LAB_HAPROXY ?= yes
 endif
@@ -32,17 +32,17 @@ export ANSIBLE_CONFIG := $(CURDIR)/ansible.cfg
 export ANSIBLE_INVENTORY := $(abspath $(LAB_STATE_DIR))$(addprefix .,$(LAB_COMPANION))/inventory/hosts.yml
 export ANSIBLE_COLLECTIONS_PATH := $(CURDIR)/build/collections
 export PYTHONPATH := $(CURDIR)
-# With it, each of the many processes of tests and drills compiles the library anew.
+# Otherwise each of the many test and drill processes would recompile the library.
 unexport PYTHONDONTWRITEBYTECODE
 export PATH := $(CURDIR)/build/venv/bin:$(PATH)
 
-# These make an InnoDB Cluster of the lab, and leave it one.
+# These convert the lab to an InnoDB Cluster and do not convert it back.
 GROUP_DRILLS := cluster_primary_crash cluster_majority_loss cluster_complete_outage cluster_members multi_primary_conflict router_restart
-# Drills without a playbook: python -m drills NAME. Those of the cluster need a deployed one.
+# Drills without a playbook: python -m drills NAME. Those that use the cluster need it deployed.
 OWN_DRILLS := two_phase_commit rewind rewind_refused clone_rejoin reconcile ordinary_month power_cut second_crash upgrade stream_torn stream_gap backup_methods drop_table restore_verification table_recovery point_in_time alerts migrate_to_cluster $(GROUP_DRILLS) $(ROUTED_DRILLS)
-# These need a manager, as do those of the playbook.
+# These need a manager, as the playbook drills do.
 MANAGED_DRILLS := ordinary_month power_cut second_crash upgrade $(ROUTED_DRILLS)
-# Those of the playbook failover_drill; what else has a name is a scenario of the fault matrix.
+# Scenarios of the failover_drill playbook. Any other name is a scenario of the fault matrix.
 PLAYBOOK_DRILLS := $(shell sed -n 's/^  \([a-z0-9_]*\):$$/\1/p' playbooks/vars/drill_scenarios.yml)
 MATRIX_DRILL = $(filter-out $(OWN_DRILLS) $(PLAYBOOK_DRILLS),$(SCENARIO))
 
@@ -51,7 +51,7 @@ DRILL_ARGS = $(if $(SEED),--seed $(SEED)) $(if $(DRIVER),--driver $(DRIVER))
 MATRIX_ARGS = $(if $(MEGABYTES),--megabytes $(MEGABYTES)) $(DRILL_ARGS)
 LAB := $(VENV)/python -m lab
 PYTEST := $(VENV)/python -m pytest
-# On all cores; what shares a group (tests/conftest.py) runs one after the other, servers last.
+# Use all cores. Tests in one group (tests/conftest.py) run sequentially, server tests last.
 PARALLEL := -n auto --maxprocesses 8 --dist loadgroup --no-loadscope-reorder
 PLAYBOOK := $(VENV)/ansible-playbook
 
@@ -61,38 +61,38 @@ help: ## list the targets
 	@echo "Variables: SCENARIO, GATE, REPEAT, ROUNDS, DRIVER, SEED, CASE, COMMITS, DELAY, MEGABYTES, MUTANT, MINUTES, RUNS, PYTEST_ARGS, LAB_NAME, LAB_DB_HOSTS, LAB_ROUTED, LAB_HAPROXY, LAB_ZONES, LAB_SUBNET, LAB_BASE_IMAGE, LAB_MIRROR, LAB_UNTIDY, LAB_SEED, LAB_MYSQLD, LAB_NEXT_MYSQLD (lab/README.md)"
 
 .PHONY: venv
-venv: ## virtual environment with the pinned requirements
+venv: ## create the virtual environment with the pinned requirements
 	@lab/make-venv
 	@$(LAB) collections >/dev/null
 
 .PHONY: engine
-engine: venv ## make sure that a Docker engine answers (installs and starts one if none does)
+engine: venv ## ensure that a Docker engine is running (installs and starts one if necessary)
 	@$(LAB) engine
 
 .PHONY: lab-up
-lab-up: venv ## bring the lab up: 3 database hosts, 1 control host, 1 application host
+lab-up: venv ## start the lab: 3 database hosts, 1 control host, 1 application host
 	@$(LAB) up
 
 .PHONY: lab-down
-lab-down: venv ## remove hosts, network and data, also of the routed drills; stop the engine if a lab started it
+lab-down: venv ## remove hosts, network and data, including the routed drills' labs; stop the engine if a lab started it
 	@$(LAB) down
 
 .PHONY: lab-purge
-lab-purge: venv ## lab-down, and remove the images
+lab-purge: venv ## like lab-down, and also remove the images
 	@$(LAB) purge
 
 .PHONY: lab-status
-lab-status: venv ## what runs
+lab-status: venv ## show the state of each lab host
 	@$(LAB) status
 
 .PHONY: demo
-demo: lab-up ## a cluster with a manager, a crash of the primary under load, the automatic failover, and the verdict
+demo: lab-up ## deploy a cluster with a manager, crash the primary under load, fail over automatically, print the verdict
 	$(PLAYBOOK) lossless.mysql_ha.site -e mysql_ha_manager_hosts=mysql_control
 	$(PLAYBOOK) lossless.mysql_ha.failover_drill -e drill_scenario=primary_crash
 	@$(LAB) verdict
 
 .PHONY: drill
-drill: $(if $(filter $(MANAGED_DRILLS) $(PLAYBOOK_DRILLS),$(or $(SCENARIO),primary_crash)),managed,$(if $(filter-out two_phase_commit $(GROUP_DRILLS),$(SCENARIO)),deployed,lab-up)) ## one drill: SCENARIO=primary_crash (README.md), two_phase_commit, rewind, rewind_refused, clone_rejoin, reconcile, routed_crash, or one of the matrix
+drill: $(if $(filter $(MANAGED_DRILLS) $(PLAYBOOK_DRILLS),$(or $(SCENARIO),primary_crash)),managed,$(if $(filter-out two_phase_commit $(GROUP_DRILLS),$(SCENARIO)),deployed,lab-up)) ## run one drill: SCENARIO=primary_crash (README.md), two_phase_commit, rewind, rewind_refused, clone_rejoin, reconcile, routed_crash, or a fault matrix scenario
 ifneq ($(MATRIX_DRILL),)
 	$(VENV)/python -m drills matrix $(SCENARIO) $(if $(REPEAT),--repeat $(REPEAT)) $(if $(RUN_SEED),--run-seed $(RUN_SEED)) $(MATRIX_ARGS)
 else
@@ -104,17 +104,17 @@ else
 endif
 
 .PHONY: drills
-drills: deployed ## the fault matrix: GATE=1, REPEAT=5, SCENARIO=name, DRIVER=manager|procedure, SEED=, RUN_SEED=
+drills: deployed ## run the fault matrix: GATE=1, REPEAT=5, SCENARIO=name, DRIVER=manager|procedure, SEED=, RUN_SEED=
 	$(VENV)/python -m drills matrix $(SCENARIO) $(if $(GATE),--gate) $(if $(REPEAT),--repeat $(REPEAT)) \
 	  $(if $(RUN_SEED),--run-seed $(RUN_SEED)) $(MATRIX_ARGS)
 
 .PHONY: soak
-soak: deployed ## faults at random: MINUTES=30, SEED=, ROUND_SEED=, DRIVER=
+soak: deployed ## inject random faults: MINUTES=30, SEED=, ROUND_SEED=, DRIVER=
 	$(VENV)/python -m drills soak $(if $(MINUTES),--minutes $(MINUTES)) $(if $(ROUND_SEED),--round-seed $(ROUND_SEED)) \
 	  $(DRILL_ARGS)
 
 .PHONY: drills-ansible
-drills-ansible: lab-up ## every drill of the playbook failover_drill, and one that must fail
+drills-ansible: lab-up ## run every drill of the failover_drill playbook, including one that must fail
 	$(PYTEST) tests/playbook_drills $(PYTEST_ARGS)
 
 .PHONY: deployed
@@ -128,12 +128,12 @@ ifneq ($(HAS_HAPROXY),)
 endif
 
 .PHONY: format
-format: venv ## Python in its form, with those fixes of the linter that are safe
+format: venv ## format the Python code and apply the linter's safe fixes
 	$(VENV)/ruff check --fix-only .
 	$(VENV)/ruff format .
 
 .PHONY: docs
-docs: venv ## the manual and the reference as a site that opens from a folder: build/docs/index.html
+docs: venv ## build the manual and the reference as a static site: build/docs/index.html
 	$(VENV)/pip install -qq -r docs/site/requirements.txt
 	rm -rf build/docs build/docs-source && install -d -m 0700 build/docs-source/reference
 	git ls-files '*.md' extensions roles changelogs plugins/modules COPYING LICENSES | grep -v '^\.' | xargs cp --parents -t build/docs-source
@@ -142,19 +142,19 @@ docs: venv ## the manual and the reference as a site that opens from a folder: b
 	$(VENV)/sphinx-build -q -W -c docs/site -d build/docs-source/.trees build/docs-source build/docs
 
 .PHONY: static
-static: venv ## linters, types, documentation, packaging
+static: venv ## run the static checks: linters, types, documentation, packaging
 	$(PYTEST) tests/gates $(PYTEST_ARGS)
 
 .PHONY: unit
-unit: venv ## tests that need nothing but Python
+unit: venv ## run the unit tests (need only Python)
 	$(PYTEST) $(PARALLEL) tests/unit tests/lab -m "not lab and not long" $(PYTEST_ARGS)
 
 .PHONY: integration
-integration: lab-up ## tests on the lab's servers
+integration: lab-up ## run the integration tests on the lab's servers
 	$(PYTEST) tests/integration $(PYTEST_ARGS)
 
 .PHONY: molecule
-molecule: lab-up ## the roles, by Molecule, on the lab's hosts
+molecule: lab-up ## test the roles with Molecule on the lab's hosts
 	$(VENV)/molecule test --all
 
 .PHONY: managed
@@ -162,21 +162,21 @@ managed: deployed
 	@$(LAB) exec control1 -- systemctl is-active lossless-mysql-ha-manager >/dev/null 2>&1 || $(PLAYBOOK) lossless.mysql_ha.manager
 
 .PHONY: bench
-bench: managed ## benchmarks (benchmarks/README.md)
+bench: managed ## run the benchmarks (benchmarks/README.md)
 	$(VENV)/python -m benchmarks $(BENCH_ARGS)
 
 .PHONY: bench-manager
-bench-manager: managed ## the manager's write outages, in turn with Group Replication's: RUNS=20
+bench-manager: managed ## measure the manager's write outage, alternating with Group Replication: RUNS=20
 	$(VENV)/python -m benchmarks group_replication $(if $(RUNS),--runs $(RUNS))
 
 .PHONY: bench-load
-bench-load: managed ## full load on all cores without a false failover: MINUTES=10
+bench-load: managed ## check that full load on all cores causes no false failover: MINUTES=10
 	$(VENV)/python -m benchmarks.false_failover $(if $(MINUTES),--minutes $(MINUTES))
 
 .PHONY: test
-test: lab-up ## all but the long suites (test-long, drills, molecule, bench); ends with pytest's summary
+test: lab-up ## run everything except the long suites (test-long, drills, molecule, bench); ends with pytest's summary
 	$(PYTEST) $(PARALLEL) -m "not long" tests/gates tests/unit tests/lab tests/integration tests/system $(PYTEST_ARGS)
 
 .PHONY: test-long
-test-long: deployed ## what takes minutes each: clones that break off, and the drills of the way back with their mutants
+test-long: deployed ## run the tests that take minutes each: interrupted clones, and the rejoin drills with their mutants
 	$(PYTEST) -m long tests/unit tests/integration tests/system $(PYTEST_ARGS)

@@ -1,4 +1,4 @@
-"""What drills and benchmarks share: how to reach the lab's cluster, write to it, break it, and have it whole again."""
+"""Shared code for drills and benchmarks: connect to the lab cluster, write to it, inject faults and repair it."""
 
 from __future__ import annotations
 

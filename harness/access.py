@@ -1,4 +1,4 @@
-"""How to reach the cluster: read by Ansible from its inventory and variables, so nothing is said twice."""
+"""Connection details of the cluster, read from the Ansible inventory and variables so that they are defined once."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ _DOCUMENT, _CA = WORK / "access.json", WORK / "ca.pem"
 
 
 class Endpoint(NamedTuple):
-    """Where a client connects."""
+    """An address and port that clients connect to."""
 
     address: str
     port: int
@@ -34,13 +34,13 @@ class Endpoint(NamedTuple):
 
 @dataclass(frozen=True)
 class Access:
-    """How to reach and log in to the cluster.
+    """Addresses and credentials of the cluster.
 
-    :param address: the VIP; empty when the cluster has none.
-    :param ca: a file on this machine.
-    :param write_ports: by member; only those that have one.
-    :param haproxy_writer: of the first HAProxy host; None when the inventory has none.
-    :param haproxy_reader: likewise.
+    :param address: the VIP; empty if the cluster has none.
+    :param ca: path of the CA certificate on this machine.
+    :param write_ports: write port by member name, for the members that have one.
+    :param haproxy_writer: writer endpoint of the first HAProxy host; None if the inventory has no such host.
+    :param haproxy_reader: reader endpoint of the same host.
     """
 
     cluster: str
@@ -63,7 +63,7 @@ class Access:
 
     @property
     def write_endpoint(self) -> Endpoint:
-        """Where applications write: the VIP, or else HAProxy's writer port.
+        """The endpoint for application writes: the VIP, or else HAProxy's writer port.
 
         :raises HarnessError: the cluster has neither.
         """
@@ -75,14 +75,14 @@ class Access:
 
     @property
     def read_endpoint(self) -> Endpoint:
-        """Where applications read: HAProxy's reader port, or else where they write."""
+        """The endpoint for application reads: HAProxy's reader port, or else the write endpoint."""
         return self.haproxy_reader or self.write_endpoint
 
 
 def read() -> Access:
-    """Ask Ansible.
+    """Read the connection details from Ansible and cache them.
 
-    :raises HarnessError: it does not know, or the cluster is no lab: benchmarks kill, wipe and change servers.
+    :raises HarnessError: the playbook failed, or the inventory is not a lab (benchmarks kill, wipe and change servers).
     """
     WORK.mkdir(mode=0o700, parents=True, exist_ok=True)
     play("access.yml", bench_access=str(_DOCUMENT), bench_ca=str(_CA))
@@ -90,22 +90,22 @@ def read() -> Access:
 
 
 def known() -> Access:
-    """What Ansible said the last time, for other processes of the same session.
+    """Return the details cached by the last ``read``, for use by other processes of the same run.
 
-    :raises HarnessError: as ``read``.
+    :raises HarnessError: nothing is cached, or the inventory is not a lab.
     """
     try:
         found = json.loads(_DOCUMENT.read_text())
     except FileNotFoundError as error:
-        raise HarnessError("nobody has asked Ansible yet how to reach the cluster") from error
+        raise HarnessError(f"{_DOCUMENT} does not exist: call harness.access.read() first") from error
     if not found["lab"]:
-        raise HarnessError("the inventory is not a lab's (no lab_name): benchmarks kill servers")
+        raise HarnessError("refusing an inventory that is not a lab (lab_name is not set): benchmarks kill servers")
     return _parse(found, _CA)
 
 
 def _parse(found: dict[str, Any], ca: Path) -> Access:
-    def login(who: str) -> Login:
-        return Login(found[f"{who}_user"], found[f"{who}_password"], ca=str(ca))
+    def login(account_name: str) -> Login:
+        return Login(found[f"{account_name}_user"], found[f"{account_name}_password"], ca=str(ca))
 
     def haproxy(kind: str) -> Endpoint | None:
         return Endpoint(found["haproxy"][0], int(found[f"haproxy_{kind}_port"])) if found.get("haproxy") else None
@@ -134,9 +134,9 @@ def _parse(found: dict[str, Any], ca: Path) -> Access:
 
 
 def account(primary: str, user: str, duty: str, place: Path) -> str:
-    """Make an account with the grants of a duty, for a program of ours.
+    """Create a MySQL account with the grants of ``duty``, for a drill or benchmark program.
 
-    :param place: a directory for its password.
+    :param place: the directory for the password file.
     :returns: the password.
     """
     secret = place / "password"
@@ -147,13 +147,16 @@ def account(primary: str, user: str, duty: str, place: Path) -> str:
 
 
 def play(playbook: str, **variables: Any) -> str:
-    """Run a playbook of this directory, or one of the collection by its full name.
+    """Run a playbook from this directory, or a collection playbook given by its fully qualified name.
 
-    :returns: what it said.
-    :raises HarnessError: it failed.
+    :returns: its standard output.
+    :raises HarnessError: the playbook failed.
     """
-    own = Path(__file__).with_name(playbook)
-    command = [str(Path(sys.executable).with_name("ansible-playbook")), str(own) if own.exists() else playbook]
+    local_path = Path(__file__).with_name(playbook)
+    command = [
+        str(Path(sys.executable).with_name("ansible-playbook")),
+        str(local_path) if local_path.exists() else playbook,
+    ]
     command += ["-e", json.dumps(variables)]
     done = subprocess.run(
         command, check=False, capture_output=True, text=True, timeout=_PLAYBOOK_SECONDS, env=environment()
@@ -164,7 +167,7 @@ def play(playbook: str, **variables: Any) -> str:
 
 
 def environment() -> dict[str, str]:
-    """For a playbook: this checkout's collection and the lab's inventory, unless something else is said."""
+    """Return the environment for ansible-playbook; it defaults to this checkout's collection and the lab inventory."""
     found = {"ANSIBLE_CONFIG": str(CHECKOUT / "ansible.cfg"), **os.environ}
     found.setdefault("ANSIBLE_COLLECTIONS_PATH", str(CHECKOUT / "build" / "collections"))
     found.setdefault("ANSIBLE_INVENTORY", _inventory())

@@ -1,22 +1,22 @@
 ---
-# Variables: bench_access (file to write), bench_ca (copy of the authority's certificate to write).
-# Where the cluster is and how to get in, as Ansible knows it, for programs that are not Ansible. Changes no server.
-- name: What the benchmarks need to reach the cluster
+# Variables: bench_access (output file), bench_ca (where to copy the CA certificate).
+# Export the cluster's addresses and credentials for programs outside Ansible. Changes no server.
+- name: Export the connection details of the cluster
   hosts: "{{ mysql_ha_control_hosts | default('mysql_control') }}"
   gather_facts: false
   any_errors_fatal: true
   vars_files: [../playbooks/vars/connection.yml]
   tasks:
-    - name: Access
+    - name: Export from one control host
       run_once: true
       block:
-        - name: Certificate of the authority
+        - name: Fetch the CA certificate
           ansible.builtin.fetch:
             src: "{{ mysql_ha_ca_cert | default('/etc/lossless-mysql-ha/tls/ca.pem') }}"
             dest: "{{ bench_ca }}"
             flat: true
 
-        - name: Members, addresses and accounts
+        - name: Write the members, addresses and accounts
           delegate_to: localhost
           become: false
           no_log: true

@@ -1,11 +1,11 @@
 ---
-# Variables: bench_primary. The account that the benchmarks write with is the drill's.
-- name: Account of the benchmarks' writers
+# Variables: bench_primary. The benchmarks write with the drill account.
+- name: Set up the account for benchmark writers
   hosts: "{{ bench_primary | default('localhost') }}"
   gather_facts: false
   become: true
   tasks:
-    - name: Account
+    - name: Create the account
       lossless.mysql_ha.mysql_account:
         user: "{{ drill_user | default('lossless_drill') }}"
         duty: drill

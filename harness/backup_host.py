@@ -1,7 +1,8 @@
 """The lab's backup host.
 
-Backups of servers beside the cluster (``side_server.py``), on their own host: by this checkout's library, without
-Ansible. Such servers can be purged, upgraded and filled with gigabytes while the cluster stays as it is."""
+Backs up standalone servers (``side_server.py``) on the host where they run, by calling this checkout's library without
+Ansible. These servers can be purged, upgraded and filled with gigabytes without affecting the cluster.
+"""
 
 from __future__ import annotations
 
@@ -31,24 +32,24 @@ from lab.process import wait_until
 HOST = "app1"
 """The lab's backup host."""
 METHODS = ("clone", "mysqldump", "mydumper")
-"""Those that it can install."""
+"""The backup methods that can be installed on it."""
 PLACE = "/var/lib/lab-backups"
 REPOSITORY, COPY = f"{PLACE}/repository", f"{PLACE}/copy"
 KILLED = "killed"
-"""The code of a job that ended without a word."""
+"""The error code of a job that was killed before it printed a result."""
 _UNIT = "lab-backups-stream"
 _LIBRARY = "ansible_collections/lossless/mysql_ha/plugins/module_utils"
-_WITHIN = 120.0
+_ARCHIVE_TIMEOUT = 120.0
 
 
 def source(number: int, **more: str) -> Mapping[str, str]:
-    """Settings of a server that is backed up."""
+    """Return the mysqld settings of a server to be backed up."""
     own = {"server_id": str(number), "port": str(33310 + number), "plugin_load_add": "mysql_clone.so"}
     return {**own, "binlog_transaction_compression": "ON", **more}
 
 
 def install_mydumper(hosts: Hosts) -> None:
-    """apt removes the package mysql-server for it: the service, which a backup host does not need. mysqld stays."""
+    """Install mydumper. apt removes mysql-server (the service, which a backup host does not need) but keeps mysqld."""
     install = (
         "apt-get update && apt-mark manual 'mysql-*' && DEBIAN_FRONTEND=noninteractive apt-get install -y mydumper"
     )
@@ -56,7 +57,7 @@ def install_mydumper(hosts: Hosts) -> None:
 
 
 def deploy(hosts: Hosts) -> None:
-    """The role ``backup`` for the cluster, with a unit for each method that no timer starts; unless it is there."""
+    """Deploy the ``backup`` role unless it is active, with one unit per method whose timer never fires."""
     units = ["lossless-mysql-ha-stream", *(f"lossless-mysql-ha-full@{method}.timer" for method in METHODS)]
     if set(hosts.run(HOST, "systemctl", "is-active", *units, check=False).split()) != {"active"}:
         install_mydumper(hosts)
@@ -65,9 +66,9 @@ def deploy(hosts: Hosts) -> None:
 
 
 class Backups:
-    """A repository with its stream, and one restored copy at a time.
+    """A backup repository with its binlog archiver, and at most one restored copy.
 
-    ``program``: what does the jobs, with its first arguments; it lies in ``root``.
+    ``program`` is the script in ``root`` that runs the jobs, followed by its leading arguments.
     """
 
     def __init__(self, hosts: Hosts, servers: Sequence[Server]) -> None:
@@ -76,7 +77,7 @@ class Backups:
         self.password = accounts.random_password()
         self.program = "backup_job.py"
         self.root = Path(f"/proc/{hosts.pid(self._first.host)}/root{PLACE}")
-        """Its directory as this machine sees it."""
+        """The working directory, as a path on this machine."""
 
     def create(self) -> None:
         self.remove()
@@ -104,7 +105,7 @@ class Backups:
         (self.root / name).touch(mode=0o600)
         (self.root / name).write_text(json.dumps({**values, "password": self.password}))
 
-    # --- the stream --------------------------------------------------------------------------------------------------
+    # --- binlog archiver ---------------------------------------------------------------------------------------------
     def start_stream(self) -> None:
         self._first.shell(
             f"systemd-run --quiet --collect --unit={_UNIT} --setenv=PYTHONPATH={PLACE}"
@@ -115,40 +116,46 @@ class Backups:
         self._first.shell(f"systemctl stop {_UNIT} 2>/dev/null || true")
 
     def catch_up(self, server: Server) -> None:
-        """Wait until the stream has on its disk what that server has executed. :raises LabError: it does not."""
-        wanted, status = server.executed(), self.root / "repository" / "stream" / "status.json"
+        """Wait until the archiver has flushed every transaction that ``server`` has executed.
+
+        :raises LabError: on timeout.
+        """
+        executed_gtids, status = server.executed(), self.root / "repository" / "stream" / "status.json"
         wait_until(
-            lambda: status.exists() and wanted <= GtidSet.parse(json.loads(status.read_text())["durable"]),
-            deadline=_WITHIN,
-            what=f"the stream has {wanted}",
+            lambda: status.exists() and executed_gtids <= GtidSet.parse(json.loads(status.read_text())["durable"]),
+            deadline=_ARCHIVE_TIMEOUT,
+            what=f"archiving of {executed_gtids}",
             hint=f"see: journalctl -u {_UNIT} on {server.host}",
             every=0.1,
         )
 
     # --- jobs --------------------------------------------------------------------------------------------------------
-    def attempt(self, job: str, *, fault: str = "", **said: Any) -> dict[str, Any]:
-        """A job of ``backup_job.py``; its result, or its error. ``fault``: the point at which it is killed."""
-        self._write("job.json", {"do": job, "directory": REPOSITORY, "into": COPY, "members": self._members, **said})
+    def attempt(self, job: str, *, fault: str = "", **options: Any) -> dict[str, Any]:
+        """Run a job of ``backup_job.py`` and return its result or error. ``fault`` is a fault point that kills it."""
+        self._write("job.json", {"do": job, "directory": REPOSITORY, "into": COPY, "members": self._members, **options})
         killed = f"""{{ [ $? = 137 ] && echo '{{"code": "{KILLED}"}}'; }}"""
         answer = self._first.shell(f"{VARIABLE}={fault} python3 {PLACE}/{self.program} {PLACE}/job.json || {killed}")
         return dict(json.loads(next(line for line in answer.splitlines() if line.startswith("{"))))
 
-    def do(self, job: str, **said: Any) -> dict[str, Any]:
-        """:raises HarnessError: it failed."""
-        found = self.attempt(job, **said)
+    def do(self, job: str, **options: Any) -> dict[str, Any]:
+        """Run a job and return its result.
+
+        :raises HarnessError: the job failed.
+        """
+        found = self.attempt(job, **options)
         if "code" in found:
             raise HarnessError(f"{job}: {found.get('msg')} [{found['code']}]")
         return found
 
     def take(self, method: str = "clone", *, compress: bool = True) -> dict[str, Any]:
-        """A full backup of the first server."""
+        """Take a full backup of the first server."""
         return self.do("take", method=method, source=self._first.name, compress=compress)
 
     @contextmanager
-    def restored(self, **said: Any) -> Iterator[tuple[dict[str, Any], Any]]:
-        """What a copy says of itself, and a cursor there whose rows are dictionaries. It is removed afterwards."""
+    def restored(self, **options: Any) -> Iterator[tuple[dict[str, Any], Any]]:
+        """Restore a copy, yield the restore result and a dictionary cursor on the copy, then remove the copy."""
         try:
-            about = self.do("restore", **said)
+            result = self.do("restore", **options)
             login = RestoredCopy(str(self.root / "copy")).login()
             with pymysql.connect(
                 unix_socket=login.unix_socket,
@@ -156,14 +163,14 @@ class Backups:
                 password=login.password,
                 cursorclass=pymysql.cursors.DictCursor,
             ) as connection:
-                yield about, connection.cursor()
+                yield result, connection.cursor()
         finally:
             self.do("remove")
 
 
 @contextmanager
 def backed_up(hosts: Hosts, *servers: Server) -> Iterator[Backups]:
-    """With the stream at work. The first server takes writes; all are on one host. Nothing is left."""
+    """Yield a repository with its archiver running, then remove it. The first server is writable; all share a host."""
     backups = Backups(hosts, servers)
     try:
         backups.create()

@@ -1,8 +1,8 @@
-"""One call of the library on a host of the lab; ``backup_host.py`` starts it there.
+"""Run one backup or restore library call on a lab host. Started by ``backup_host.py``.
 
     python3 backup_job.py FILE
 
-The file says what to do (``do``), as JSON. The result is printed likewise, with ``seconds``; of an error, its ``code``.
+FILE is JSON; its key ``do`` names the job. The result is printed as JSON with ``seconds``, and with ``code`` on error.
 """
 
 from __future__ import annotations
@@ -26,59 +26,61 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.verification imp
 
 CLUSTER, BACKUP_USER, STREAM_USER = "side", "lossless_backup", "lossless_stream"
 
-Said = Mapping[str, Any]
+JsonObject = Mapping[str, Any]
 
 
-def _members(said: Said) -> list[Member]:
-    return [Member(each["name"], each["host"], each["port"], each["port"]) for each in said["members"]]
+def _members(params: JsonObject) -> list[Member]:
+    return [Member(each["name"], each["host"], each["port"], each["port"]) for each in params["members"]]
 
 
-def take(said: Said) -> Said:
-    request = full.Request(said["directory"], CLUSTER, Method(said["method"], said["source"], said["compress"]))
-    found = full.report(_members(said), Login(BACKUP_USER, said["password"]), request, check_only=False)
-    return {**found.values["backup"], "warnings": found.warnings}
+def take(params: JsonObject) -> JsonObject:
+    request = full.Request(params["directory"], CLUSTER, Method(params["method"], params["source"], params["compress"]))
+    result = full.report(_members(params), Login(BACKUP_USER, params["password"]), request, check_only=False)
+    return {**result.values["backup"], "warnings": result.warnings}
 
 
-def restore(said: Said) -> Said:
-    wanted = parse_target(said.get("until"), said.get("through"), said.get("before"))
+def restore(params: JsonObject) -> JsonObject:
+    restore_target = parse_target(params.get("until"), params.get("through"), params.get("before"))
     request = restoring.Request(
-        said["directory"],
-        said["into"],
-        RestoreSpec(wanted, said.get("backup", ""), said.get("replay", RELAY_LOGS)),
-        without=target.expand_gtids(said.get("without", ())),
-        tables=[search.parse_table_name(each) for each in said.get("tables", ())],
-        program=said.get("program", ""),
+        params["directory"],
+        params["into"],
+        RestoreSpec(restore_target, params.get("backup", ""), params.get("replay", RELAY_LOGS)),
+        without=target.expand_gtids(params.get("without", ())),
+        tables=[search.parse_table_name(each) for each in params.get("tables", ())],
+        program=params.get("program", ""),
     )
-    found = restoring.report(request, check_only=said.get("check", False))
-    return {**found.values, **found.values["restored"]}
+    result = restoring.report(request, check_only=params.get("check", False))
+    return {**result.values, **result.values["restored"]}
 
 
-def remove(said: Said) -> Said:
-    return {"changed": restoring.remove_copy(said["into"], check_only=False, within=120.0)}
+def remove(params: JsonObject) -> JsonObject:
+    return {"changed": restoring.remove_copy(params["into"], check_only=False, within=120.0)}
 
 
-def find(said: Said) -> Said:
-    return search.run_search(said["directory"], "", said["table"], None, None, thorough=said.get("thorough", False))
+def find(params: JsonObject) -> JsonObject:
+    return search.run_search(
+        params["directory"], "", params["table"], None, None, thorough=params.get("thorough", False)
+    )
 
 
-def verify(said: Said) -> Said:
-    logins = Login(BACKUP_USER, said["password"]), Login(STREAM_USER, said["password"])
+def verify(params: JsonObject) -> JsonObject:
+    logins = Login(BACKUP_USER, params["password"]), Login(STREAM_USER, params["password"])
     request = verification.Request(
-        said["directory"], CLUSTER, said["into"], _members(said), *logins, 4243, said["backup"]
+        params["directory"], CLUSTER, params["into"], _members(params), *logins, 4243, params["backup"]
     )
     return verification.verify(request, lambda _line: None).report
 
 
 def main(path: str) -> None:
     with open(path, encoding="utf-8") as file:
-        said = json.load(file)
+        params = json.load(file)
     jobs = {job.__name__: job for job in (take, restore, remove, find, verify)}
     began = time.monotonic()
     try:
-        found = jobs[said["do"]](said)
+        result = jobs[params["do"]](params)
     except HaError as error:
-        found = error.as_result()
-    print(json.dumps({**found, "seconds": time.monotonic() - began}))
+        result = error.as_result()
+    print(json.dumps({**result, "seconds": time.monotonic() - began}))
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""The cluster under test: look at it, mend it, fail it over. In-process, as modules and manager do it."""
+"""The cluster under test: observe, repair and fail it over, in-process as the modules and the manager do."""
 
 from __future__ import annotations
 
@@ -36,12 +36,12 @@ from harness.probe import greets
 
 MEND_SECONDS = 180.0
 _VERIFIED_SECONDS = 60.0
-"""A server that was rewound is compared in less."""
-_LOOK_AGAIN = 0.5
+"""Verifying a rewound server takes less time than this."""
+_POLL_INTERVAL = 0.5
 
 
 class Cluster:
-    """``Cluster.open()``: reachable and lossless."""
+    """The lab cluster. ``Cluster.open()`` returns it reachable and lossless."""
 
     def __init__(self, reach: Access, hosts: Hosts) -> None:
         self.access = reach
@@ -52,10 +52,10 @@ class Cluster:
         cluster = cls(access.read(), Hosts())
         writer.forget()
         cluster.mend()
-        cluster._writer_account()
+        cluster._ensure_writer_account()
         return cluster
 
-    # --- seeing ------------------------------------------------------------------------------------------------------
+    # --- observation -------------------------------------------------------------------------------------------------
     def look(self) -> tuple[Observation, Diagnosis]:
         pool = Members(self.access.members, self.access.admin)
         try:
@@ -65,9 +65,10 @@ class Cluster:
         return observation, diagnose(observation, acknowledgement=self.access.acknowledgement)
 
     def not_acknowledging(self, observation: Observation) -> list[str]:
-        """The members that should be registered and acknowledge, and do not: a cluster is lossless before all do.
+        """Return the members that should be registered semi-sync replicas but are not.
 
-        A server that comes back follows by itself, and is registered later.
+        A cluster can be lossless before all of them are: a restarted server resumes replication by itself and is
+        registered later.
         """
         term = observation.term
         registered = {member.server_uuid for member in term.members if member.acknowledges} if term else set()
@@ -81,7 +82,7 @@ class Cluster:
         return found
 
     def primary(self) -> ServerState:
-        """The primary of a lossless cluster.
+        """Return the primary of a lossless cluster.
 
         :raises HarnessError: the cluster is not lossless.
         """
@@ -92,7 +93,7 @@ class Cluster:
 
     @contextmanager
     def session(self, name: str) -> Iterator[Session]:
-        """The administrator's connection to one server."""
+        """Yield an admin connection to one server."""
         pool = Members(self.access.members, self.access.admin)
         try:
             yield pool.session(name)
@@ -100,41 +101,41 @@ class Cluster:
             pool.close()
 
     def keeper_status(self, name: str) -> dict[str, Any]:
-        """The status file of that host's keeper; empty when there is none."""
+        """Return the keeper's status file on that host; empty if there is none."""
         return dict(json.loads(self.hosts.run(name, "sh", "-c", f"cat {STATUS_PATH} 2>/dev/null || echo {{}}")))
 
     def write_port_open(self, name: str) -> bool:
-        """Whether that host accepts a connection from this machine on its write port."""
+        """Return whether that host accepts a connection from this machine on its write port."""
         member = next(member for member in self.access.members if member.name == name)
         return greets(Endpoint(member.host, self.access.write_ports[name]))
 
     def holds_address(self, name: str) -> bool:
-        """Whether the keeper of that host holds the virtual address, by its status file."""
+        """Return whether that host holds the VIP, according to its keeper's status file."""
         entries: dict[str, dict[str, Any]] = self.keeper_status(name).get("addresses", {})
         return any(
             entry["holding"] for address, entry in entries.items() if address.partition("/")[0] == self.access.address
         )
 
     def address_taking(self, name: str, since: float) -> keeper.Taking | None:
-        """How that host's keeper came to hold the VIP, or without one the write port, after a moment (Unix time)."""
+        """Return when that host's keeper acquired the VIP (without a VIP: the write port) after Unix time ``since``."""
         journal = keeper.lines(self.hosts.run(name, *keeper.command(since)))
         if self.access.address:
             return keeper.taking(journal, self.access.address)
         return keeper.opening(journal, self.access.write_ports[name])
 
-    # --- mending -----------------------------------------------------------------------------------------------------
+    # --- repair ------------------------------------------------------------------------------------------------------
     def mend(self) -> None:
-        """Whatever state it is in: every server runs, follows, acknowledges; the address is held; lossless again.
+        """Repair the cluster from any state: every server runs, replicates and acknowledges, and the VIP is assigned.
 
-        Servers with transactions of their own are cloned: this is a lab. So are those that were rewound and have not
-        been verified for a while.
+        Because this is a lab, servers with errant transactions are cloned. So are rewound servers that stay unverified
+        for too long.
 
-        :raises HarnessError: not within MEND_SECONDS.
+        :raises HarnessError: the cluster is not lossless within the time limit.
         """
         self.hosts.revive()
         began = time.monotonic()
-        ends = began + MEND_SECONDS
-        why = ""
+        deadline = began + MEND_SECONDS
+        problem = ""
         while True:
             try:
                 observation, diagnosis = self.look()
@@ -146,22 +147,22 @@ class Cluster:
                     if not unreached:
                         return
                     reasons.append(unreached)
-                why = f"{diagnosis.verdict}: {'; '.join(reasons)}"
+                problem = f"{diagnosis.verdict}: {'; '.join(reasons)}"
                 self.fence_strangers(diagnosis)
-                self._acknowledge_as_deployed(observation)
-                hopeless = missing if time.monotonic() > began + _VERIFIED_SECONDS else []
-                self.converge(frozenset(diagnosis.errant) | frozenset(hopeless) - {diagnosis.primary or ""})
+                self._reset_sync_relay_log(observation)
+                unverified = missing if time.monotonic() > began + _VERIFIED_SECONDS else []
+                self.converge(frozenset(diagnosis.errant) | frozenset(unverified) - {diagnosis.primary or ""})
             except HaError as error:
-                why = str(error)
-            if time.monotonic() > ends:
-                raise HarnessError(f"the cluster is not lossless after {MEND_SECONDS:g} s: {why}")
-            time.sleep(_LOOK_AGAIN)
+                problem = str(error)
+            if time.monotonic() > deadline:
+                raise HarnessError(f"the cluster is not lossless after {MEND_SECONDS:g} s: {problem}")
+            time.sleep(_POLL_INTERVAL)
 
     def fence_strangers(self, diagnosis: Diagnosis) -> None:
-        """A deposed primary that woke up is killed, and comes back read-only.
+        """Kill an old primary that has resumed, so that it restarts read-only.
 
-        It takes writes that nobody acknowledges; or its keeper has fenced it, which only a restart undoes while commits
-        wait.
+        Either it accepts writes that no replica acknowledges, or its keeper has fenced it, which only a restart undoes
+        while commits are blocked.
         """
         for name, server in diagnosis.servers.items():
             if server.verdict in (WRITABLE_STRANGER, FENCED):
@@ -169,10 +170,10 @@ class Cluster:
                 self.hosts.heal(name, KILLED)
 
     def converge(self, expendable: frozenset[str]) -> None:
-        """Everybody follows and acknowledges again.
+        """Restore replication and semi-sync on every member.
 
-        :param expendable: servers whose own transactions may go: they are cloned.
-        :raises HaError: not done; it may be tried again.
+        :param expendable: servers that may be overwritten by a clone, losing their errant transactions.
+        :raises HaError: it did not complete; it can be retried.
         """
         reach = self.access
         converge(
@@ -190,16 +191,16 @@ class Cluster:
             cluster=reach.cluster,
         )
 
-    def _acknowledge_as_deployed(self, observation: Observation) -> None:
-        """An interrupted measurement may have left a server that acknowledges in memory, or on disk."""
-        wanted = "1" if self.access.acknowledgement == "disk" else "10000"
+    def _reset_sync_relay_log(self, observation: Observation) -> None:
+        """Reset sync_relay_log to the deployed value; an interrupted benchmark may have left it changed."""
+        expected = "1" if self.access.acknowledgement == "disk" else "10000"
         for name, state in observation.states.items():
-            if state.settings.get("sync_relay_log", wanted) != wanted:
+            if state.settings.get("sync_relay_log", expected) != expected:
                 with self.session(name) as session:
-                    session.execute("SET GLOBAL sync_relay_log = %s", (int(wanted),), within=10.0)
+                    session.execute("SET GLOBAL sync_relay_log = %s", (int(expected),), within=10.0)
 
     def unreached(self, primary: str) -> str:
-        """Why applications cannot reach the primary by the VIP, its write port or HAProxy; empty when they can."""
+        """Return why applications cannot reach the primary by the VIP, write port or HAProxy; empty if they can."""
         reach = self.access
         if reach.address and not self.holds_address(primary):
             return f"{primary} does not hold the VIP"
@@ -213,14 +214,14 @@ class Cluster:
         return not self.unreached(primary)
 
     def end_applications(self) -> None:
-        """End every connection that came through the virtual address, on all hosts: also those whose client is gone.
+        """Close every connection made through the VIP on all hosts, including those whose client is gone.
 
-        A server does not notice that by itself when the address left it first. The write port resets its own.
+        A server does not notice a dead client if the VIP moved away first. The write port resets its own connections.
         """
         for member in self.access.members if self.access.address else ():
             self.hosts.run(member.name, "ss", "-K", "src", self.access.address)
 
-    def _writer_account(self) -> None:
+    def _ensure_writer_account(self) -> None:
         primary = self.primary()
         member = next(m for m in self.access.members if m.name == primary.name)
         try:
@@ -228,11 +229,11 @@ class Cluster:
         except HaError:
             access.play("account.yml", bench_primary=primary.name)
 
-    # --- failing over ------------------------------------------------------------------------------------------------
+    # --- failover ----------------------------------------------------------------------------------------------------
     def fail_over(self, mode: str) -> Report:
-        """The procedure, from this process, to whom it elects.
+        """Run the failover procedure in this process and let it elect the new primary.
 
-        :raises HaError: refused, or not done.
+        :raises HaError: the failover was refused or failed.
         """
         return fail_over(
             self.access.members,

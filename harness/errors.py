@@ -1,7 +1,7 @@
-"""Why a drill or a benchmark cannot go on, in one line."""
+"""The error that aborts a drill or benchmark."""
 
 from __future__ import annotations
 
 
 class HarnessError(Exception):
-    """Something a person has to look at; the message says what to do."""
+    """A failure that needs an operator; the one-line message says what to do."""

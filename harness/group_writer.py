@@ -1,7 +1,7 @@
-"""The drill's writer for clients of a group: no address moves there, so it tries the members in turn.
+"""The drill writer for Group Replication clients. There is no VIP, so it tries the members in turn.
 
-``python group_writer.py --config FILE``: the configuration of roles/drill/files/writer.py, and ``members``, a list of
-[host, port]. A connection that fails, or leads to a member that takes no writes, is followed by the next member.
+Usage: ``python group_writer.py --config FILE``. The file has the keys of roles/drill/files/writer.py plus ``members``,
+a list of [host, port]. If a connection fails or the member is read-only, the next member is tried.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
 
-# Before this directory, which has a writer.py, too.
+# Must precede this directory, which also has a writer.py.
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "roles" / "drill" / "files"))
 
 import pymysql
@@ -22,11 +22,13 @@ from drill_mysql import Access, discard, open_session
 from writer import settings_from, write
 
 READ_ONLY = 1290
-Opens = Callable[[str, int, Access], Any]
+SessionOpener = Callable[[str, int, Access], Any]
 
 
-def in_turn(members: Sequence[tuple[str, int]], access: Access, opens: Opens = open_session) -> Callable[[], Any]:
-    """A ``connect`` for the writer's threads: each begins with the member that served it last."""
+def in_turn(
+    members: Sequence[tuple[str, int]], access: Access, opens: SessionOpener = open_session
+) -> Callable[[], Any]:
+    """Return a ``connect`` function for the writer threads; each thread starts with the member that it used last."""
     turn = threading.local()
 
     def connect() -> Any:
@@ -38,7 +40,7 @@ def in_turn(members: Sequence[tuple[str, int]], access: Access, opens: Opens = o
             with session.cursor() as cursor:
                 cursor.execute("SELECT @@GLOBAL.super_read_only")
                 if int(cursor.fetchone()[0]):
-                    raise pymysql.err.OperationalError(READ_ONLY, "this member takes no writes")
+                    raise pymysql.err.OperationalError(READ_ONLY, "this member is read-only")
         except (pymysql.err.Error, OSError):
             turn.number = number + 1
             discard(session)

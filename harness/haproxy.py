@@ -1,4 +1,4 @@
-"""HAProxy on the lab's application host, through its admin socket."""
+"""Control of HAProxy on the lab's application host through its admin socket."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ class Server:
 
 
 def parse_servers(state: str) -> list[Server]:
-    """Read the answer to ``show servers state``."""
+    """Parse the output of ``show servers state``."""
     lines = [line.split() for line in state.splitlines()[1:] if line.strip()]
     if not lines or lines[0][0] != "#":
         raise HarnessError(f"HAProxy did not list its servers: {state.strip()}")
@@ -47,13 +47,13 @@ def parse_servers(state: str) -> list[Server]:
 
 
 class HAProxy:
-    """:raises HarnessError: from every method, when HAProxy does not answer."""
+    """Client of the runtime API. Every method raises HarnessError if HAProxy does not respond."""
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
 
     def ask(self, *commands: str) -> str:
-        """Send commands of the runtime API; return the answers."""
+        """Send runtime API commands and return the responses."""
         path = f"/proc/{self._cluster.hosts.pid(APPLICATION_HOST)}/root{_SOCKETS}/{self._cluster.access.cluster}.sock"
         try:
             with socket.socket(socket.AF_UNIX) as connection:
@@ -62,14 +62,14 @@ class HAProxy:
                 connection.sendall(f"{';'.join(commands)}\n".encode())
                 return b"".join(iter(lambda: connection.recv(65536), b"")).decode()
         except OSError as error:
-            raise HarnessError(f"HAProxy on {APPLICATION_HOST} does not answer: {error}; run: make deployed") from error
+            raise HarnessError(f"cannot reach HAProxy on {APPLICATION_HOST}: {error}; run: make deployed") from error
 
     def servers(self, backend: str) -> list[Server]:
         return parse_servers(self.ask(f"show servers state {backend}"))
 
     @contextmanager
     def changed(self, commands: Sequence[str], undo: Sequence[str]) -> Iterator[None]:
-        """Change the running process for a while."""
+        """Apply ``commands`` to the running process, and ``undo`` on exit."""
         try:
             self.ask(*commands)
             yield
@@ -78,7 +78,7 @@ class HAProxy:
 
     @contextmanager
     def all_up(self) -> Iterator[None]:
-        """Stop the health checks and mark every writer server up, as a balancer does that fails open."""
+        """Stop the health checks and mark every writer server up, like a load balancer that fails open."""
         checked = [server.path for backend in (HOSTS, WRITER) for server in self.servers(backend) if server.checked]
         commands = [
             command for path in checked for command in (f"disable health {path}", f"set server {path} health up")
@@ -91,4 +91,4 @@ class HAProxy:
     def _expect_all_up(self) -> None:
         down = [server.path for server in self.servers(WRITER) if not server.up]
         if down:
-            raise HarnessError(f"HAProxy should believe every server is up, but {', '.join(down)} is down")
+            raise HarnessError(f"HAProxy should report every server as up, but {', '.join(down)} is down")

@@ -1,4 +1,4 @@
-"""The hosts of the lab, past the network: commands, faults and their way back."""
+"""Out-of-band access to the lab hosts: run commands, inject faults and heal them."""
 
 from __future__ import annotations
 
@@ -31,11 +31,14 @@ class Hosts:
         return hosts.container(self.lab.client, self.lab.config, name)
 
     def kill(self, name: str) -> None:
-        """kill -9; returns when the process is gone. systemd does not start it again."""
+        """Send SIGKILL to mysqld and wait until it is gone. systemd does not restart it."""
         self.inject(name, KILLED)
 
     def inject(self, name: str, fault: str, options: Mapping[str, Any] | None = None) -> None:
-        """:raises LabError: it had no effect."""
+        """Inject a fault.
+
+        :raises LabError: the fault had no effect.
+        """
         faults.inject(faults.Target(self.lab, name, **(options or {})), fault)
 
     def heal(self, name: str | None = None, fault: str | None = None) -> None:
@@ -48,18 +51,18 @@ class Hosts:
             self.heal(name, KILLED)
 
     def run(self, name: str, *command: str, check: bool = True) -> str:
-        """Run a command on a host; returns what it said.
+        """Run a command on a host and return its output.
 
-        :raises LabError: with ``check``, when it failed.
+        :raises LabError: the command failed and ``check`` is set.
         """
         return hosts.execute(self.container(name), list(command), check=check)
 
     def sql(self, name: str, statement: str) -> str:
-        """As the server's root: for what no account of ours may do."""
+        """Execute a statement as MySQL root, for operations that the collection's accounts may not perform."""
         return faults.Target(self.lab, name).sql(statement)
 
     def put(self, name: str, directory: str, file: str, text: str) -> None:
-        """Write a file of root's that nobody else reads; not into a tmpfs."""
+        """Write a file that only root can read. Does not work on a tmpfs."""
         content = text.encode()
         archive = io.BytesIO()
         with tarfile.open(fileobj=archive, mode="w") as tar:
@@ -69,27 +72,27 @@ class Hosts:
         self.container(name).put_archive(directory, archive.getvalue())
 
     def runs(self, name: str) -> bool:
-        """Whether the host itself runs: neither gone nor frozen."""
+        """Return whether the host is running: neither stopped nor paused."""
         return bool(self.container(name).status == "running")
 
     def mysqld_runs(self, name: str) -> bool:
-        """Whether there is a mysqld process on that host, in whatever state."""
+        """Return whether that host has a mysqld process, in any state."""
         return self.run(name, "systemctl", "show", "-P", "MainPID", faults.UNIT) != "0"
 
     def network_of(self, name: str) -> tuple[str, ...]:
-        """The command that runs another one in that host's network, with everything else of this machine.
+        """Return a command prefix that runs a program of this machine in that host's network namespace.
 
-        :raises HarnessError: the host does not run.
+        :raises HarnessError: the host is not running.
         """
         return ("nsenter", "--net", f"--target={self.pid(name)}", "--")
 
     def pid(self, name: str) -> int:
-        """The host's first process, as this machine numbers it.
+        """Return the PID of the host's init process, as seen from this machine.
 
-        :raises HarnessError: the host does not run.
+        :raises HarnessError: the host is not running.
         """
         container = self.container(name)
         pid = int(container.attrs["State"]["Pid"])
         if not pid:
-            raise HarnessError(f"{name} does not run")
+            raise HarnessError(f"{name} is not running")
         return pid

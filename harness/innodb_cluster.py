@@ -1,4 +1,4 @@
-"""The lab's servers as an InnoDB Cluster, with a Router on the application host, by the playbooks."""
+"""The lab servers as an InnoDB Cluster with MySQL Router on the application host, deployed by the playbooks."""
 
 from __future__ import annotations
 
@@ -35,23 +35,23 @@ def is_deployed(hosts: Hosts) -> bool:
 
 
 def deploy() -> None:
-    """From nothing, or from semi-sync."""
+    """Deploy InnoDB Cluster and Router on new hosts, or migrate from semi-sync."""
     for playbook in ("innodb_cluster", "router"):
-        say(f"the playbook {playbook}")
+        say(f"running playbook {playbook}")
         access.play(f"lossless.mysql_ha.{playbook}", mysql_ha_innodb_cluster=True, mysql_ha_migrate=True)
 
 
 def dissolve() -> None:
-    say("the playbook dissolve_cluster")
+    say("running playbook dissolve_cluster")
     access.play("lossless.mysql_ha.dissolve_cluster")
 
 
 class InnoDBCluster:
-    """``InnoDBCluster.open()``: whole, with one primary."""
+    """The lab's InnoDB Cluster. ``InnoDBCluster.open()`` returns it healthy and in single-primary mode."""
 
     def __init__(self, reach: Access, hosts: Hosts) -> None:
         self.access, self.hosts = reach, hosts
-        # A host that comes back lets everybody join, one after the other, and has the lock meanwhile.
+        # A restarted host rejoins all members one at a time and holds the cluster lock meanwhile.
         self._cluster = run.Cluster(
             reach.cluster, reach.members, reach.group, journal_directory=str(WORK / "journal"), lock_wait=300
         )
@@ -68,15 +68,15 @@ class InnoDBCluster:
         access.play("account.yml", bench_primary=cluster.primary()[0])
         return cluster
 
-    def converge(self, state: str = PRESENT, **wish: Any) -> run.Report:
-        wanted = DesiredState(state, ca=self.access.replication.ca, **wish)
-        return run.converge(self._cluster, wanted, ExecutionOptions(self.access.replication.password))
+    def converge(self, state: str = PRESENT, **options: Any) -> run.Report:
+        desired = DesiredState(state, ca=self.access.replication.ca, **options)
+        return run.converge(self._cluster, desired, ExecutionOptions(self.access.replication.password))
 
     def look(self) -> status.Status:
         return run.read_status(self._cluster, within=3.0)
 
     def primary(self) -> tuple[str, str]:
-        """Name and server UUID."""
+        """Return the primary's name and server UUID."""
         found = self.look().primary
         if found is None or found.peer is None:
             raise HarnessError("the group has no primary")
@@ -86,13 +86,13 @@ class InnoDBCluster:
         return [each.name for each in self.look().rows if each.role != "PRIMARY"]
 
     def until(self, state: str) -> None:
-        """Nobody helps."""
+        """Wait, without intervening, until the group reaches ``state``."""
 
-        def there() -> bool:
+        def state_reached() -> bool:
             found = self.look()
             return found.state == state and not (state == status.OK and found.reasons)
 
-        wait_until(there, deadline=WITHIN, what=state, hint=lambda: "; ".join(self.look().reasons), every=0.5)
+        wait_until(state_reached, deadline=WITHIN, what=state, hint=lambda: "; ".join(self.look().reasons), every=0.5)
 
     def mend(self) -> None:
         self.hosts.heal()
@@ -100,7 +100,7 @@ class InnoDBCluster:
         self.converge(mode="single_primary")
 
     def writer(self, directory: Path | None = None, **load: Any) -> Writer:
-        """On the application host, through its Router; with ``members`` through these addresses in turn."""
+        """Return a writer on the application host that uses its Router, or tries ``members`` in turn if given."""
         script = IN_TURN if "members" in load else None
         prefix = self.hosts.network_of(APPLICATION_HOST)
         return Writer(self.access, directory, prefix=prefix, load=load, script=script, endpoint=Endpoint(*ROUTER))

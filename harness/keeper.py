@@ -1,4 +1,4 @@
-"""What the keepers did with the VIP and the write port, by their own journal."""
+"""Parser of a keeper's systemd journal: when it acquired the VIP or opened the write port."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ UNIT = "lossless-mysql-ha-keeper"
 
 @dataclass(frozen=True)
 class Line:
-    """One line of a keeper's journal, and when journald had it (seconds since the epoch)."""
+    """One journal line and the Unix time at which journald received it."""
 
     at: float
     text: str
@@ -19,31 +19,31 @@ class Line:
 
 @dataclass(frozen=True)
 class Taking:
-    """``candidate_at``: when the keeper knew that its server is the primary; ``taken_at``: when it had the address."""
+    """When the keeper learned that its server is primary (``candidate_at``) and acquired the VIP (``taken_at``)."""
 
     candidate_at: float
     taken_at: float
 
 
 def command(since: float) -> tuple[str, ...]:
-    """The command that prints a keeper's journal, for ``lines``."""
+    """Return the command that prints a keeper's journal in the format that ``lines`` parses."""
     fields = "--output-fields=MESSAGE"
     return ("journalctl", "--no-pager", "-o", "json", fields, "-u", UNIT, "--since", f"@{since:.3f}")
 
 
 def lines(text: str) -> list[Line]:
-    """The output of ``command``."""
+    """Parse the output of ``command``."""
     found = [json.loads(line) for line in text.splitlines() if line.startswith("{")]
     return [Line(int(entry["__REALTIME_TIMESTAMP"]) / 1e6, str(entry["MESSAGE"])) for entry in found]
 
 
 def taking(journal: Sequence[Line], address: str) -> Taking | None:
-    """How an address was taken for the first time in this part of a journal; None when it was not."""
+    """Return the first acquisition of the VIP in these journal lines, or None."""
     return _first(journal, f"{address} taken")
 
 
 def opening(journal: Sequence[Line], port: int) -> Taking | None:
-    """How the write port was opened for the first time in this part of a journal; None when it was not."""
+    """Return the first opening of the write port in these journal lines, or None."""
     return _first(journal, f"write port {port} opened")
 
 

@@ -1,4 +1,4 @@
-"""What the machine did meanwhile: its load, and the time that its hypervisor gave to others. From /proc."""
+"""Machine load and CPU steal time during a measurement, read from /proc."""
 
 from __future__ import annotations
 
@@ -13,9 +13,10 @@ _IDLE, _IOWAIT, _STEAL, _GUEST = 3, 4, 7, 8
 
 @dataclass(frozen=True)
 class Condition:
-    """During one sample. ``load``: runnable and blocked tasks, the kernel's average over a minute, at the end.
+    """Machine conditions during one sample.
 
-    ``busy`` and ``steal``: shares (0 to 1) of the time of all cores; ``seconds``: how long that was.
+    ``load`` is the one-minute load average at its end. ``busy`` and ``steal`` are fractions (0 to 1) of the time of all
+    cores. ``seconds`` is the duration of the sample.
     """
 
     load: float
@@ -33,9 +34,9 @@ class Condition:
 
 
 def ticks(text: str) -> tuple[int, ...]:
-    """The counters of all cores together, from the text of /proc/stat.
+    """Return the aggregate CPU counters from the text of /proc/stat.
 
-    :raises ValueError: when there is no such line.
+    :raises ValueError: there is no ``cpu`` line.
     """
     for line in text.splitlines():
         name, *counters = line.split()
@@ -45,7 +46,7 @@ def ticks(text: str) -> tuple[int, ...]:
 
 
 def shares(before: tuple[int, ...], after: tuple[int, ...]) -> tuple[float, float]:
-    """Busy and stolen, as shares of the time between two readings. Guests are counted in user time already."""
+    """Return the busy and steal fractions between two readings. Guest time is already included in user time."""
     # The kernel's idle counters can go back a little between two readings.
     spent = [max(later - earlier, 0) for earlier, later in zip(before[:_GUEST], after[:_GUEST], strict=True)]
     total = sum(spent)
@@ -56,7 +57,7 @@ def shares(before: tuple[int, ...], after: tuple[int, ...]) -> tuple[float, floa
 
 
 class Watch:
-    """``with Watch() as watch: ...``, then ``watch.condition``."""
+    """Context manager that measures the machine; read ``condition`` after it exits."""
 
     condition: Condition
 
@@ -71,7 +72,7 @@ class Watch:
 
 
 def summary(conditions: list[Condition], server_version: str) -> dict[str, Any]:
-    """The conditions of all samples in a few numbers. Shares are weighted by how long each sample took."""
+    """Summarize the conditions of all samples. Fractions are weighted by sample duration."""
     seconds = sum(one.seconds for one in conditions) or 1.0
     loads = sorted(one.load for one in conditions) or [0.0]
     return {

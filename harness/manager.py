@@ -1,4 +1,4 @@
-"""The manager on the lab's control host, asked through its command line. Shapes: ``module_utils/manager/api.py``."""
+"""CLI client of the manager on the lab's control host. The JSON is defined in ``module_utils/manager/api.py``."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.failover.report 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.config import ClusterConfig
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.policy import Rules
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.verdict import HEALTHY, Timing
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.watch import Manager as Watching
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.watch import Manager as InProcessManager
 
 from harness.access import Access
 from harness.cluster import Cluster
@@ -25,42 +25,46 @@ UNIT = "lossless-mysql-ha-manager"
 BY = "benchmarks"
 PROMOTED = "promoted"
 READY_SECONDS = 60.0
-_LOOK_AGAIN = 0.3
+_POLL_INTERVAL = 0.3
 
 
 def never(config: ClusterConfig, request: Request, journal: str, run_id: str, silent: str) -> Report:
-    """In the place of the failover, in a manager that only watches.
+    """Refuse to fail over; replaces the failover procedure in a monitor-only manager.
 
     :raises HaError: always.
     """
-    raise HaError("only_watching", f"{config.name}: a benchmark's manager never acts")
+    raise HaError("only_watching", f"{config.name}: a benchmark's manager is monitor-only and never fails over")
 
 
 def watching(reach: Access, name: str, tick: float = Timing.tick) -> ClusterConfig:
-    """The lab's cluster under a name of its own, for a manager that says what it would do."""
+    """Return a dry-run manager configuration for the lab cluster under another name."""
     rules = Rules(dry_run=True)
     return ClusterConfig(name, reach.members, reach.admin, reach.replication, Timing(tick=tick), rules)
 
 
-def until_healthy(watching: Watching, count: int, within: float) -> None:
-    """Wait until a manager of this process has seen so many clusters well.
+def until_healthy(watching: InProcessManager, count: int, within: float) -> None:
+    """Wait until an in-process manager reports ``count`` clusters as healthy.
 
-    :raises HarnessError: not within so many seconds.
+    :raises HarnessError: on timeout.
     """
-    ends = time.monotonic() + within
+    deadline = time.monotonic() + within
     while True:
         verdicts = [cluster.view.verdict for cluster in watching._clusters.values()]
         if sum(one.verdict == HEALTHY for one in verdicts) == count:
             return
-        if time.monotonic() > ends:
-            said = sorted({f"{one.verdict}: {'; '.join(one.reasons)}" for one in verdicts if one.verdict != HEALTHY})
-            raise HarnessError(f"not all of {count} clusters are healthy after {within:g} s; {' | '.join(said[:3])}")
-        time.sleep(_LOOK_AGAIN)
+        if time.monotonic() > deadline:
+            response = sorted(
+                {f"{one.verdict}: {'; '.join(one.reasons)}" for one in verdicts if one.verdict != HEALTHY}
+            )
+            raise HarnessError(
+                f"not all of {count} clusters are healthy after {within:g} s; {' | '.join(response[:3])}"
+            )
+        time.sleep(_POLL_INTERVAL)
 
 
 @contextmanager
 def kept_out(cluster: Cluster) -> Iterator[None]:
-    """A manager that is deployed does nothing meanwhile; where there is none, nothing is done."""
+    """Pause the deployed manager, if there is one, for the duration of the block."""
     if not deployed(cluster):
         yield
         return
@@ -77,13 +81,16 @@ def deployed(cluster: Cluster) -> bool:
 
 
 def expect_deployed(cluster: Cluster) -> None:
-    """:raises HarnessError: nobody would fail over."""
+    """Raise HarnessError unless a manager is running to perform the failover."""
     if not deployed(cluster):
-        raise HarnessError(f"no {UNIT} runs on {CONTROL_HOST}: deploy the playbook lossless.mysql_ha.manager")
+        raise HarnessError(f"{UNIT} is not running on {CONTROL_HOST}: deploy the playbook lossless.mysql_ha.manager")
 
 
 class Manager:
-    """:raises HarnessError: from every method: no answer, or not in time. ``by``: who asks, in its history."""
+    """The deployed manager. ``by`` is the operator name recorded in its history.
+
+    Every method raises HarnessError if there is no valid response in time.
+    """
 
     def __init__(self, cluster: Cluster, by: str = BY) -> None:
         self._cluster = cluster
@@ -92,7 +99,7 @@ class Manager:
         expect_deployed(cluster)
 
     def ask(self, *command: str) -> Any:
-        """The exit status is not looked at: it says no more than that a cluster needs attention."""
+        """Run ``mysql-ha`` and return its JSON. The exit status is ignored: it only signals an unhealthy cluster."""
         text = self._cluster.hosts.run(CONTROL_HOST, "mysql-ha", "--json", *command, check=False)
         try:
             return json.loads(text)
@@ -100,48 +107,48 @@ class Manager:
             raise HarnessError(f"mysql-ha {' '.join(command)}: {text[-300:]}") from error
 
     def history(self) -> list[dict[str, Any]]:
-        """Newest first."""
-        return list(self._answer("recoveries", "history", self._name, "--limit", "50"))
+        """Return the recoveries, newest first."""
+        return list(self._response_field("recoveries", "history", self._name, "--limit", "50"))
 
     def status(self) -> dict[str, Any]:
-        return dict(self._answer("clusters", "status")[self._name])
+        return dict(self._response_field("clusters", "status")[self._name])
 
-    def _answer(self, key: str, *command: str) -> Any:
-        said = self.ask(*command)
-        if key not in said:
-            raise HarnessError(f"mysql-ha {' '.join(command)}: {said.get('message') or said}")
-        return said[key]
+    def _response_field(self, key: str, *command: str) -> Any:
+        response = self.ask(*command)
+        if key not in response:
+            raise HarnessError(f"mysql-ha {' '.join(command)}: {response.get('message') or response}")
+        return response[key]
 
     def acknowledge(self, entry: Mapping[str, Any]) -> None:
         self.ask("ack", str(entry["id"]), "--by", self._by)
 
     def switchover(self) -> dict[str, Any]:
-        """Its recovery, or why there is none."""
+        """Request a switchover; return its recovery entry or the reason for the refusal."""
         return dict(self.ask("switchover", self._name, "--by", self._by))
 
     def pause(self) -> None:
-        """Not for ever: a session that was killed cannot resume it."""
-        self.ask("pause", self._name, "--reason", "a benchmark fails over by itself", "--for", "2h", "--by", self._by)
+        """Pause the manager with an expiry, because a killed run cannot resume it."""
+        self.ask("pause", self._name, "--reason", "a benchmark controls failover", "--for", "2h", "--by", self._by)
 
     def resume(self) -> None:
         self.ask("resume", self._name, "--by", self._by)
 
     def ready(self, primary: str) -> None:
-        """It sees that primary well, and nothing that was done before holds it back."""
-        ends = time.monotonic() + READY_SECONDS
+        """Wait until the manager reports that primary as healthy and nothing from earlier runs blocks a failover."""
+        deadline = time.monotonic() + READY_SECONDS
         while True:
             try:
-                why = self._not_ready(primary)
+                problem = self._not_ready(primary)
             except HarnessError as error:
-                why = str(error)  # it may just be starting
-            if not why:
+                problem = str(error)  # the manager may still be starting
+            if not problem:
                 return
-            if time.monotonic() > ends:
-                raise HarnessError(why)
-            time.sleep(_LOOK_AGAIN)
+            if time.monotonic() > deadline:
+                raise HarnessError(problem)
+            time.sleep(_POLL_INTERVAL)
 
     def _not_ready(self, primary: str) -> str:
-        """Why not, or the empty text. What an earlier session left is taken away; what a person wants stays."""
+        """Return why the manager is not ready, or "". Clears leftovers of earlier runs but not an operator's pause."""
         for entry in self.history():
             if entry["ended_at"] is not None and entry["acknowledged"] is None:
                 self.acknowledge(entry)
@@ -156,32 +163,32 @@ class Manager:
         return f"the manager sees {seen['primary'] or 'no primary'} as {seen['verdict']}: {'; '.join(seen['reasons'])}"
 
     def since(self, known: Sequence[str]) -> list[dict[str, Any]]:
-        """Recoveries that are not among those ids, oldest first; waits until none of them runs."""
-        ends = time.monotonic() + READY_SECONDS
+        """Return the recoveries whose ids are not in ``known``, oldest first, once all of them have ended."""
+        deadline = time.monotonic() + READY_SECONDS
         while True:
             found = [entry for entry in self.history() if entry["id"] not in known]
             if all(entry["ended_at"] is not None for entry in found):
                 return found[::-1]
-            if time.monotonic() > ends:
+            if time.monotonic() > deadline:
                 raise HarnessError(f"a recovery has not ended after {READY_SECONDS:g} s")
-            time.sleep(_LOOK_AGAIN)
+            time.sleep(_POLL_INTERVAL)
 
     def report(self, entry: Mapping[str, Any]) -> Report:
-        """What the procedure said, out of its journal on the control host."""
+        """Return the failover report of a recovery, read from its failover journal on the control host."""
         return Report(**self.report_as_written(entry))
 
     def report_as_written(self, entry: Mapping[str, Any]) -> dict[str, Any]:
-        """``report``, of whatever version of the collection."""
+        """Return the report as a plain dictionary, which works for any version of the collection."""
         return reported(self._cluster.hosts.run(CONTROL_HOST, "cat", str(entry["journal"])))
 
 
 def reported(journal: str) -> dict[str, Any]:
-    """The report at the end of a failover's journal (JSON lines).
+    """Return the report at the end of a failover journal (JSON lines).
 
-    :raises HarnessError: it does not say how it ended.
+    :raises HarnessError: the journal has no report.
     """
     for line in reversed(journal.splitlines()):
         found = json.loads(line).get("report") if line else None
         if found:
             return dict(found)
-    raise HarnessError("the journal does not say how the failover ended")
+    raise HarnessError("the failover journal has no final report")

@@ -1,12 +1,12 @@
 ---
-# Variables: bench_primary, own_user, own_duty, own_password (a file). It may come without TLS, for a way to the servers on
-# which their certificates' names do not fit.
-- name: An account for a drill's or a benchmark's own program
+# Variables: bench_primary, own_user, own_duty, own_password (a file). The account does not require TLS, so that it can
+# connect through an address that the server certificates do not name.
+- name: Set up an account for a drill or benchmark program
   hosts: "{{ bench_primary | default('localhost') }}"
   gather_facts: false
   become: true
   tasks:
-    - name: Account
+    - name: Create the account
       lossless.mysql_ha.mysql_account:
         user: "{{ own_user }}"
         duty: "{{ own_duty }}"

@@ -1,4 +1,4 @@
-"""Where drills and benchmarks keep what they need of one lab."""
+"""Output and working directories of drills and benchmarks."""
 
 from __future__ import annotations
 
@@ -6,5 +6,5 @@ from lab.config import CHECKOUT, load
 
 RESULTS = CHECKOUT / "build" / "bench"
 WORK = RESULTS / "work" / load().name
-"""Of one lab: how to reach the cluster (with passwords, mode 0700), the last session's writers, and the journals of
-failovers: a run that was killed is taken up by the next one, in that lab and in no other."""
+"""Per-lab state: connection details (with passwords, mode 0700), the last run's writer logs, and failover journals.
+A killed failover is resumed by the next run, in the same lab only."""

@@ -1,4 +1,4 @@
-"""Whether a MySQL server answers at an endpoint, without a login."""
+"""Check whether a MySQL server responds at an endpoint, without logging in."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from harness.access import Endpoint
 
 
 def greets(endpoint: Endpoint, within: float = 2.0) -> bool:
-    """True when the server's first packet arrives. A balancer without a backend accepts, and then closes."""
+    """Return whether the server's handshake arrives. A load balancer without a backend accepts and then closes."""
     try:
         with socket.create_connection(endpoint, timeout=within) as connection:
             return bool(connection.recv(1))

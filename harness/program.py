@@ -1,4 +1,4 @@
-"""The drill's programs (roles/drill/files) as processes of this machine: a configuration in, JSON lines out."""
+"""Run the drill programs (roles/drill/files) on this machine. Each reads a config file and writes JSON lines."""
 
 from __future__ import annotations
 
@@ -18,11 +18,11 @@ _STOP_SECONDS = 15.0
 
 
 class Program:
-    """``start()``, then ``stop()``; its lines can be read while it runs and afterwards.
+    """A drill program, run from ``start()`` to ``stop()``. Its output can be read during and after the run.
 
-    :param output: the key of the configuration that names the file with its lines.
-    :param prefix: a command that runs the program, such as one that enters a network name space.
-    :param script: the program, when it is none of the drill's.
+    :param output: the configuration key that names the output file.
+    :param prefix: a wrapper command, such as one that enters a network namespace.
+    :param script: the path of the program, if it is not one of the drill's.
     """
 
     def __init__(
@@ -54,7 +54,7 @@ class Program:
             self._process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stderr=errors)
 
     def stop(self) -> None:
-        """End it, and wait for that; killed if it takes too long. May be called again."""
+        """Terminate the program and wait for it; kill it on timeout. Idempotent."""
         if self._process is None:
             return
         self._process.send_signal(signal.SIGTERM)
@@ -68,11 +68,11 @@ class Program:
 
     @property
     def ended(self) -> bool:
-        """By itself, which it never should."""
+        """Whether the program is not running. It should never exit by itself."""
         return self._process is None or self._process.poll() is not None
 
     def new_lines(self) -> list[dict[str, Any]]:
-        """The whole lines that were written since this was called the last time."""
+        """Return the complete lines written since the previous call."""
         if not self.lines_file.exists():
             return []
         with self.lines_file.open("rb") as file:

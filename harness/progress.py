@@ -1,4 +1,4 @@
-"""Saying what goes on, to a person who waits."""
+"""Progress messages on stderr."""
 
 from __future__ import annotations
 

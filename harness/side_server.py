@@ -1,7 +1,7 @@
-"""One more mysqld on a host of the lab, beside the cluster: a transient unit, a data directory, a socket.
+"""A standalone mysqld on a lab host, outside the cluster, with its own transient unit, data directory and socket.
 
-It has the settings that every server of the collection carries. It is reached from this machine through the root of
-the host's first process, so that a file can be watched and a process killed within microseconds.
+It uses the settings that the collection requires on every server. This machine accesses it through /proc/PID/root of
+the host's init process, so that it can watch a file and kill a process within microseconds.
 """
 
 from __future__ import annotations
@@ -29,8 +29,8 @@ UNIT = "lab-side-server"
 BINLOG = "binlog"
 START_SECONDS, END_SECONDS, STATEMENT_SECONDS = 300.0, 60.0, 180.0
 
-_OWN = {"log_bin": BINLOG}
-"""Where the file says more than ON."""
+_VALUE_OVERRIDES = {"log_bin": BINLOG}
+"""Required settings whose value in the option file is more specific than ON."""
 _BY_SOCKET = {"skip_networking": "ON", "auto_generate_certs": "OFF"}
 _ON_LOOPBACK = {"bind_address": "127.0.0.1", "skip_name_resolve": "ON"}
 
@@ -51,17 +51,19 @@ innodb_redo_log_capacity = 256M
 
 
 def configuration(place: str, own: Mapping[str, str]) -> str:
-    """The option file. ``own``: what differs from, or comes beside, the settings that every server carries."""
-    carried = {("loose_" if one.optional else "") + one.name: _OWN.get(one.name, one.expected) for one in SETTINGS}
+    """Return the option file. ``own`` overrides or extends the settings required on every server."""
+    required = {
+        ("loose_" if one.optional else "") + one.name: _VALUE_OVERRIDES.get(one.name, one.expected) for one in SETTINGS
+    }
     if "skip_log_bin" in own:
-        del carried["log_bin"]
-    reached = _ON_LOOPBACK if "port" in own else _BY_SOCKET
-    lines = {**carried, **reached, **own}
+        del required["log_bin"]
+    listening = _ON_LOOPBACK if "port" in own else _BY_SOCKET
+    lines = {**required, **listening, **own}
     return _CONFIGURATION.format(place=place) + "".join(f"{name} = {value}\n" for name, value in lines.items())
 
 
 class Server:
-    """:raises LabError: from every method that runs something on the host."""
+    """A standalone mysqld. Every method that runs a command on the host can raise LabError."""
 
     def __init__(self, hosts: Hosts, host: str, name: str, own: Mapping[str, str]) -> None:
         self.host = host
@@ -74,7 +76,7 @@ class Server:
         self.port = int(own.get("port", 0))
         self._init = hosts.pid(host)
         self.root = Path(f"/proc/{self._init}/root{self.place}")
-        """Its directory as this machine sees it."""
+        """The server's directory, as a path on this machine."""
 
     @property
     def data(self) -> Path:
@@ -82,19 +84,19 @@ class Server:
 
     @property
     def socket(self) -> str:
-        """As the host sees it."""
+        """The socket path on the host."""
         return f"{self.place}/mysqld.sock"
 
-    # --- its life ----------------------------------------------------------------------------------------------------
+    # --- life cycle --------------------------------------------------------------------------------------------------
     def create(self) -> None:
-        """An empty server, not started. Whatever was there is gone."""
+        """Initialize an empty server without starting it. Removes any previous one."""
         self.remove()
         self.shell(f"mkdir -p {self.place} && chown mysql: {PLACE} {self.place} && chmod 0750 {PLACE} {self.place}")
         self._hosts.put(self.host, self.place, "my.cnf", configuration(self.place, self._own))
         self.shell(
             f"chown mysql: {self.place}/my.cnf"
             f" && {self.program} --defaults-file={self.place}/my.cnf --initialize-insecure --innodb-flush-method=nosync"
-            f" || {self._say_why}"
+            f" || {self._print_log_and_fail}"
         )
 
     def remove(self) -> None:
@@ -104,16 +106,16 @@ class Server:
         )
 
     def start(self) -> float:
-        """Start, and wait until it is ready: crash recovery is over. Returns how many seconds that took."""
+        """Start mysqld and wait until crash recovery has finished. Return the seconds taken."""
         began = time.monotonic()
-        self.shell(f"{self._command()} || {self._say_why}")
+        self.shell(f"{self._command()} || {self._print_log_and_fail}")
         return time.monotonic() - began
 
     def stop(self) -> None:
         self.shell(f"systemctl stop {self._unit}")
 
     def begin_start(self) -> None:
-        """Start, without waiting for anything."""
+        """Start mysqld without waiting for it."""
         self.shell(self._command("--no-block"))
 
     def _command(self, *options: str) -> str:
@@ -124,27 +126,27 @@ class Server:
         )
 
     @property
-    def _say_why(self) -> str:
+    def _print_log_and_fail(self) -> str:
         return f"{{ tail -n 5 {self.place}/error.log; exit 1; }}"
 
     def pid(self, within: float = END_SECONDS) -> int:
-        """Its process, by the number that it has on this machine."""
-        ends = time.monotonic() + within
+        """Return the PID of mysqld, as seen from this machine."""
+        deadline = time.monotonic() + within
         while True:
             inner = self.shell(f"systemctl show -P MainPID {self._unit}")
             found = outer_pid(self._init, inner) if inner not in ("", "0") else None
             if found is not None:
                 return found
-            if time.monotonic() > ends:
+            if time.monotonic() > deadline:
                 raise HarnessError(f"mysqld ({self.name}) has no process")
 
     def kill(self, pid: int) -> None:
-        """kill -9, at once; returns when the process is gone and systemd has seen it."""
+        """Send SIGKILL at once, then wait until the process is gone and systemd has noticed."""
         os.kill(pid, signal.SIGKILL)
         wait_until(
             lambda: not Path(f"/proc/{pid}").exists() and self._state() == "inactive",
             deadline=END_SECONDS,
-            what=f"mysqld ({self.name}) ends after kill -9",
+            what=f"exit of mysqld ({self.name}) after kill -9",
             hint="see: make lab-status",
             every=0.02,
         )
@@ -152,11 +154,11 @@ class Server:
     def _state(self) -> str:
         return self.shell(f"systemctl is-active {self._unit} || true")
 
-    # --- talking to it -----------------------------------------------------------------------------------------------
+    # --- SQL and shell -----------------------------------------------------------------------------------------------
     def connect(self, schema: str | None = None) -> Any:
-        """A connection as root, autocommit; its rows are dictionaries.
+        """Connect as root, with autocommit and dictionary rows.
 
-        :raises pymysql.err.OperationalError: it does not answer.
+        :raises pymysql.err.OperationalError: the server is unreachable.
         """
         return pymysql.connect(
             unix_socket=str(self.root / "mysqld.sock"),
@@ -171,7 +173,7 @@ class Server:
 
     @contextmanager
     def session(self, schema: str | None = None) -> Iterator[Any]:
-        """A cursor on a connection of its own."""
+        """Yield a cursor on a new connection."""
         connection = self.connect(schema)
         try:
             with connection.cursor() as cursor:
@@ -181,7 +183,7 @@ class Server:
                 connection.close()
 
     def sql(self, *statements: str) -> list[dict[str, Any]]:
-        """In one session. :returns: the rows of the last one."""
+        """Execute the statements in one session and return the rows of the last."""
         with self.session() as cursor:
             for statement in statements:
                 cursor.execute(statement)
@@ -196,17 +198,17 @@ class Server:
     def shell(self, script: str) -> str:
         return self._hosts.run(self.host, "bash", "-c", script)
 
-    # --- its files ---------------------------------------------------------------------------------------------------
+    # --- files -------------------------------------------------------------------------------------------------------
     def binlogs(self) -> list[Path]:
-        """Its binary log files, the oldest first: those that are there."""
+        """Return the binlog files in the data directory, oldest first."""
         return sorted(path for path in self.data.glob(f"{BINLOG}.[0-9]*") if path.suffix[1:].isdigit())
 
     def indexed(self) -> list[Path]:
-        """Its binary log files by its own index, the oldest first; of a server that runs."""
+        """Return the binlog files listed in the index of a running server, oldest first."""
         return [self.data / Path(line).name for line in (self.data / f"{BINLOG}.index").read_text().splitlines()]
 
     def inside(self, path: Path) -> str:
-        """A file of its data directory by the name that it has on the host."""
+        """Return the host-side path of a file in the data directory."""
         return f"{self.place}/data/{path.name}"
 
     def log_size(self) -> int:
@@ -220,7 +222,7 @@ class Server:
 
 @contextmanager
 def running(hosts: Hosts, host: str, name: str, own: Mapping[str, str]) -> Iterator[Server]:
-    """A new one that takes writes. Nothing of it is left."""
+    """Yield a new writable server, then remove it."""
     server = Server(hosts, host, name, own)
     try:
         server.create()
@@ -232,7 +234,7 @@ def running(hosts: Hosts, host: str, name: str, own: Mapping[str, str]) -> Itera
 
 
 def outer_pid(init: int, inner: str) -> int | None:
-    """The number on this machine of the process that has that number beside the process ``init``, or None."""
+    """Translate PID ``inner`` in the PID namespace of process ``init`` to a PID on this machine, or None."""
     namespace = os.readlink(f"/proc/{init}/ns/pid")
     for entry in Path("/proc").iterdir():
         if not entry.name.isdigit():
@@ -242,5 +244,5 @@ def outer_pid(init: int, inner: str) -> int | None:
             if numbers.split()[-1] == inner and os.readlink(entry / "ns/pid") == namespace:
                 return int(entry.name)
         except (OSError, StopIteration):
-            continue  # it has ended meanwhile
+            continue  # the process has exited
     return None

@@ -1,4 +1,4 @@
-"""The stream's service as a process, and a network between it and its source that breaks."""
+"""The binlog archiver as a local process, and a TCP proxy that breaks its connection to the source."""
 
 from __future__ import annotations
 
@@ -24,20 +24,20 @@ from lab.config import CHECKOUT
 
 SERVICE = "ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.service"
 
-_LOGIN = 6000
-"""Bytes, about: what is cut is the stream."""
+_LOGIN_BYTES = 6000
+"""Approximate size of the login in bytes. Connections break only after it, during the binlog dump."""
 
 
 @dataclass(frozen=True)
 class Used:
-    """By a process until now: processor time, and bytes of memory at most."""
+    """CPU seconds and peak memory in bytes that a process has used so far."""
 
     seconds: float
     memory: int
 
 
 class Service:
-    """Receives from these members (name, host, port) into ``place``, as ``user``."""
+    """A binlog archiver that connects to ``members`` (name, host, port) as ``user`` and writes under ``place``."""
 
     def __init__(
         self,
@@ -74,9 +74,9 @@ class Service:
             self._signal(self._process, how)
             code = self._process.wait(60)
             self._process = None
-            # It may have been told before it could hear.
+            # SIGTERM may arrive before the process has installed its handler.
             if how == signal.SIGTERM and code not in (0, -how):
-                raise HarnessError(f"the stream ended with {code}: {self.said.read_text()[-1000:]}")
+                raise HarnessError(f"the binlog archiver exited with {code}: {self.said.read_text()[-1000:]}")
 
     def __enter__(self) -> Service:
         self.start()
@@ -91,21 +91,24 @@ class Service:
         return {}
 
     def has(self, gtids: str) -> bool:
-        """Whether all of them are on its disk."""
+        """Return whether all these GTIDs are flushed to disk."""
         return GtidSet.parse(gtids) <= self.durable
 
     def used(self) -> Used:
-        """:raises HarnessError: it does not run."""
+        """Return the archiver's resource usage.
+
+        :raises HarnessError: it is not running.
+        """
         if self._process is None:
-            raise HarnessError("the stream does not run")
+            raise HarnessError("the binlog archiver is not running")
         place = Path("/proc") / str(self._process.pid)
         user, system = (place / "stat").read_text().rpartition(")")[2].split()[11:13]
-        most = next(line for line in (place / "status").read_text().splitlines() if line.startswith("VmHWM:"))
-        return Used((int(user) + int(system)) / os.sysconf("SC_CLK_TCK"), int(most.split()[1]) * 1024)
+        peak = next(line for line in (place / "status").read_text().splitlines() if line.startswith("VmHWM:"))
+        return Used((int(user) + int(system)) / os.sysconf("SC_CLK_TCK"), int(peak.split()[1]) * 1024)
 
     @property
     def had(self) -> GtidSet:
-        """What is on its disk, and what came before it."""
+        """The archived GTIDs plus those that precede the archive."""
         return self.durable | GtidSet.parse(self.status().get("previous") or "")
 
     @property
@@ -113,7 +116,7 @@ class Service:
         return GtidSet.parse(self.status().get("durable", ""))
 
     def entries(self, kind: str) -> list[dict[str, Any]]:
-        """Lines of its index."""
+        """Return the index entries of that kind."""
         lines = (self.directory / "stream" / "index.jsonl").read_text().splitlines()
         return [entry for entry in map(json.loads, lines) if entry["kind"] == kind]
 
@@ -122,14 +125,14 @@ class Service:
 
 
 class Wire:
-    """A way to a server that breaks after some bytes, as often as was asked: mostly few, at most some 200 KB.
+    """A TCP proxy that breaks ``cuts`` connections after a random number of bytes: usually few, at most about 200 KB.
 
-    ``spares``: while it is true, what passes does not count.
+    While ``spares`` is true, forwarded bytes do not count towards the limit.
     """
 
     def __init__(self, host: str, port: int, seed: int, cuts: int) -> None:
         self._to = (host, port)
-        self._chance = random.Random(seed)
+        self._random = random.Random(seed)
         self.left = cuts
         self.spares = False
         self._dead = 0
@@ -144,34 +147,34 @@ class Wire:
                 client, _address = self._listener.accept()
             except OSError:
                 return
-            threading.Thread(target=self._one, args=(client,), daemon=True).start()
+            threading.Thread(target=self._proxy_connection, args=(client,), daemon=True).start()
 
     def die(self) -> None:
-        """Nothing comes on the connections of this moment any more, and nobody is told."""
+        """Silently stop forwarding on all current connections, without closing them."""
         self._dead += 1
 
-    def _one(self, client: socket.socket) -> None:
+    def _proxy_connection(self, client: socket.socket) -> None:
         dead = self._dead
-        room = _LOGIN + int(10 ** self._chance.uniform(1, 5.3)) if self.left > 0 else 1 << 60
+        bytes_left = _LOGIN_BYTES + int(10 ** self._random.uniform(1, 5.3)) if self.left > 0 else 1 << 60
         with suppress(OSError), client, socket.create_connection(self._to) as server:
-            threading.Thread(target=self._up, args=(client, server), daemon=True).start()
-            while room > 0 and (data := server.recv(1 << 16 if self.spares else min(1 << 16, room))):
+            threading.Thread(target=self._forward_to_server, args=(client, server), daemon=True).start()
+            while bytes_left > 0 and (data := server.recv(1 << 16 if self.spares else min(1 << 16, bytes_left))):
                 if dead != self._dead:
                     self._closed.wait()
                     return
                 client.sendall(data)
-                room -= 0 if self.spares else len(data)
-            self.left -= room <= 0
+                bytes_left -= 0 if self.spares else len(data)
+            self.left -= bytes_left <= 0
             for end in (client, server):
-                # Who waits for the other end is not woken by a close.
+                # close() does not wake a thread that is blocked on the socket.
                 end.shutdown(socket.SHUT_RDWR)
 
     @staticmethod
-    def _up(client: socket.socket, server: socket.socket) -> None:
+    def _forward_to_server(client: socket.socket, server: socket.socket) -> None:
         with suppress(OSError):
             while data := client.recv(1 << 16):
                 server.sendall(data)
-            # Whoever hangs up is not kept on the line: the server has only so many.
+            # Pass on the client's disconnect, because the server's connections are limited.
             server.shutdown(socket.SHUT_WR)
 
     def close(self) -> None:

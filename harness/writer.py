@@ -1,4 +1,4 @@
-"""The application: the drill's writer, a process of its own that writes through the write endpoint."""
+"""The simulated application: the drill writer, run as a separate process against the write endpoint."""
 
 from __future__ import annotations
 
@@ -16,24 +16,24 @@ from harness.program import Program
 
 _PREFIX = "writer-"
 KEPT, FRESH, PAUSE_MS = 8, 2, 50
-"""Connections that are kept, and that are made for each transaction; pause of each between two transactions. At most
-200 transactions a second: a load under which an applier has nothing left to do."""
+"""Persistent connections, per-transaction connections, and the pause between two transactions on each. This gives at
+most 200 transactions per second, a load that causes no replication lag."""
 
 
 def forget() -> None:
-    """Remove what the writers of earlier sessions left."""
+    """Remove the writer directories of earlier runs."""
     for directory in WORK.glob(f"{_PREFIX}*"):
         shutil.rmtree(directory)
 
 
 class Writer:
-    """``with Writer(access) as writer: ...``; its log can be read while it runs and afterwards.
+    """Context manager that runs the writer. Its log can be read during and after the run.
 
-    :param directory: where its files go; a temporary one, removed with the next session's start, when not given.
+    :param directory: where its files go; by default a temporary directory that the next run removes.
     :param prefix: see ``Program``.
-    :param load: keys of the program's configuration that differ from the benchmarks' light load.
-    :param script: another program that is called and says the same as the drill's writer.
-    :param endpoint: in place of the cluster's write endpoint.
+    :param load: configuration keys that override the benchmarks' light load.
+    :param script: another program with the same arguments and output as the drill writer.
+    :param endpoint: overrides the cluster's write endpoint.
     """
 
     def __init__(
@@ -70,9 +70,9 @@ class Writer:
         self.program.stop()
 
     def acknowledged(self, server_uuid: str, after: float = 0.0) -> list[dict[str, Any]]:
-        """Outcomes of transactions that this server acknowledged, so far, in the order in which they ended.
+        """Return the transactions that this server has acknowledged so far, in order of completion.
 
-        :param after: only those that ended after this moment, in seconds since the epoch.
+        :param after: include only those that ended after this Unix time.
         """
         self._read()
         found = [line for line in self._acknowledged.get(server_uuid, []) if line["ended_wall"] > after]
@@ -84,36 +84,36 @@ class Writer:
                 self._acknowledged.setdefault(line["server_uuid"], []).append(line)
 
     def elsewhere(self, server_uuid: str) -> list[dict[str, Any]]:
-        """As ``acknowledged``, by any server but this one."""
+        """Return the transactions acknowledged by any other server, in order of completion."""
         self._read()
         found = [line for uuid, lines in self._acknowledged.items() if uuid != server_uuid for line in lines]
         return sorted(found, key=lambda line: float(line["ended"]))
 
     def last_acknowledgement(self) -> float:
-        """When anybody acknowledged anything for the last time, in seconds since the epoch; 0 for never."""
+        """Return the Unix time of the last acknowledgement by any server; 0 if there is none."""
         self.acknowledged("")
         return max((float(lines[-1]["ended_wall"]) for lines in self._acknowledged.values()), default=0.0)
 
     def wait(self, server_uuid: str, count: int, within: float, after: float = 0.0) -> list[dict[str, Any]]:
-        """Wait until that server has acknowledged so many transactions.
+        """Wait until that server has acknowledged ``count`` transactions.
 
-        :raises HarnessError: not in that time, or the writer has ended.
+        :raises HarnessError: on timeout, or the writer has exited.
         """
         return self._until(lambda: self.acknowledged(server_uuid, after), server_uuid, count, within)
 
     def wait_elsewhere(self, server_uuid: str, count: int, within: float) -> list[dict[str, Any]]:
-        """As ``wait``, for any server but this one."""
-        return self._until(lambda: self.elsewhere(server_uuid), f"others than {server_uuid}", count, within)
+        """Wait until other servers have acknowledged ``count`` transactions."""
+        return self._until(lambda: self.elsewhere(server_uuid), f"servers other than {server_uuid}", count, within)
 
     def _until(
-        self, look: Callable[[], list[dict[str, Any]]], by: str, count: int, within: float
+        self, poll: Callable[[], list[dict[str, Any]]], by: str, count: int, within: float
     ) -> list[dict[str, Any]]:
-        ends = time.monotonic() + within
+        deadline = time.monotonic() + within
         while True:
-            found = look()
+            found = poll()
             if len(found) >= count:
                 return found
-            if self.program.ended or time.monotonic() > ends:
+            if self.program.ended or time.monotonic() > deadline:
                 raise HarnessError(
                     f"{len(found)} of {count} transactions were acknowledged by {by} within {within:g} s;"
                     f" the writer's log is in {self.program.directory}"

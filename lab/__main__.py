@@ -1,4 +1,4 @@
-"""``python -m lab``: see --help."""
+"""The ``python -m lab`` command line."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def up(args: argparse.Namespace, conf: config.Config) -> int:
 
 def start_engine(args: argparse.Namespace, conf: config.Config) -> int:
     client = engine.ensure()
-    say(f"Docker engine {client.version()['Version']} answers")
+    say(f"Docker engine {client.version()['Version']} is running")
     return 0
 
 
@@ -32,7 +32,7 @@ def down(args: argparse.Namespace, conf: config.Config) -> int:
     labs = [*(conf.companion(kind) for kind in config.COMPANIONS), conf]
     client = engine.connect()
     if client is None:
-        # Nothing of ours can run without it, but what it left behind would stay.
+        # No lab host runs without the engine, but their containers and volumes would remain.
         if not any(lab.state.exists() for lab in labs):
             return 0
         client = engine.ensure()
@@ -80,7 +80,7 @@ def fault(args: argparse.Namespace, conf: config.Config) -> int:
             print(f"{name + takes:38} {one.description}")
         return 0
     if not args.host:
-        raise LabError(f"on which host? python -m lab fault {args.name} db1")
+        raise LabError(f"fault needs a host: python -m lab fault {args.name} db1")
     target = faults.Target(
         lab=faults.open_lab(conf),
         host=args.host,
@@ -108,7 +108,7 @@ def show_verdict(args: argparse.Namespace, conf: config.Config) -> int:
 
 def show_inventory(args: argparse.Namespace, conf: config.Config) -> int:
     if not conf.inventory.exists():
-        raise LabError(f"{conf.inventory} is not there; run: make lab-up")
+        raise LabError(f"{conf.inventory} does not exist; run: make lab-up")
     print(conf.inventory.read_text(), end="")
     return 0
 
@@ -127,16 +127,16 @@ def parser() -> argparse.ArgumentParser:
         command.set_defaults(run=run)
         return command
 
-    add("up", "bring the lab up (installs and builds what is missing)", up)
+    add("up", "start the lab, installing and building anything that is missing", up)
     add("down", "remove hosts, network and data; stop the engine if a lab started it", down)
-    add("purge", "down, and remove the lab images too", down)
-    add("status", "what runs", status)
-    add("engine", "only make sure that a Docker engine answers", start_engine)
+    add("purge", "like down, and also remove the lab images", down)
+    add("status", "show the state of each host", status)
+    add("engine", "ensure that a Docker engine is running, without starting hosts", start_engine)
     add("inventory", "print the inventory", show_inventory)
-    add("collections", "make and print the collections path of this checkout", tree)
+    add("collections", "create and print the collections path of this checkout", tree)
     for name, text in (
         ("ssh", "log in to a host, or run a command there, by SSH"),
-        ("exec", "the same, past the network"),
+        ("exec", "run a command on a host through Docker, bypassing the network"),
     ):
         command = add(name, text, shell)
         command.add_argument("host")
@@ -145,15 +145,15 @@ def parser() -> argparse.ArgumentParser:
     command.add_argument("name", nargs="?", metavar="NAME")
     command.add_argument("host", nargs="?", metavar="HOST")
     command.add_argument("--list", action="store_true", help="show every fault")
-    command.add_argument("--peer", help="the other host of a cut")
-    command.add_argument("--direction", choices=("both", "out", "in"), default="both", help="of a cut, seen from HOST")
-    command.add_argument("--seconds", type=int, default=faults.DEFAULT_STEP, help="of a clock step, may be negative")
-    command.add_argument("--percent", type=int, default=faults.DEFAULT_PERCENT, help="of the time that a lock is held")
-    command.add_argument("--table", default=faults.DEFAULT_TABLE, help="that the fault is about, SCHEMA.TABLE")
-    command = add("heal", "undo faults: on one host or all, one fault or all", heal)
+    command.add_argument("--peer", help="the other host of the network partition (fault: cut)")
+    command.add_argument("--direction", choices=("both", "out", "in"), default="both", help="traffic of HOST to drop")
+    command.add_argument("--seconds", type=int, default=faults.DEFAULT_STEP, help="clock offset; may be negative")
+    command.add_argument("--percent", type=int, default=faults.DEFAULT_PERCENT, help="share of time the lock is held")
+    command.add_argument("--table", default=faults.DEFAULT_TABLE, help="the table affected, as SCHEMA.TABLE")
+    command = add("heal", "undo faults (default: all faults on all hosts)", heal)
     command.add_argument("host", nargs="?", metavar="HOST")
-    command.add_argument("--fault", metavar="NAME", help="only this one")
-    command = add("verdict", "print what the last drill found", show_verdict)
+    command.add_argument("--fault", metavar="NAME", help="undo only this fault")
+    command = add("verdict", "print the result of the last drill", show_verdict)
     command.add_argument("report", nargs="?", type=Path, default=config.CHECKOUT / "build" / "drill" / "report.json")
     return top
 
@@ -167,7 +167,7 @@ def main(argv: list[str] | None = None) -> int:
     except LabError as error:
         print(f"lab: {error}", file=sys.stderr)
     except docker.errors.APIError as error:
-        print(f"lab: the Docker engine refused: {error.explanation}", file=sys.stderr)
+        print(f"lab: Docker engine error: {error.explanation}", file=sys.stderr)
     return 1
 
 

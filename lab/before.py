@@ -1,4 +1,4 @@
-"""What was on the hosts before anybody deployed anything: a server with data, and settings of its owner's own."""
+"""The state of the hosts before deployment: an existing MySQL server with data and non-default settings."""
 
 from __future__ import annotations
 
@@ -33,13 +33,13 @@ SETTINGS: Mapping[str, tuple[str, ...]] = {
     "password_history": ("5",),
     "password_require_current": ("ON",),
 }
-"""Legal, and each of them somebody has."""
+"""Valid settings, each of which occurs in real installations."""
 
 _CLIENT = """umask 077
 printf '[client]\\nuser=root\\npassword=%s\\n' '{password}' > ~root/.my.cnf
 """
 _SERVER = """set -e
-# The data directory as the package makes it. MySQL 8.0 makes none without autocommit.
+# Let the package initialize the data directory. MySQL 8.0 needs autocommit for that.
 printf '[mysqld]\\nautocommit = 1\\n' > /etc/mysql/mysql.conf.d/99-at-first.cnf
 DEBIAN_FRONTEND=noninteractive dpkg-reconfigure mysql-server || {{ tail -n 5 /var/log/mysql/error.log; exit 1; }}
 rm /etc/mysql/mysql.conf.d/99-at-first.cnf
@@ -53,36 +53,36 @@ systemctl stop mysql
 
 
 def draw(seed: int) -> dict[str, str]:
-    """Some of the settings, each with one of its values."""
+    """Pick a random subset of the settings, each with one of its values."""
     chosen = random.Random(seed)
     names = chosen.sample(sorted(SETTINGS), 7)
     drawn = {name: chosen.choice(SETTINGS[name]) for name in sorted(names)}
     if (drawn.get("binlog_format"), drawn.get("transaction_isolation")) == ("STATEMENT", "READ-COMMITTED"):
-        del drawn["binlog_format"]  # with both InnoDB takes no write at all
+        del drawn["binlog_format"]  # InnoDB rejects every write with this combination
     return drawn
 
 
 def make(config: Config, hosts: Mapping[str, Container], execute: Callable[[Container, list[str]], str]) -> None:
-    """The first database host had a server already, which is stopped; its settings are on all of them. Once."""
+    """Create a stopped server with data on the first database host, and copy its settings to the rest. Idempotent."""
     databases = {name: target for name, target in hosts.items() if name.startswith("db")}
     first = min(databases)
     if execute(databases[first], ["find", "/var/lib/mysql", "-name", "mysql.ibd"]):
-        _hand_on(databases[first], [target for name, target in databases.items() if name != first], execute)
+        _copy_settings(databases[first], [target for name, target in databases.items() if name != first], execute)
         return
     seed = config.seed or secrets.randbelow(1_000_000) + 1
     settings = draw(seed)
-    say(f"settings of the owner (LAB_SEED={seed}): {', '.join(f'{name}={value}' for name, value in settings.items())}")
+    say(f"existing MySQL settings (LAB_SEED={seed}): {', '.join(f'{key}={value}' for key, value in settings.items())}")
     text = "[mysqld]\n" + "".join(f"{name} = {value}\n" for name, value in settings.items())
     password = f"{secrets.token_urlsafe(12)}+aA1"
     for target in databases.values():
         execute(target, ["sh", "-c", 'printf %s "$1" > "$2"', "sh", text, OWN_FILE])
-        # The others get this server's accounts with its data.
+        # The other hosts receive this server's accounts when they clone it.
         execute(target, ["sh", "-c", _CLIENT.format(password=password)])
     execute(databases[first], ["sh", "-c", _SERVER.format(password=password)])
 
 
-def _hand_on(first: Container, others: list[Container], execute: Callable[[Container, list[str]], str]) -> None:
-    """A host that the lab has grown by has the same owner: with other settings it could not be a copy."""
+def _copy_settings(first: Container, others: list[Container], execute: Callable[[Container, list[str]], str]) -> None:
+    """Copy the settings to hosts added to the lab later; with different settings they could not be clones."""
     for path in (OWN_FILE, "~root/.my.cnf"):
         text = execute(first, ["sh", "-c", f"[ ! -e {path} ] || cat {path}"])
         mode = "022" if path == OWN_FILE else "077"

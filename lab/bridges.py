@@ -30,7 +30,7 @@ def name_of(config: Config, subnet: Subnet) -> str:
 
 
 def find(client: DockerClient, config: Config) -> Addresses | None:
-    """The addresses of the lab, as the engine has them; None when it is not up."""
+    """Return the lab's addresses according to the Docker engine; None if the lab is not up."""
     first = _existing(client, config).get(config.name)
     if first is None:
         return None
@@ -42,7 +42,7 @@ def find(client: DockerClient, config: Config) -> Addresses | None:
 
 
 def ensure(client: DockerClient, config: Config, hosts: Iterable[str]) -> Addresses:
-    """The networks of these hosts, and the routes between them."""
+    """Create the networks of these hosts and the routes between them, if missing."""
     if config.routed:
         router.expect_possible()
     where = find(client, config) or _create_first(client, config)
@@ -71,9 +71,9 @@ def _existing(client: DockerClient, config: Config) -> dict[str, Network]:
 
 
 def _create_first(client: DockerClient, config: Config) -> Addresses:
-    """In the first free /24, with IPv6 where the engine can."""
-    wanted = [network.wanted_subnet(config.subnet)] if config.subnet else []
-    candidates = wanted or network.free_subnets(_taken(client))
+    """Create the first network in the first free /24, with IPv6 if the engine supports it."""
+    requested = [network.wanted_subnet(config.subnet)] if config.subnet else []
+    candidates = requested or network.free_subnets(_taken(client))
     ipv6 = network.ula(config.name) if Path("/proc/net/if_inet6").exists() else None
     last = "no subnet is free"
     for candidate in candidates[:16]:
@@ -87,7 +87,7 @@ def _create_first(client: DockerClient, config: Config) -> Addresses:
                 ipv6 = None
         else:
             return where
-    raise LabError(f"cannot make a network ({last}); choose one: LAB_SUBNET=10.x.y.0/24")
+    raise LabError(f"cannot create a network ({last}); choose a subnet: LAB_SUBNET=10.x.y.0/24")
 
 
 def _taken(client: DockerClient) -> list[IPv4Network]:
@@ -102,10 +102,10 @@ def _taken(client: DockerClient) -> list[IPv4Network]:
 def _create(client: DockerClient, config: Config, where: Addresses, subnet: Subnet) -> None:
     families = [net for net in (subnet.v4, subnet.v6) if net]
     pools = [docker.types.IPAMPool(subnet=str(net), gateway=str(net[1])) for net in families]
-    marks = labels.labels(config)
+    network_labels = labels.labels(config)
     options = {"com.docker.network.driver.mtu": str(_mtu())}
     if where.routed:
-        marks[labels.LAYOUT] = json.dumps({"network": str(where.v4), "zones": where.zones})
+        network_labels[labels.LAYOUT] = json.dumps({"network": str(where.v4), "zones": where.zones})
         options["com.docker.network.bridge.name"] = f"{router.bridge_prefix(config)}{subnet.number}"
         options["com.docker.network.bridge.enable_ip_masquerade"] = "false"
     what = f"zone {subnet.zone}" if where.routed else f"network {config.name}"
@@ -116,13 +116,13 @@ def _create(client: DockerClient, config: Config, where: Addresses, subnet: Subn
         check_duplicate=True,
         enable_ipv6=subnet.v6 is not None,
         ipam=docker.types.IPAMConfig(pool_configs=pools),
-        labels=marks,
+        labels=network_labels,
         options=options,
     )
 
 
 def _mtu() -> int:
-    """No larger than the way out of this machine, or the package mirror would be out of reach."""
+    """Return an MTU no larger than that of the default route; otherwise the package mirror would be unreachable."""
     sizes = [1500]
     for line in Path("/proc/net/route").read_text().splitlines()[1:]:
         interface, destination = line.split()[:2]

@@ -1,4 +1,4 @@
-"""A collections path in which this checkout is ``lossless.mysql_ha``, wherever it was cloned to."""
+"""A collections path that exposes this checkout as ``lossless.mysql_ha``, wherever it was cloned."""
 
 from __future__ import annotations
 

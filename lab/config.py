@@ -1,4 +1,4 @@
-"""What the user may choose, all of it through the environment, and what follows from it."""
+"""The lab configuration, read from LAB_* environment variables."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ MAX_DB_HOSTS = 9
 ALL_HOSTS = ("control1", "app1", *(f"db{number}" for number in range(1, MAX_DB_HOSTS + 1)))
 """Every host that a lab can grow to."""
 COMPANIONS = ("routed", "replicas")
-"""Labs that drills bring up beside the ordinary one (LAB_COMPANION). They are removed with it."""
+"""Additional labs that drills start next to the main one (LAB_COMPANION). They are removed with it."""
 
 
 @dataclass(frozen=True)
 class Place:
-    """Where a database host stands."""
+    """The location of a database host."""
 
     zone: str
     city: str
@@ -28,7 +28,7 @@ class Place:
 
 @dataclass(frozen=True)
 class Config:
-    """The lab as asked for."""
+    """The requested lab configuration."""
 
     name: str
     checkout: Path
@@ -51,7 +51,7 @@ class Config:
 
     @property
     def path_hash(self) -> str:
-        """Tells this checkout's objects from another clone's."""
+        """A hash that distinguishes this checkout's Docker objects from those of other clones."""
         return path_hash(self.checkout)
 
     @property
@@ -74,7 +74,7 @@ class Config:
         return f"{self.name}-{host}"
 
     def place(self, host: str) -> Place:
-        """Zone and city of a database host: a, b, c ... in city one unless told otherwise."""
+        """Return the zone and city of a database host. The default is zone a, b, c ... in city one."""
         number = int(host.removeprefix("db"))
         return self.zones.get(host, Place(zone=chr(ord("a") + number - 1), city="one"))
 
@@ -84,7 +84,7 @@ class Config:
         return {host: self.place(host).zone if host.startswith("db") else host.rstrip("1") for host in ALL_HOSTS}
 
     def companion(self, kind: str) -> Config:
-        """The routed lab of this kind that stands beside this one."""
+        """Return the configuration of this lab's routed companion of the given kind."""
         state = self.state.with_name(f"{self.state.name}.{kind}")
         return replace(self, name=f"{self.name}-{kind}", state=state, routed=True)
 
@@ -94,21 +94,21 @@ def path_hash(checkout: Path) -> str:
 
 
 def parse_zones(text: str) -> dict[str, Place]:
-    """Read ``db1=a/one,db2=b/two``; the city may be left out."""
+    """Parse ``db1=a/one,db2=b/two``; the city is optional."""
     zones: dict[str, Place] = {}
     for item in filter(None, (part.strip() for part in text.split(","))):
         host, equals, place = item.partition("=")
         zone, _slash, city = place.partition("/")
         if not equals or not zone or not host.startswith("db"):
-            raise LabError(f"LAB_ZONES: cannot read '{item}'; write it like db1=a/one,db2=b/one")
+            raise LabError(f"LAB_ZONES: cannot parse '{item}'; use the form db1=a/one,db2=b/one")
         zones[host] = Place(zone=zone, city=city or "one")
     return zones
 
 
 def _installation(variable: str, text: str) -> Path | None:
-    """A directory with a MySQL, as an archive unpacks to."""
+    """Validate the path of an unpacked MySQL tarball."""
     if text and not (Path(text).is_absolute() and (Path(text) / "bin" / "mysqld").is_file()):
-        raise LabError(f"{variable}={text}: write the full path of a directory that has bin/mysqld")
+        raise LabError(f"{variable}={text}: must be the absolute path of a directory that contains bin/mysqld")
     return Path(text) if text else None
 
 
@@ -119,10 +119,10 @@ def load(environ: Mapping[str, str] | None = None, checkout: Path = CHECKOUT) ->
     def get(name: str, default: str) -> str:
         return given.get(name) or default
 
-    def yes(name: str, default: str) -> bool:
+    def get_bool(name: str, default: str) -> bool:
         answer = get(name, default).lower()
         if answer not in ("yes", "no"):
-            raise LabError(f"{name}={answer}: write yes or no")
+            raise LabError(f"{name}={answer}: must be yes or no")
         return answer == "yes"
 
     name = get("LAB_NAME", f"mysqlha-{path_hash(checkout)}")
@@ -131,24 +131,24 @@ def load(environ: Mapping[str, str] | None = None, checkout: Path = CHECKOUT) ->
     try:
         db_hosts = int(get("LAB_DB_HOSTS", "3"))
     except ValueError as error:
-        raise LabError("LAB_DB_HOSTS is not a number; write LAB_DB_HOSTS=3") from error
+        raise LabError("LAB_DB_HOSTS is not a number; example: LAB_DB_HOSTS=3") from error
     if not 1 <= db_hosts <= MAX_DB_HOSTS:
-        raise LabError(f"LAB_DB_HOSTS={db_hosts}: the lab has room for 1 to {MAX_DB_HOSTS}")
+        raise LabError(f"LAB_DB_HOSTS={db_hosts}: must be between 1 and {MAX_DB_HOSTS}")
     disk = get("LAB_DISK", "auto")
     if disk not in ("auto", "loop", "volume"):
-        raise LabError(f"LAB_DISK={disk}: write auto, loop or volume")
+        raise LabError(f"LAB_DISK={disk}: must be auto, loop or volume")
     seed = get("LAB_SEED", "0")
     if not seed.isdigit():
         raise LabError(f"LAB_SEED={seed} is not a number")
-    own_name = given.get("LAB_NAME")
-    routed = yes("LAB_ROUTED", "no")
-    companion = get("LAB_COMPANION", "routed" if routed and not own_name else "")
+    explicit_name = given.get("LAB_NAME")
+    routed = get_bool("LAB_ROUTED", "no")
+    companion = get("LAB_COMPANION", "routed" if routed and not explicit_name else "")
     if companion and companion not in COMPANIONS:
-        raise LabError(f"LAB_COMPANION={companion}: write {' or '.join(COMPANIONS)}")
+        raise LabError(f"LAB_COMPANION={companion}: must be {' or '.join(COMPANIONS)}")
     config = Config(
         name=name,
         checkout=checkout,
-        state=checkout / get("LAB_STATE_DIR", f"build/lab-{own_name}" if own_name else "build/lab"),
+        state=checkout / get("LAB_STATE_DIR", f"build/lab-{explicit_name}" if explicit_name else "build/lab"),
         db_hosts=db_hosts,
         base_image=get("LAB_BASE_IMAGE", ""),
         suite=get("LAB_SUITE", "sid"),
@@ -160,9 +160,9 @@ def load(environ: Mapping[str, str] | None = None, checkout: Path = CHECKOUT) ->
         mysql_command=get("LAB_MYSQL", "mysql"),
         mysqld=_installation("LAB_MYSQLD", get("LAB_MYSQLD", "")),
         next_mysqld=_installation("LAB_NEXT_MYSQLD", get("LAB_NEXT_MYSQLD", "")),
-        untidy=yes("LAB_UNTIDY", "yes"),
+        untidy=get_bool("LAB_UNTIDY", "yes"),
         seed=int(seed),
         routed=routed,
-        haproxy=yes("LAB_HAPROXY", "no"),
+        haproxy=get_bool("LAB_HAPROXY", "no"),
     )
     return config.companion(companion) if companion else config

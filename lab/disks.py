@@ -1,4 +1,4 @@
-"""Data volumes. A file system of its own with a limit where this machine can mount one; else a Docker volume."""
+"""Data volumes: a size-limited loop file system if this machine can mount one, otherwise a Docker volume."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ ROOT = Path("/var/lib/mysql-ha-lab")
 
 
 _MKFS = ["mkfs.ext4", "-q", "-F", "-m", "0", "-O", "^has_journal"]
-"""No journal below the machine's own: with two, an fdatasync took four times as long (1,600/s against 5,000/s)."""
+"""No ext4 journal: on top of the machine's own it made fdatasync four times slower (1,600/s against 5,000/s)."""
 
 
 def image_file(config: Config, host: str) -> Path:
@@ -32,7 +32,7 @@ def mount_point(config: Config, host: str) -> Path:
 
 
 def kind(config: Config) -> str:
-    """'loop' where root can mount a file system for the engine, else 'volume'."""
+    """Return 'loop' if root can mount a file system for the engine, otherwise 'volume'."""
     if config.disk != "auto":
         return config.disk
     able = os.geteuid() == 0 and not os.environ.get("DOCKER_HOST") and Path("/dev/loop-control").exists()
@@ -40,7 +40,7 @@ def kind(config: Config) -> str:
 
 
 def ensure(client: DockerClient, config: Config, host: str) -> str:
-    """Make the host's data volume; return what to give to Docker as the source of the bind."""
+    """Create the host's data volume and return the source of its Docker bind mount."""
     existing = image_file(config, host).exists()
     if not existing and kind(config) == "volume":
         return _ensure_volume(client, config, host)
@@ -49,7 +49,7 @@ def ensure(client: DockerClient, config: Config, host: str) -> str:
     except LabError as error:
         if config.disk == "loop" or existing:
             raise
-        say(f"{host}: no file system of its own ({error}); using a Docker volume, the disk_full fault will refuse")
+        say(f"{host}: cannot mount a loop device ({error}); using a Docker volume, so disk_full is unavailable")
         image_file(config, host).unlink(missing_ok=True)
         return _ensure_volume(client, config, host)
 
@@ -68,12 +68,12 @@ def _ensure_loop(config: Config, host: str) -> str:
     mounted.mkdir(parents=True, exist_ok=True)
     if not image.exists():
         fresh = image.with_suffix(".new")
-        run(["truncate", "-s", config.disk_size, str(fresh)], timeout=30, hint="check LAB_DISK_SIZE, write it like 16G")
+        run(["truncate", "-s", config.disk_size, str(fresh)], timeout=30, hint="check LAB_DISK_SIZE (example: 16G)")
         run(_MKFS + [str(fresh)], timeout=120, hint="try LAB_DISK=volume")
         fresh.rename(image)
     if not mounted.is_mount():
         run(["mount", "-o", "loop", str(image), str(mounted)], timeout=60, hint="try LAB_DISK=volume")
-    data = mounted / "data"  # a directory below, so that no lost+found lies in the data directory
+    data = mounted / "data"  # a subdirectory, to keep lost+found out of the data directory
     data.mkdir(exist_ok=True)
     return str(data)
 
@@ -91,5 +91,5 @@ def remove_loops(config: Config) -> None:
         return
     for mounted in sorted(path for path in directory.iterdir() if path.is_dir()):
         if mounted.is_mount():
-            run(["umount", str(mounted)], timeout=60, hint=f"who uses it? fuser -vm {mounted}")
+            run(["umount", str(mounted)], timeout=60, hint=f"list its users with: fuser -vm {mounted}")
     shutil.rmtree(directory)

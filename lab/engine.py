@@ -1,4 +1,4 @@
-"""A Docker engine: the one that answers, or one that we install and start (and then also stop)."""
+"""The Docker engine: use a running one, or install and start one and stop it again afterwards."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ from lab.process import apt_install, run, wait_until
 from lab.progress import say
 
 RUN_DIR = Path("/run/mysql-ha-lab")
-"""Belongs to the machine, not to a clone: whichever lab goes last ends the engine that a lab started."""
+"""Shared by all clones on the machine: the last lab to go down stops an engine that any lab started."""
 LOG = Path("/var/log/mysql-ha-lab-dockerd.log")
 HINT = f"read {LOG}"
 
 
 def connect() -> DockerClient | None:
-    """A client of the engine that answers, or None."""
+    """Return a client of the running engine, or None."""
     try:
         client = docker.from_env(version="auto", timeout=120)
         client.ping()
@@ -40,13 +40,13 @@ def connect() -> DockerClient | None:
 def require() -> DockerClient:
     client = connect()
     if client is None:
-        raise LabError("no Docker engine answers; run: make lab-up")
+        raise LabError("cannot connect to a Docker engine; run: make lab-up")
     return client
 
 
 @contextlib.contextmanager
 def machine_lock(name: str) -> Iterator[None]:
-    """One lab at a time on this machine does the named thing."""
+    """Hold the named lock, which all labs on this machine share."""
     directory = RUN_DIR if os.geteuid() == 0 else Path(f"/tmp/mysql-ha-lab-{os.getuid()}")
     directory.mkdir(parents=True, exist_ok=True)
     with (directory / f"{name}.lock").open("w") as handle:
@@ -55,14 +55,14 @@ def machine_lock(name: str) -> Iterator[None]:
 
 
 def ensure() -> DockerClient:
-    """Use the engine that answers; else install and start one."""
+    """Connect to the running engine, or install and start one."""
     client = connect()
     if client is not None:
         return client
     if os.environ.get("DOCKER_HOST"):
-        raise LabError("DOCKER_HOST is set and nothing answers there; start that engine or unset DOCKER_HOST")
+        raise LabError("cannot connect to the Docker engine at DOCKER_HOST; start that engine or unset DOCKER_HOST")
     if os.geteuid() != 0:
-        raise LabError("no Docker engine answers; start yours, or run this as root so that the lab can start one")
+        raise LabError("cannot connect to a Docker engine; start one, or run this as root so that the lab can start it")
     with machine_lock("engine"):
         client = connect()
         if client is not None:
@@ -74,19 +74,19 @@ def ensure() -> DockerClient:
         _start()
         client = connect()
     if client is None:
-        raise LabError(f"the Docker engine was started and does not answer; {HINT}")
+        raise LabError(f"the Docker engine was started but does not respond; {HINT}")
     return client
 
 
 def _install() -> None:
-    # One list: iptables is what dockerd cannot do without and does not always come with.
+    # dockerd requires iptables, but its package does not always install it.
     missing = [
         package
         for package, program in (("docker.io", "dockerd"), ("iptables", "iptables"))
         if not shutil.which(program)
     ]
     if missing:
-        say(f"no Docker engine answers: installing {' and '.join(missing)}")
+        say(f"no Docker engine is running: installing {' and '.join(missing)}")
         apt_install(missing)
 
 
@@ -103,12 +103,12 @@ def _start() -> None:
         )
     _pid_file().write_text(f"{process.pid} {_start_time(process.pid)}\n")
 
-    def answers() -> bool:
+    def responds() -> bool:
         if process.poll() is not None:
-            raise LabError(f"dockerd ended at once with {process.returncode}; {HINT}")
+            raise LabError(f"dockerd exited at startup with status {process.returncode}; {HINT}")
         return connect() is not None
 
-    wait_until(answers, deadline=60, what="Docker engine answering", hint=HINT)
+    wait_until(responds, deadline=60, what="Docker engine startup", hint=HINT)
 
 
 def _pid_file() -> Path:
@@ -116,17 +116,17 @@ def _pid_file() -> Path:
 
 
 def _stat(pid: int) -> list[str]:
-    """What /proc/PID/stat says after the name: the state first."""
+    """Return the fields of /proc/PID/stat that follow the command name, starting with the state."""
     return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
 
 
 def _start_time(pid: int) -> str:
-    """Clock ticks after boot at which a process began: tells it from a later one with the same number."""
+    """Return the process start time in clock ticks since boot, which detects PID reuse."""
     return _stat(pid)[19]
 
 
 def started_by_lab() -> int | None:
-    """The pid of the engine that a lab started and that still runs."""
+    """Return the PID of the engine if a lab started it and it is still running."""
     try:
         pid, began = _pid_file().read_text().split()
         same = _alive(int(pid)) and _start_time(int(pid)) == began
@@ -136,7 +136,7 @@ def started_by_lab() -> int | None:
 
 
 def stop_ours() -> None:
-    """Stop the engine if a lab started it and nobody needs it any more."""
+    """Stop the engine if a lab started it and it is no longer in use."""
     if os.geteuid() != 0:
         return
     with machine_lock("engine"):
@@ -145,17 +145,17 @@ def stop_ours() -> None:
             return
         client = connect()
         if client is not None:
-            # A lab's host that was stopped is somebody's as well: without the engine nobody could start it.
+            # Stopped hosts of other labs count too: they could not be restarted without the engine.
             others = {c.id for c in client.containers.list()}
             others |= {c.id for c in client.containers.list(all=True, filters={"label": labels.HOST})}
             client.close()
             if others:
-                say(f"the engine stays: {len(others)} container(s) of others are in it")
+                say(f"leaving the Docker engine running: it has {len(others)} other container(s)")
                 return
         say("stopping the Docker engine that the lab had started")
         os.kill(pid, signal.SIGTERM)
         wait_until(
-            lambda: not _alive(pid), deadline=60, what="Docker engine stopping", hint=f"look at process {pid}; {HINT}"
+            lambda: not _alive(pid), deadline=60, what="Docker engine shutdown", hint=f"check process {pid}; {HINT}"
         )
         _pid_file().unlink(missing_ok=True)
 
@@ -164,6 +164,6 @@ def _alive(pid: int) -> bool:
     with contextlib.suppress(ChildProcessError):
         os.waitpid(pid, os.WNOHANG)
     try:
-        return _stat(pid)[0] != "Z"  # ended, though nobody has collected it yet
+        return _stat(pid)[0] != "Z"  # Z: exited but not yet reaped
     except (FileNotFoundError, ProcessLookupError):
         return False

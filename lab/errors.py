@@ -1,7 +1,7 @@
-"""The one error the lab raises on purpose."""
+"""The lab's error type."""
 
 from __future__ import annotations
 
 
 class LabError(Exception):
-    """One line: what is wrong, and what to do next."""
+    """An expected failure; the one-line message gives the cause and the next step."""

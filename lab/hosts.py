@@ -26,13 +26,13 @@ from lab.progress import say
 
 UNIFIED = Path("/sys/fs/cgroup/unified")
 _WITH_MYSQL = ("db", "app")
-"""The database hosts, and the one that takes backups and restores them."""
+"""Hosts that run MySQL: the database hosts, and the host that takes and restores backups."""
 CAPABILITIES = ["SYS_ADMIN", "NET_ADMIN", "NET_RAW", "SYS_NICE"]
 BOOT_SECONDS = 90
 LOGIN_ID = 1000
-"""Of the account deploy, which the image makes."""
+"""UID and GID of the account deploy, which the image creates."""
 _FRAME = struct.Struct(">B3xL")
-"""The head of a piece of what a command writes: which stream it is of, and its length."""
+"""Frame header of Docker's multiplexed exec output: stream number and payload length."""
 
 
 @dataclass(frozen=True)
@@ -48,7 +48,7 @@ class HostStatus:
 
 @dataclass(frozen=True)
 class Recipe:
-    """What every host of a lab is made with."""
+    """The inputs shared by all hosts of a lab at creation."""
 
     client: DockerClient
     image: str
@@ -57,7 +57,7 @@ class Recipe:
 
 
 def names(client: DockerClient, config: Config) -> list[str]:
-    """The hosts asked for and those that exist: a lab grows until `down`."""
+    """Return the requested hosts plus the existing ones; a lab only grows until `down`."""
     existing = {container.labels[labels.HOST] for container in containers(client, config)}
     return sorted(existing | set(config.host_names), key=lambda name: (not name.startswith("db"), name))
 
@@ -67,7 +67,7 @@ def db_names(client: DockerClient, config: Config) -> list[str]:
 
 
 def labs(client: DockerClient, config: Config) -> list[str]:
-    """The names of this checkout's labs that have hosts."""
+    """Return the names of this checkout's labs that have hosts."""
     mine = f"{labels.CHECKOUT}={config.path_hash}"
     found = client.containers.list(all=True, filters={"label": mine}, ignore_removed=True)
     return sorted({each.labels[labels.NAME] for each in found if labels.HOST in each.labels})
@@ -78,7 +78,7 @@ def containers(client: DockerClient, config: Config) -> list[Container]:
 
 
 def container(client: DockerClient, config: Config, name: str) -> Container:
-    """The container of a host that has to be there, by any of its names."""
+    """Return the container of an existing host, given its short name or its inventory name."""
     host = own(name)
     try:
         return client.containers.get(config.container(host))
@@ -87,9 +87,9 @@ def container(client: DockerClient, config: Config, name: str) -> Container:
 
 
 def execute(target: Container, command: list[str], check: bool = True) -> str:
-    """Run a command inside a host; return what it wrote."""
+    """Run a command inside a host and return its output."""
     if target.client is None:
-        raise AssertionError("a container that did not come from an engine")
+        raise AssertionError("the container has no Docker client")
     api = target.client.api
     try:
         run = api.exec_create(target.id, command)["Id"]
@@ -104,10 +104,10 @@ def execute(target: Container, command: list[str], check: bool = True) -> str:
 
 
 def _start(api: docker.APIClient, run: str) -> bytes:
-    """Start what was created, and return all that it wrote, standard output and errors as they came.
+    """Start an exec instance and return its interleaved standard output and standard error.
 
-    Not by the client's own ``exec_start``: it reads the socket past the buffer of the response, and loses whatever came
-    together with its head: about one answer in 400 on a busy machine.
+    Avoids the client's ``exec_start``, which reads the socket directly, bypassing the response buffer, and loses data
+    that arrives with the HTTP headers: about one response in 400 on a busy machine.
     """
     body = {"Detach": False, "Tty": False}
     answer = api.post(f"{api.base_url}/v{api.api_version}/exec/{run}/start", json=body)
@@ -122,17 +122,17 @@ def _start(api: docker.APIClient, run: str) -> bytes:
 
 
 def up(client: DockerClient, config: Config, write_inventory: Callable[[Addresses, list[str]], None]) -> None:
-    """Bring every host up; what runs already is left alone, unless nobody can log in to it any more."""
+    """Start every host. Running hosts are left alone, unless their SSH key is lost."""
     if not config.ssh_key.exists() and containers(client, config):
-        # A checkout that was removed, and made again at the same path, without `make lab-down`.
-        say("hosts of this lab are left over from before, and the key to them is gone: they are made anew")
+        # The checkout was deleted and recreated at the same path without `make lab-down`.
+        say("found leftover hosts of this lab whose SSH key is gone: recreating them")
         down(client, config)
     public_key = keys.ensure(config)
     image_name = image.ensure(client, config)
     hosts = names(client, config)
     where = bridges.ensure(client, config, hosts)
     recipe = Recipe(client, image_name, where, public_key)
-    for host in hosts:  # one at a time: mounting loops is not worth racing for
+    for host in hosts:  # sequentially: mounting loop devices in parallel is not worth the race
         if host.startswith("db"):
             disks.ensure(client, config, host)
     with ThreadPoolExecutor(max_workers=len(hosts)) as pool:
@@ -152,7 +152,7 @@ def up(client: DockerClient, config: Config, write_inventory: Callable[[Addresse
 
 
 def _expect_routes(source: Container, where: Addresses, host: str) -> None:
-    """A firewall of this machine may still drop what goes from one zone to another."""
+    """Verify connectivity between zones; a firewall on this machine may still drop the packets."""
 
     def reaches(address: str) -> bool:
         return " 0% packet loss" in execute(source, ["ping", "-c", "1", "-W", "1", address], check=False)
@@ -174,15 +174,15 @@ def _up_one(config: Config, host: str, recipe: Recipe) -> None:
         install_key(target, recipe.public_key)
     target.reload()
     if target.attrs["Config"]["Image"] != recipe.image:
-        say(f"{host} runs an older image ({target.attrs['Config']['Image']}); renew with: make lab-down lab-up")
+        say(f"{host} runs an older image ({target.attrs['Config']['Image']}); update with: make lab-down lab-up")
     if target.status == "paused":
         target.unpause()
     elif target.status != "running":
         try:
             target.start()
         except docker.errors.APIError as error:
-            raise LabError(f"{host} does not start: {error.explanation}; try: make lab-down lab-up") from error
-        say(f"{host} starts ({recipe.where.host(host)})")
+            raise LabError(f"cannot start {host}: {error.explanation}; try: make lab-down lab-up") from error
+        say(f"starting {host} ({recipe.where.host(host)})")
 
 
 def _create(config: Config, host: str, recipe: Recipe) -> Container:
@@ -214,7 +214,7 @@ def _create(config: Config, host: str, recipe: Recipe) -> Container:
             security_opt=["seccomp=unconfined", "apparmor=unconfined"],
             tmpfs={"/run": "mode=755,exec", "/run/lock": "mode=1777", "/tmp": "mode=1777,exec"},
             network_mode=bridge,
-            # Fixed names rather than Docker's DNS: that one forgets a host the moment it is gone.
+            # Static host entries, because Docker's DNS drops a host as soon as it stops.
             extra_hosts={other: str(where.host(other)) for other in ALL_HOSTS if other != host},
         ),
         networking_config=client.api.create_networking_config({bridge: endpoint}),  # type: ignore[arg-type]
@@ -223,7 +223,7 @@ def _create(config: Config, host: str, recipe: Recipe) -> Container:
 
 
 def install_key(target: Container, public_key: str) -> None:
-    """Let the lab's key into both accounts."""
+    """Authorize the lab's SSH key for root and deploy."""
     content = public_key.encode()
     for home, owner in (("/root", 0), ("/srv/deploy", LOGIN_ID)):
         archive = io.BytesIO()
@@ -243,13 +243,13 @@ def ssh_command(config: Config, address: str) -> list[str]:
 
 
 def wait_ready(client: DockerClient, config: Config, host: str, where: Addresses) -> None:
-    """systemd has booted and SSH lets us in."""
+    """Wait until systemd has booted and SSH login works."""
     target = container(client, config, host)
 
     def booted() -> bool:
         target.reload()
         if target.status != "running":
-            raise LabError(f"{host} ended while booting; read: docker logs {target.name}")
+            raise LabError(f"{host} exited while booting; read: docker logs {target.name}")
         return system_state(target) in ("running", "degraded")
 
     wait_until(
@@ -257,22 +257,22 @@ def wait_ready(client: DockerClient, config: Config, host: str, where: Addresses
     )
     if system_state(target) == "degraded":
         failed = execute(target, ["systemctl", "list-units", "--failed", "--plain", "--no-legend"], check=False)
-        say(f"{host} is up, but not all of it: {' '.join(failed.split())}")
+        say(f"{host} is up, but has failed units: {' '.join(failed.split())}")
     login = [*ssh_command(config, str(where.host(host))), "-o", "ConnectTimeout=3", "true"]
 
-    said = ""
+    ssh_error = ""
 
-    def lets_in() -> bool:
-        nonlocal said
+    def login_works() -> bool:
+        nonlocal ssh_error
         done = subprocess.run(login, check=False, capture_output=True, text=True, stdin=subprocess.DEVNULL, timeout=30)
-        said = " | ".join(done.stderr.split("\n")[-3:]).strip(" |")
+        ssh_error = " | ".join(done.stderr.split("\n")[-3:]).strip(" |")
         return done.returncode == 0
 
-    wait_until(lets_in, deadline=30, what=f"SSH to {host}", hint=lambda: f"{said}; try: {' '.join(login)}")
+    wait_until(login_works, deadline=30, what=f"SSH to {host}", hint=lambda: f"{ssh_error}; try: {' '.join(login)}")
 
 
 def status(client: DockerClient, config: Config) -> list[HostStatus]:
-    """What there is of the lab."""
+    """Return the status of every existing host."""
     where = bridges.find(client, config)
     if where is None:
         return []
@@ -316,4 +316,4 @@ def _remove_cgroups(config: Config) -> None:
                     directory.rmdir()
             top.rmdir()
         except OSError as error:
-            say(f"an empty control group stays: {error.filename} ({error.strerror})")
+            say(f"cannot remove an empty control group: {error.filename} ({error.strerror})")

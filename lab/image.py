@@ -1,4 +1,4 @@
-"""The hosts' image: made once for each recipe, with mmdebstrap or from a base image."""
+"""The host image, built once per recipe with mmdebstrap or from a base image."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ _CHANGES = [f'ENTRYPOINT ["{_INIT}"]', f"LABEL {LABEL}=1"]
 
 
 def tag(config: Config) -> str:
-    """Name of the image: changes when the recipe does. Clones with the same recipe share it."""
+    """Return the image name, which changes with the recipe. Clones with the same recipe share the image."""
     digest = hashlib.sha256(f"{config.base_image}\0{config.suite}\0{_CHANGES}".encode())
     for path in sorted(RECIPE.iterdir()):
         digest.update(path.name.encode() + b"\0" + path.read_bytes())
@@ -81,7 +81,7 @@ def _bootstrap(client: DockerClient, config: Config, name: str) -> None:
                 source,
             ],
             timeout=900,
-            hint="is the mirror reachable and does it carry this suite? set LAB_MIRROR / LAB_SUITE",
+            hint="check that the mirror is reachable and has this suite, or set LAB_MIRROR / LAB_SUITE",
         )
         say(f"importing the image ({tar.stat().st_size // 1_000_000} MB)")
         repository, _colon, version = name.partition(":")
@@ -115,4 +115,4 @@ def purge(client: DockerClient) -> None:
             client.images.remove(str(image.id))
             say(f"removed image {image.tags}")
         except docker.errors.APIError as error:
-            say(f"image {image.tags} stays: {error.explanation}")
+            say(f"cannot remove image {image.tags}: {error.explanation}")

@@ -1,4 +1,4 @@
-"""MySQL of the user's own in place of the image's: any release that somebody has as a directory."""
+"""Use of a user-supplied MySQL installation, any release unpacked in a directory, instead of the image's."""
 
 from __future__ import annotations
 
@@ -10,9 +10,9 @@ from lab.config import Config
 from lab.progress import say
 
 HERE, NEXT = "/opt/mysql", "/opt/mysql-next"
-"""Where a container finds it, and the release that an upgrade leads to."""
+"""Mount points in a container of the installation and of the release to upgrade to."""
 HOME = "/usr/local/mysql"
-"""A link to the one that is used, as MySQL's manual has it for an unpacked archive."""
+"""A link to the installation in use, as the MySQL manual recommends for a binary tarball."""
 
 _USE = f"""set -e
 [ ! -e {HOME} ] || exit 0
@@ -21,7 +21,7 @@ dpkg-divert --quiet --local --rename --add /usr/sbin/mysqld
 ln -s {HOME}/bin/mysqld /usr/sbin/mysqld
 for program in {HOME}/bin/mysql* {HOME}/bin/my_print_defaults; do ln -sf "$program" /usr/local/bin/; done
 rm -f /usr/local/bin/mysqld
-# What the distribution's own has built in.
+# The compiled-in defaults of the distribution's package.
 cat > /etc/mysql/mysql.conf.d/10-installation.cnf <<END
 [client]
 socket = /run/mysqld/mysqld.sock
@@ -36,13 +36,13 @@ END
 
 
 def binds(config: Config) -> list[str]:
-    """What a container is given, so that it sees the installation."""
+    """Return the bind mounts that expose the installations to a container."""
     places = ((config.mysqld, HERE), (config.next_mysqld, NEXT))
     return [f"{directory}:{place}:ro" for directory, place in places if directory]
 
 
 def use(target: Container, execute: Callable[[Container, list[str]], str]) -> None:
-    """Let the package's unit start this mysqld, and everybody use the clients that came with it. Once."""
+    """Make the package's unit start this mysqld, and put its clients on the PATH. Idempotent."""
     version = execute(target, ["sh", "-c", _USE])
     if version:
         say(f"{target.name}: {version}")

@@ -18,11 +18,11 @@ _HEAVY = {
     "drill_large_transactions": [{"megabytes": 4, "every": 5}, {"megabytes": 200}],
     "drill_change_tables_every": 2,
 }
-"""What applications do beside small transactions."""
+"""Application workload in addition to small transactions."""
 
 
 def build(config: Config, where: Addresses, hosts: list[str]) -> dict[str, Any]:
-    """The inventory as data."""
+    """Return the inventory as a dictionary."""
     haproxy = where.routed or config.haproxy
 
     def entry(host: str) -> dict[str, Any]:
@@ -33,7 +33,7 @@ def build(config: Config, where: Addresses, hosts: list[str]) -> dict[str, Any]:
             place = config.place(host)
             found |= {"zone": where.zones.get(host, place.zone), "city": place.city}
         if host.startswith("app") and haproxy:
-            # Beside an application HAProxy listens on loopback only; drills also connect from this machine.
+            # On an application host HAProxy listens on loopback only, but drills also connect from this machine.
             found["haproxy_listen_addresses"] = ["127.0.0.1", *(["::1"] if where.v6 else []), str(where.host(host))]
         if where.routed:
             subnet = where.subnet(host)
@@ -73,7 +73,7 @@ def build(config: Config, where: Addresses, hosts: list[str]) -> dict[str, Any]:
 
 
 def write(config: Config, where: Addresses, hosts: list[str]) -> None:
-    """Write it, with the collection's group variables next to it."""
+    """Write the inventory and link the lab's group variables next to it."""
     directory = config.inventory.parent
     directory.mkdir(parents=True, exist_ok=True)
     text = yaml.safe_dump(build(config, where, hosts), sort_keys=False)

@@ -1,4 +1,4 @@
-"""The lab's own SSH key pair. It lives in build/ and opens nothing but the lab."""
+"""The lab's SSH key pair. It is stored in build/ and gives access only to the lab."""
 
 from __future__ import annotations
 
@@ -22,12 +22,12 @@ def ensure(config: Config) -> str:
 
 
 def control_path_dir(config: Config) -> Path:
-    """Where Ansible keeps its open connections. Short, since a socket's path has 108 bytes; one for each lab."""
+    """Return this lab's directory for SSH control sockets. It is short because a socket path has at most 108 bytes."""
     return Path("/tmp") / f".{config.name}-cp"
 
 
 def forget(config: Config) -> None:
-    """Close connections that Ansible kept open, forget host keys: the next lab's hosts are others."""
+    """Close Ansible's persistent SSH connections and delete the known host keys; the next lab has new hosts."""
     directory = control_path_dir(config)
     if directory.is_dir():
         for socket in directory.iterdir():
@@ -38,7 +38,7 @@ def forget(config: Config) -> None:
 
 
 def options(config: Config) -> list[str]:
-    """ssh options that keep the user's own known_hosts out of it."""
+    """Return ssh options that leave the user's known_hosts untouched."""
     return [
         "-o",
         "StrictHostKeyChecking=no",

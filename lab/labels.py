@@ -1,4 +1,4 @@
-"""Labels on every Docker object of a lab: whose it is, and which host."""
+"""Labels that identify the lab, checkout and host of every Docker object."""
 
 from __future__ import annotations
 
@@ -18,5 +18,5 @@ def labels(config: Config, host: str | None = None) -> dict[str, str]:
 
 
 def selector(config: Config) -> dict[str, str | list[str] | bool]:
-    """A filter that finds this lab's objects and no other's."""
+    """Return a Docker filter that matches only this lab's objects."""
     return {"label": [f"{key}={value}" for key, value in labels(config).items()]}

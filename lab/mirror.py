@@ -1,15 +1,15 @@
-"""The Debian mirror that this machine uses itself, in whatever format its apt is configured."""
+"""Detection of the Debian mirror that this machine's apt uses, in any configuration format."""
 
 from __future__ import annotations
 
 from lab.errors import LabError
 from lab.process import run
 
-HINT = "say which mirror to use: LAB_MIRROR=... make lab-up"
+HINT = "set the mirror explicitly: LAB_MIRROR=... make lab-up"
 
 
 def of_this_machine() -> str:
-    """Ask apt itself; parsing its files would have to know all their formats."""
+    """Return the mirror by querying apt, which avoids parsing its several file formats."""
     rows = run(
         ["apt-get", "indextargets", "--format", "$(REPO_URI)|$(RELEASE)|$(LABEL)", "Created-By: Packages"],
         timeout=60,
@@ -19,7 +19,7 @@ def of_this_machine() -> str:
 
 
 def choose(rows: list[str]) -> str:
-    """The main archive among ``uri|release|label`` rows (label is empty before the first apt update)."""
+    """Pick the main archive from ``uri|release|label`` rows. The label is empty before the first apt update."""
     candidates = []
     for row in rows:
         uri, release, label = row.split("|")
@@ -29,12 +29,12 @@ def choose(rows: list[str]) -> str:
         if label == "Debian" or uri.endswith("/debian"):
             candidates.append((label != "Debian", uri))
     if not candidates:
-        raise LabError(f"this machine's apt knows no Debian archive; {HINT}")
+        raise LabError(f"this machine's apt sources have no Debian archive; {HINT}")
     return min(candidates, key=lambda candidate: candidate[0])[1]
 
 
 def proxy_options() -> list[str]:
-    """The proxy settings of this machine's apt, as lines of apt.conf."""
+    """Return the proxy settings of this machine's apt, as apt.conf lines."""
     dump = run(["apt-config", "dump", "Acquire"], timeout=60, hint=HINT)
     return [
         line for line in dump.splitlines() if line.lower().startswith(("acquire::http::proxy", "acquire::https::proxy"))

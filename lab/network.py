@@ -1,4 +1,4 @@
-"""Which addresses the lab uses: one /24 (and a ULA /64), a fixed place in it for every host.
+"""The lab's address plan: one /24 (and a ULA /64) with a fixed offset for every host.
 
 A routed lab divides the /24 into a /28 for each zone, and gives each zone a /64.
 """
@@ -22,22 +22,22 @@ OFFSETS = {"control": 9, "db": 10, "app": 30}
 VIP_OFFSET = 100
 ZONE_PREFIX, ZONE_SIZE = 28, 16
 ROUTED_VIP_OFFSET = 250
-"""In a /28 that no zone can get."""
+"""Lies in a /28 that is never assigned to a zone."""
 
 
 def offset(host: str) -> int:
-    """The last byte of a host's address, always the same for the same name."""
+    """Return the last byte of a host's address, which depends only on its name."""
     own_name = own(host)
     kind = own_name.rstrip("0123456789")
     try:
         return OFFSETS[kind] + int(own_name.removeprefix(kind))
     except (KeyError, ValueError) as error:
-        raise LabError(f"'{host}' is no host of the lab; see: make lab-status") from error
+        raise LabError(f"'{host}' is not a lab host; see: make lab-status") from error
 
 
 @dataclass(frozen=True)
 class Subnet:
-    """One layer-2 segment: a zone of a routed lab, or the whole of another. The first has the number 0."""
+    """One layer-2 segment: a zone of a routed lab, or the whole of an unrouted lab. Numbered from 0."""
 
     number: int
     zone: str
@@ -46,7 +46,7 @@ class Subnet:
 
     @property
     def gateway(self) -> IPv4Address:
-        """This machine, as the hosts of the subnet see it."""
+        """This machine's address in the subnet."""
         return self.v4[1]
 
 
@@ -84,7 +84,7 @@ class Addresses:
         return Subnet(number, zone, v4, IPv6Network((self.v6[0] + (number << 64), 64)) if self.v6 else None)
 
     def _offset(self, host: str) -> int:
-        """In a zone, hosts follow the gateway; all of them fit into one."""
+        """Return the host's offset. In a routed lab hosts follow the gateway, and all of them fit into one zone."""
         return 2 + ALL_HOSTS.index(_known(host)) if self.routed else offset(host)
 
     def host(self, host: str) -> IPv4Address:
@@ -95,12 +95,12 @@ class Addresses:
         return v6[self._offset(host)] if v6 else None
 
     def mac(self, host: str) -> str:
-        """02:42 and the address, as Docker makes it too: it stays the same when a host comes back."""
+        """Return 02:42 followed by the IPv4 address, as Docker does, so that the MAC is stable across restarts."""
         return "02:42:" + ":".join(f"{byte:02x}" for byte in self.host(host).packed)
 
     @property
     def vips(self) -> list[str]:
-        """Addresses that no host has. In a routed lab they are outside every zone, and not in the inventory."""
+        """The VIPs. In a routed lab they are outside every zone and not in the inventory."""
         if self.routed:
             return [str(net[ROUTED_VIP_OFFSET]) for net in (self.v4, self.whole6) if net]
         return [str(net[VIP_OFFSET]) for net in (self.v4, self.v6) if net]
@@ -108,12 +108,12 @@ class Addresses:
 
 def _known(host: str) -> str:
     if own(host) not in ALL_HOSTS:
-        raise LabError(f"'{host}' is no host of the lab; see: make lab-status")
+        raise LabError(f"'{host}' is not a lab host; see: make lab-status")
     return own(host)
 
 
 def expect_layout(config: Config, where: Addresses) -> None:
-    """A running lab keeps its subnets: refuse a configuration that asks for others."""
+    """Reject a configuration that would change the subnets of a running lab."""
     if config.routed and not where.routed:
         raise LabError(
             f"LAB_ROUTED=yes: lab {config.name} is up on one layer-2 network; choose another LAB_NAME, or run:"
@@ -128,30 +128,30 @@ def expect_layout(config: Config, where: Addresses) -> None:
 
 
 def ula(name: str) -> IPv6Network:
-    """A unique local /64 that belongs to a lab's name (RFC 4193: fd + 40 bits + subnet 1)."""
+    """Derive a unique local /64 from the lab's name (RFC 4193: fd + 40 bits + subnet 1)."""
     digest = hashlib.sha256(name.encode()).digest()[:5]
     return IPv6Network((int.from_bytes(b"\xfd" + digest + b"\x00\x01" + bytes(8), "big"), 64))
 
 
 def free_subnets(taken: Iterable[IPv4Network], pool: IPv4Network = POOL) -> list[IPv4Network]:
-    """Every /24 of the pool that overlaps nothing taken, in order."""
+    """Return, in order, every /24 of the pool that overlaps none of ``taken``."""
     busy = list(taken)
     return [net for net in pool.subnets(new_prefix=24) if not any(net.overlaps(other) for other in busy)]
 
 
 def wanted_subnet(text: str) -> IPv4Network:
-    """LAB_SUBNET, checked."""
+    """Parse and validate LAB_SUBNET."""
     try:
         net = IPv4Network(text)
     except ValueError as error:
-        raise LabError(f"LAB_SUBNET={text}: not a network; write it like 10.213.7.0/24") from error
+        raise LabError(f"LAB_SUBNET={text}: not a network; example: 10.213.7.0/24") from error
     if net.prefixlen > 24:
         raise LabError(f"LAB_SUBNET={text}: too small; a /24 is needed")
     return net
 
 
 def routed(route_json: str) -> list[IPv4Network]:
-    """Networks in the machine's own routing table (output of ``ip -j -4 route``)."""
+    """Return the networks in this machine's routing table, given the output of ``ip -j -4 route``."""
     nets = []
     for route in json.loads(route_json or "[]"):
         if route.get("dst") not in (None, "default"):

@@ -1,4 +1,4 @@
-"""A newer package of the MySQL that a host has, in a repository of its own: as if a minor release had come out."""
+"""Simulation of a minor release: the installed MySQL, repackaged with a higher version in a local repository."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ installed=$(dpkg-query -W -f='${{Version}}' mysql-server)
 for package in mysql-server mysql-server-core mysql-client mysql-client-core; do
   tree=$(mktemp -d -p {REPOSITORY})
   chmod 0755 "$tree"; mkdir "$tree/DEBIAN"
-  # What belongs to it, as it lies on this host; directories come with their content.
+  # Copy the package's installed files. Skip directories, which tar would archive with all their content.
   dpkg-query -L "$package" | while read -r path; do
     if [ -L "$path" ] || [ -f "$path" ]; then printf '%s\\0' "$path"; fi
   done | tar -cP --null -T - | tar -x -C "$tree"
@@ -38,11 +38,11 @@ echo 'deb [trusted=yes] file:{REPOSITORY} ./' > {SOURCES}
 
 
 def offer(target: Container, release: str, execute: Callable[[Container, list[str]], str]) -> None:
-    """The same MySQL as a package of that version. Nothing is installed yet."""
+    """Publish the installed MySQL as packages of version ``release``, without installing them."""
     execute(target, ["sh", "-c", _OFFER, "sh", release])
 
 
 def newer(target: Container, number: int, execute: Callable[[Container, list[str]], str]) -> str:
-    """A version above the installed one, of the same upstream release."""
+    """Return a package version above the installed one, for the same upstream release."""
     installed = execute(target, ["dpkg-query", "-W", "-f=${Version}", "mysql-server"])
     return f"{installed.partition('+lab')[0]}+lab{number}"

@@ -1,4 +1,4 @@
-"""Running commands of this machine, and waiting for conditions with a deadline."""
+"""Helpers that run local commands and wait for conditions with a timeout."""
 
 from __future__ import annotations
 
@@ -34,9 +34,9 @@ def run(command: Sequence[str], *, timeout: float, hint: str, env: dict[str, str
 
 def apt_install(packages: Sequence[str]) -> None:
     """Install packages of this machine's own distribution."""
-    hint = f"install {' '.join(packages)} by hand and run this again"
+    hint = f"install {' '.join(packages)} manually and run this again"
     if os.geteuid() != 0:
-        raise LabError(f"{' '.join(packages)} missing and not root; {hint}")
+        raise LabError(f"cannot install {' '.join(packages)} without root; {hint}")
     quiet = {"DEBIAN_FRONTEND": "noninteractive"}
     command = ["apt-get", "install", "-y", "-q", "--no-install-recommends", "-o", "DPkg::Lock::Timeout=300", *packages]
     run(["apt-get", "update", "-q"], timeout=300, hint=hint, env=quiet)
@@ -46,9 +46,9 @@ def apt_install(packages: Sequence[str]) -> None:
 def wait_until(
     condition: Callable[[], bool], *, deadline: float, what: str, hint: str | Callable[[], str], every: float = 0.2
 ) -> None:
-    """Poll until the condition holds; after `deadline` seconds raise, with the hint as it is then."""
+    """Poll until the condition holds. After `deadline` seconds raise LabError, evaluating a callable hint then."""
     end = time.monotonic() + deadline
     while not condition():
         if time.monotonic() >= end:
-            raise LabError(f"{what}: not within {deadline:.0f} s; {hint if isinstance(hint, str) else hint()}")
+            raise LabError(f"{what}: timed out after {deadline:.0f} s; {hint if isinstance(hint, str) else hint()}")
         time.sleep(every)

@@ -1,4 +1,4 @@
-"""Progress lines: what is being done, and how long the run has taken so far."""
+"""Progress messages with the elapsed time."""
 
 from __future__ import annotations
 
@@ -9,5 +9,5 @@ _STARTED = time.monotonic()
 
 
 def say(message: str) -> None:
-    """Print one progress line to stderr (stdout is for answers)."""
+    """Print one progress line to stderr; stdout is reserved for results."""
     print(f"[lab {time.monotonic() - _STARTED:6.1f}s] {message}", file=sys.stderr, flush=True)

@@ -32,7 +32,7 @@ class Rule:
 
 
 def bridge_prefix(config: Config) -> str:
-    """The start of the name of each of this lab's bridges. An interface name has at most 15 characters."""
+    """Return the name prefix of this lab's bridges. An interface name has at most 15 characters."""
     return "lab" + hashlib.sha256(f"{config.path_hash}/{config.name}".encode()).hexdigest()[:8] + "z"
 
 
@@ -41,10 +41,10 @@ def tag(config: Config) -> str:
 
 
 def rules(config: Config, where: Addresses, *, ipv6: bool, forward_chain: str) -> list[Rule]:
-    """The rules of one address family. None depends on its position among the others or among Docker's."""
+    """Return the rules of one address family. Their order does not matter, also relative to Docker's rules."""
     bridges = bridge_prefix(config) + "+"
     whole = str(where.whole6 if ipv6 else where.v4)
-    wanted = [
+    desired = [
         ("filter", forward_chain, f"-i {bridges} -o {bridges}", "ACCEPT"),
         # Packets for a zone that has no host yet must not leave by this machine's default route.
         ("filter", forward_chain, f"-i {bridges} ! -o {bridges} -d {whole}", "DROP"),
@@ -53,20 +53,20 @@ def rules(config: Config, where: Addresses, *, ipv6: bool, forward_chain: str) -
     ]
     if not ipv6:
         # Docker's own masquerading is off for these bridges; the package mirror still has to be reachable.
-        wanted.append(("nat", "POSTROUTING", f"-s {whole} ! -d {whole}", "MASQUERADE"))
+        desired.append(("nat", "POSTROUTING", f"-s {whole} ! -d {whole}", "MASQUERADE"))
     comment = ("-m", "comment", "--comment", tag(config))
-    return [Rule(table, chain, (*match.split(), *comment, "-j", action)) for table, chain, match, action in wanted]
+    return [Rule(table, chain, (*match.split(), *comment, "-j", action)) for table, chain, match, action in desired]
 
 
-def tagged(saved: str, wanted: str) -> list[Rule]:
-    """The rules with this tag in the output of iptables-save."""
+def tagged(saved: str, desired: str) -> list[Rule]:
+    """Return the rules with this tag in the output of iptables-save."""
     found, table = [], ""
     for line in saved.splitlines():
         if line.startswith("*"):
             table = line[1:]
-        elif line.startswith("-A ") and wanted in line:
+        elif line.startswith("-A ") and desired in line:
             _append, chain, *arguments = shlex.split(line)
-            if wanted in arguments:
+            if desired in arguments:
                 found.append(Rule(table, chain, tuple(arguments)))
     return found
 
@@ -81,11 +81,11 @@ def ensure(config: Config, where: Addresses) -> None:
     for program in ("iptables", "ip6tables") if where.v6 else ("iptables",):
         saved = _saved(program)
         chain = _USER_CHAIN if f":{_USER_CHAIN} " in saved else "FORWARD"
-        wanted = rules(config, where, ipv6=program == "ip6tables", forward_chain=chain)
+        desired = rules(config, where, ipv6=program == "ip6tables", forward_chain=chain)
         present = tagged(saved, tag(config))
-        if len(present) != len(wanted):
+        if len(present) != len(desired):
             _apply(program, "-D", present)
-            _apply(program, "-I", wanted)
+            _apply(program, "-I", desired)
 
 
 def remove(config: Config) -> None:

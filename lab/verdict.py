@@ -1,4 +1,4 @@
-"""What a failover drill found, on one screen."""
+"""A one-screen summary of a drill report."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ def load(path: Path) -> dict[str, Any]:
     try:
         report = json.loads(path.read_text())
     except FileNotFoundError as error:
-        raise LabError(f"{path} is not there; run: make demo") from error
+        raise LabError(f"{path} does not exist; run: make demo") from error
     except ValueError as error:
         raise LabError(f"{path} is not JSON ({error}); run the drill again") from error
     if not isinstance(report, dict):
@@ -22,7 +22,7 @@ def load(path: Path) -> dict[str, Any]:
 
 
 def render(report: dict[str, Any]) -> str:
-    """Every plain value of the report, the verdict last so that it is what one sees."""
+    """Format the report's scalar values, with the verdict last so that it stays visible."""
     lines = [
         f"  {key.replace('_', ' ')}: {value}"
         for key, value in report.items()

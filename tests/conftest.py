@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What runs side by side, and in which order.
+"""Grouping and ordering of tests for parallel runs.
 
-The story of the lab is the longest, so it begins first. The gates share one tree. Tests that make servers of their own
-wait more than they work: there are three groups of them, and unit tests fill the gaps. What measures time, on the
-lab's hosts or on networks that it takes apart, comes last.
+The lab group is the longest, so it starts first. The gates share one tree. Tests that start their own servers mostly
+wait: they form three groups, and unit tests fill the gaps. Timing-sensitive tests, on the lab hosts or on partitioned
+networks, run last.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ _TESTS = Path(__file__).parent
 _LAB, _GATES, _REPLICAS, _COPIES, _COMPARISONS = "lab", "gates", "replicas", "copies", "comparisons"
 _ANYWHERE, _ADDRESSES, _DRILLS = "", "addresses", "drills"
 _ORDER = (_LAB, _GATES, _REPLICAS, _COMPARISONS, _COPIES, _ANYWHERE, _ADDRESSES, _DRILLS)
-"""A worker takes its next group two tests ahead. The lab's last two are long: the fourth group is the shortest."""
+"""A worker is assigned its next group two tests ahead. The last two lab tests are long, so the shortest is fourth."""
 _GROUPS = {
     "gates": _GATES,
     "integration/backup": _COPIES,
@@ -44,9 +44,9 @@ _USE_THE_LAB = (_LAB, _DRILLS)
 def _group(item: pytest.Item) -> str:
     if item.get_closest_marker("lab"):
         return _LAB
-    place = item.path.relative_to(_TESTS)
-    rooms = [room.as_posix() for room in (place, *place.parents)]
-    return next((_GROUPS[room] for room in rooms if room in _GROUPS), _ANYWHERE)
+    relative_path = item.path.relative_to(_TESTS)
+    directories = [directory.as_posix() for directory in (relative_path, *relative_path.parents)]
+    return next((_GROUPS[directory] for directory in directories if directory in _GROUPS), _ANYWHERE)
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
@@ -57,30 +57,30 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 
 
 def pytest_collection_finish() -> None:
-    """Thousands of tests stay to the end: the collector of cycles need not look at them again and again."""
+    """Exclude the thousands of long-lived test items from garbage collection."""
     gc.freeze()
 
 
-_HELD = pytest.StashKey[int]()
+_LAB_LOCK = pytest.StashKey[int]()
 
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_protocol(item: pytest.Item, nextitem: Optional[pytest.Item]) -> Iterator[None]:
-    """There is one lab: who comes last waits until it is deployed."""
-    held = item.config.stash
-    if _HELD not in held and _group(item) in _USE_THE_LAB:
-        held[_HELD] = os.open(_TESTS / "conftest.py", os.O_RDONLY)
-        fcntl.flock(held[_HELD], fcntl.LOCK_EX)
+    """Serialize the groups that use the single lab, so that the drills wait until it is deployed."""
+    stash = item.config.stash
+    if _LAB_LOCK not in stash and _group(item) in _USE_THE_LAB:
+        stash[_LAB_LOCK] = os.open(_TESTS / "conftest.py", os.O_RDONLY)
+        fcntl.flock(stash[_LAB_LOCK], fcntl.LOCK_EX)
     try:
         return (yield)
     finally:
-        if _HELD in held and (nextitem is None or _group(nextitem) != _group(item)):
-            os.close(held[_HELD])
-            del held[_HELD]
+        if _LAB_LOCK in stash and (nextitem is None or _group(nextitem) != _group(item)):
+            os.close(stash[_LAB_LOCK])
+            del stash[_LAB_LOCK]
 
 
 def pytest_xdist_auto_num_workers() -> int:
-    """One more than there are cores: tests that wait for servers leave room."""
+    """Use one worker more than there are cores, because tests that wait for servers leave CPU idle."""
     return len(os.sched_getaffinity(0)) + 1
 
 

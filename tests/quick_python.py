@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Ansible and its linters do the same with less processor time, while the tests run. Python imports this at its start.
+"""CPU savings for Ansible and its linters during tests. Imported at Python startup through a .pth file.
 
-* Ansible sends the sources of a module in a zip file, and compiling them is a third of what a task costs. What is
-  compiled is kept under the hash of its source, so the code that runs is the code that was sent.
-* These programs build large trees that live to their end: the collector of cycles looks at them less often.
+* Ansible ships a module's sources in a zip file, and compiling them is a third of a task's cost. Compiled code is
+  cached under the hash of its source, so the code that runs is the code that was sent.
+* These programs build large trees that live until exit, so the garbage collector runs less often.
 """
 
 from __future__ import annotations
@@ -15,36 +15,38 @@ import os
 import sys
 import zipimport
 
-_SELDOM = (200_000, 50, 100)
+_GC_THRESHOLDS = (200_000, 50, 100)
 _compile, _get = zipimport._compile_source, zipimport._get_module_code
-_gotten = {}
+_code_cache = {}
 
 
-def _once(pathname, source, *more):
-    place = f"/tmp/.compiled-once-{os.geteuid()}"
-    kept = f"{place}/{_imp.source_hash(0, source).hex()}-{len(source)}"
+def _compile_cached(pathname, source, *more):
+    cache_dir = f"/tmp/.compiled-once-{os.geteuid()}"
+    cache_file = f"{cache_dir}/{_imp.source_hash(0, source).hex()}-{len(source)}"
     try:
-        with open(kept, "rb") as file:
+        with open(cache_file, "rb") as file:
             code = marshal.loads(file.read())
     except (OSError, EOFError, ValueError):
         code = _compile(pathname, source, *more)
-        os.makedirs(place, mode=0o700, exist_ok=True)
-        with open(f"{kept}.{os.getpid()}", "wb") as file:
+        os.makedirs(cache_dir, mode=0o700, exist_ok=True)
+        with open(f"{cache_file}.{os.getpid()}", "wb") as file:
             marshal.dump(code, file)
-        os.replace(file.name, kept)
+        os.replace(file.name, cache_file)
     _imp._fix_co_filename(code, pathname)
     return code
 
 
-def _asked_twice(importer, name):
-    """Python gets the code once for the name of its file, and once to run it."""
-    gc.set_threshold(*_SELDOM)
+def _get_code_cached(importer, name):
+    """Cache the module's code: Python requests it twice, once for the file name and once to run it."""
+    gc.set_threshold(*_GC_THRESHOLDS)
     key = (importer.archive, importer.prefix, name)
-    if key not in _gotten:
-        _gotten[key] = _get(importer, name)
-    return _gotten[key]
+    if key not in _code_cache:
+        _code_cache[key] = _get(importer, name)
+    return _code_cache[key]
 
 
-zipimport._compile_source, zipimport._get_module_code = _once, _asked_twice
-if any(name in word for word in sys.orig_argv[:3] for name in ("bin/ansible", "ansible_test", "pylint", "molecule")):
-    gc.set_threshold(*_SELDOM)
+zipimport._compile_source, zipimport._get_module_code = _compile_cached, _get_code_cached
+if any(
+    name in argument for argument in sys.orig_argv[:3] for name in ("bin/ansible", "ansible_test", "pylint", "molecule")
+):
+    gc.set_threshold(*_GC_THRESHOLDS)

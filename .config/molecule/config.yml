@@ -1,6 +1,6 @@
 ---
-# The base of every scenario. The hosts are the lab's (make lab-up), by the lab's own inventory: a scenario neither makes
-# nor removes hosts. Each begins by putting them into the state it starts from, so scenarios run in any order.
+# Base configuration of every scenario. It uses the lab's hosts and inventory (make lab-up), so a scenario neither
+# creates nor removes hosts. Each scenario first sets up its own initial state, so they run in any order.
 ansible:
   executor:
     backend: ansible-playbook

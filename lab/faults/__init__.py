@@ -1,7 +1,7 @@
-"""Faults by name, each with its way back, each looked at after it was injected.
+"""Named faults. Each is verified after injection and has a function that undoes it.
 
-A fault keeps no record on this machine: what it did stands in the host itself, so that `heal` works after
-anything. `heal` may be called at any time and as often as one likes.
+Faults keep no state on this machine, only on the affected host, so `heal` works after any interruption. `heal` is
+idempotent and can be called at any time.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ __all__ = [
 
 
 def inject(target: Target, name: str) -> float:
-    """Inject a fault, make sure that it took effect; return the seconds it took."""
+    """Inject a fault, verify that it took effect, and return the seconds taken."""
     fault = find(name)
     began = time.monotonic()
     try:
@@ -51,20 +51,20 @@ def inject(target: Target, name: str) -> float:
 
 def find(name: str) -> Fault:
     if name not in FAULTS:
-        raise LabError(f"there is no fault '{name}'; there are: {', '.join(sorted(FAULTS))}")
+        raise LabError(f"unknown fault '{name}'; valid faults: {', '.join(sorted(FAULTS))}")
     return FAULTS[name]
 
 
 def heal(lab: Lab, host: str | None = None, name: str | None = None) -> None:
     """Undo one fault or all of them, on one host or on all."""
-    wanted = [find(name)] if name else list(_distinct())
+    selected = [find(name)] if name else list(_distinct())
     for each in [host] if host else hosts.names(lab.client, lab.config):
-        for fault in wanted:
+        for fault in selected:
             fault.heal(Target(lab, each))
 
 
 def _distinct() -> Iterator[Fault]:
-    """One fault for each way back, in the order of the table."""
+    """Yield one fault per distinct heal function, in table order."""
     seen: set[Callable[[Target], None]] = set()
     for fault in FAULTS.values():
         if fault.heal not in seen:

@@ -1,4 +1,4 @@
-"""Clients of the server: too many, too long, past the network, or new to it."""
+"""Client faults: connection exhaustion, local writers, a long transaction and a cold authentication cache."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ ROOT_LOGIN = "user='root', read_default_file='~/.my.cnf'"
 
 
 def connections_exhausted(target: Target) -> None:
-    """max_connections clients are connected, the one that is reserved for administrators among them."""
+    """Use up max_connections, including the connection reserved for administrators."""
     running_pid(target)
     program = (
         "import pymysql, time; held = []\n"
@@ -67,7 +67,7 @@ for thread in threads:
 
 
 def local_clients(target: Target) -> None:
-    """Clients on the host itself go on writing, whatever the network does, and note what was acknowledged."""
+    """Start clients on the host that keep writing regardless of the network and log each acknowledged commit."""
     running_pid(target)
     heal_local_clients(target)
     target.run("rm", "-f", CLIENTS_NOTES)
@@ -83,7 +83,7 @@ def local_clients(target: Target) -> None:
         ),
         deadline=EFFECT_SECONDS,
         what=f"clients on {target.host} writing",
-        hint=f"is there a table {CLIENTS_TABLE} (id BIGINT)? else: journalctl -u {CLIENTS_UNIT} on {target.host}",
+        hint=f"check that {CLIENTS_TABLE} (id BIGINT) exists, then: journalctl -u {CLIENTS_UNIT} on {target.host}",
         every=0.1,
     )
 
@@ -93,7 +93,7 @@ def heal_local_clients(target: Target) -> None:
 
 
 def long_transaction(target: Target) -> None:
-    """A client that began a transaction, has written, and does not end it."""
+    """Start a client that opens a transaction, takes a write lock and never commits."""
     running_pid(target)
     heal_long_transaction(target)
     statements = f"BEGIN; SELECT COUNT(*) FROM {target.table} WHERE id = -1 FOR UPDATE; DO SLEEP(86400);"
@@ -106,7 +106,7 @@ def long_transaction(target: Target) -> None:
             not in ("", "0")
         ),
         deadline=EFFECT_SECONDS,
-        what=f"a transaction on {target.host} standing open",
+        what=f"opening a transaction on {target.host}",
         hint=f"python -m lab exec {target.host} -- journalctl -u {TRANSACTION_UNIT}",
         every=0.1,
     )
@@ -117,6 +117,6 @@ def heal_long_transaction(target: Target) -> None:
 
 
 def authentication_cache_cold(target: Target) -> None:
-    """The server forgets whom it has seen: caching_sha2_password asks for the password itself again."""
+    """Flush the caching_sha2_password cache, so that the next logins need full authentication."""
     running_pid(target)
     target.sql("FLUSH LOCAL PRIVILEGES")

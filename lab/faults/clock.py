@@ -1,7 +1,7 @@
-"""The clock: it steps.
+"""Clock step fault.
 
-Containers share the kernel's wall clock and time name spaces leave it out, so the step is put in front of the services'
-own view of it by libfaketime.
+Containers share the kernel's wall clock, and time namespaces do not cover it, so libfaketime applies the offset inside
+each service.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ def clock_step(target: Target) -> None:
     for unit in _clock_units(target):
         if _clock_loaded(target, unit):
             continue
-        # The first step needs a restart: a library can be put in front of a process only when it begins.
+        # The first step needs a restart: LD_PRELOAD takes effect only at process start.
         _set_clock(target, "+0s")
         library = target.run("sh", "-c", "ls /usr/lib/*/faketime/libfaketimeMT.so.1")
         directory = f"/run/systemd/system/{unit}.d"
@@ -32,7 +32,7 @@ def clock_step(target: Target) -> None:
         target.run("systemctl", "daemon-reload")
         target.run("systemctl", "restart", unit)
         if not _clock_loaded(target, unit):
-            raise LabError(f"libfaketime is not in {unit} on {target.host}; heal, then: systemctl cat {unit}")
+            raise LabError(f"{unit} on {target.host} did not load libfaketime; heal, then: systemctl cat {unit}")
     _set_clock(target, offset)
     ahead = float(target.sql("SELECT UNIX_TIMESTAMP(NOW(6))")) - float(target.run("date", "+%s.%N"))
     if abs(ahead - target.seconds) > 5:
@@ -40,7 +40,7 @@ def clock_step(target: Target) -> None:
 
 
 def heal_clock_step(target: Target) -> None:
-    """The clock is right at once; the library goes with the next restart of the service."""
+    """Reset the offset at once. The library stays loaded until the service next restarts."""
     if not target.running:
         return
     found = target.run("sh", "-c", f"ls /run/systemd/system/*/{CLOCK_DROP_IN} 2>/dev/null", check=False).split()

@@ -1,4 +1,4 @@
-"""The disk: full."""
+"""Disk full fault."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ def disk_full(target: Target) -> None:
     filler = _filler(target)
     if not filler.parent.is_mount():
         raise LabError(
-            f"disk_full refuses: the data of {target.host} lies on this machine's own disk (LAB_DISK=volume); "
-            "make the lab as root with LAB_DISK=loop"
+            f"cannot inject disk_full: {target.host} stores its data on this machine's disk (LAB_DISK=volume); "
+            "create the lab as root with LAB_DISK=loop"
         )
     with filler.open("ab") as handle:
         for chunk in (1 << 30, 1 << 24, 1 << 20, 1 << 12):
@@ -27,7 +27,7 @@ def disk_full(target: Target) -> None:
         os.fsync(handle.fileno())
     free = _free_bytes(filler.parent)
     if free > 1 << 20:
-        raise LabError(f"the disk of {target.host} still has {free} bytes; heal and try again")
+        raise LabError(f"the disk of {target.host} still has {free} bytes free; heal and try again")
 
 
 def heal_disk_full(target: Target) -> None:
@@ -39,12 +39,12 @@ def _filler(target: Target) -> Path:
 
 
 def _free_bytes(path: Path) -> int:
-    room = os.statvfs(path)
-    return room.f_bavail * room.f_frsize
+    stats = os.statvfs(path)
+    return stats.f_bavail * stats.f_frsize
 
 
 class _DiskFull(Exception):
-    """Nothing of this size fits any more."""
+    """There is no space for another chunk of this size."""
 
 
 def _allocate(descriptor: int, size: int) -> None:

@@ -1,4 +1,4 @@
-"""The whole host: gone or frozen."""
+"""Host faults: killed or paused."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ def host_gone(target: Target) -> None:
     wait_until(
         lambda: target.container.status == "exited",
         deadline=EFFECT_SECONDS,
-        what=f"{target.host} going",
+        what=f"{target.host} stopping",
         hint="see: make lab-status",
     )
 

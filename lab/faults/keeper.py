@@ -1,4 +1,4 @@
-"""The keeper and its nftables rules: killed, frozen, flushed, or restored from a saved ruleset."""
+"""Keeper faults: process killed or stopped; nftables rules flushed or restored from a saved ruleset."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ SAVED_RULESET = "/etc/lab-ruleset.nft"
 RULESET_UNIT = "lab-ruleset.service"
 
 _TABLES = "nft list tables | grep -Ev '^table (netdev lab_.*|ip6? nat)$'"
-"""All but the lab's own faults and Docker's name service."""
+"""Lists all tables except those of the lab's faults and of Docker's DNS."""
 _RESTORE = f"""\
 [Unit]
 Before=network-online.target
@@ -26,7 +26,7 @@ WantedBy=multi-user.target
 
 
 def keeper_killed(target: Target) -> None:
-    """Neither restarted nor cleaned up after: only the kernel can end the lease."""
+    """Kill the keeper without restart or cleanup, so that only the kernel can expire the lease."""
     pid = _running_pid(target)
     units.write(target, NO_CLEANUP, "[Service]\nRestart=no\nExecStopPost=\n")
     units.signal_and_wait(target, UNIT, pid, "KILL")
@@ -50,12 +50,12 @@ def heal_keeper_frozen(target: Target) -> None:
 def _running_pid(target: Target) -> int:
     pid = units.main_pid(target, UNIT)
     if not pid:
-        raise LabError(f"no keeper runs on {target.host}; deploy it first: make deployed")
+        raise LabError(f"the keeper is not running on {target.host}; deploy it first: make deployed")
     return pid
 
 
 def ruleset_flushed(target: Target) -> None:
-    """In one transaction, as a firewall's reload does it."""
+    """Delete the tables in one nftables transaction, as a firewall reload does."""
     target.expect_running()
     flush = f"""tables=$({_TABLES}) || exit 0; echo "$tables" | sed 's/^/delete /' | nft -f - && echo flushed"""
     if target.run("sh", "-c", flush) != "flushed":
@@ -63,7 +63,7 @@ def ruleset_flushed(target: Target) -> None:
 
 
 def ruleset_at_boot(target: Target) -> None:
-    """The ruleset is saved as it is now, lease included, and loaded at every boot."""
+    """Save the current ruleset, including the lease, and load it at every boot."""
     target.expect_running()
     target.run("sh", "-c", f"{_TABLES} | while read -r table; do nft list $table; done >{SAVED_RULESET}")
     if "elements" not in target.run("cat", SAVED_RULESET):

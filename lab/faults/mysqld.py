@@ -1,4 +1,4 @@
-"""The server process: killed, stopped, hung."""
+"""mysqld faults: killed, stopped or hung."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def mysqld_kill_no_restart(target: Target) -> None:
     units.write(target, NO_RESTART, "[Service]\nRestart=no\n")
     restart = units.show(target, UNIT, "Restart")
     if restart != "no":
-        raise LabError(f"{UNIT} on {target.host} still has Restart={restart}: a drop-in later than {NO_RESTART}?")
+        raise LabError(f"{UNIT} on {target.host} still has Restart={restart}; check for a drop-in after {NO_RESTART}")
     _kill(target)
 
 
@@ -32,11 +32,11 @@ def _kill(target: Target) -> None:
 
 
 def heal_mysqld(target: Target) -> None:
-    """Start what a kill left dead. A server that nobody killed is left as it is."""
+    """Start mysqld if it is down after a kill. Leave any other server as it is."""
     if not target.running:
         return
-    held = units.remove(target, NO_RESTART)
-    if held or target.run("systemctl", "is-failed", UNIT, check=False) == "failed":
+    restart_was_disabled = units.remove(target, NO_RESTART)
+    if restart_was_disabled or target.run("systemctl", "is-failed", UNIT, check=False) == "failed":
         target.run("systemctl", "reset-failed", UNIT, check=False)
         target.run("systemctl", "start", UNIT)
 
@@ -68,7 +68,7 @@ def heal_hang(target: Target) -> None:
 def running_pid(target: Target) -> int:
     pid = main_pid(target)
     if not pid:
-        raise LabError(f"mysqld does not run on {target.host}; start it first (make lab-status)")
+        raise LabError(f"mysqld is not running on {target.host}; start it first (see: make lab-status)")
     return pid
 
 

@@ -1,8 +1,8 @@
-"""The network: links cut, announcements lost, an address that stays.
+"""Network faults: partitions, lost VIP announcements and a statically configured VIP.
 
-Rules hang on the interface itself (netdev), so that they cut everything: IPv4, IPv6, ARP and with it the announcements
-of the virtual address. Each direction is cut where it arrives. A host is recognised by its MAC address and,
-for packets that came through the router, by its IP addresses.
+Rules are attached to the interface (netdev), so they drop everything: IPv4, IPv6, ARP and therefore VIP announcements.
+Each direction is blocked at the receiver. A host is matched by its MAC address and, for routed packets, by its IP
+addresses.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from lab.network import Addresses
 from lab.process import wait_until
 
 CUT_TABLE = "lab_cut_"
-"""With the sender's name appended: one table for each."""
+"""Table name prefix; there is one table per blocked sender."""
 CUT_SECONDS = 5
 ISOLATE_TABLE = "lab_isolate"
 REPLICATION_TABLE = "lab_replication"
@@ -27,9 +27,9 @@ ADDRESS_UNIT = "/etc/systemd/system/lab-address.service"
 
 def cut(target: Target) -> None:
     if not target.peer:
-        raise LabError("cut needs the other host: --peer db2")
+        raise LabError("cut needs a second host, for example: --peer db2")
     if target.peer == target.host:
-        raise LabError("cut needs two hosts; --peer is the same one")
+        raise LabError("cut needs two different hosts; choose another --peer")
     peer = target.at(target.peer)
     for each in (target, peer):
         each.expect_running()
@@ -40,7 +40,7 @@ def cut(target: Target) -> None:
 
 
 def heal_cut(target: Target) -> None:
-    """Everything arrives at this host again, and what it sends arrives everywhere."""
+    """Remove the partitions that involve this host, in both directions."""
     for host in hosts.names(target.lab.client, target.lab.config):
         receiver = target.at(host)
         if receiver.running:
@@ -50,7 +50,7 @@ def heal_cut(target: Target) -> None:
 
 
 def matches(where: Addresses, side: str, names: Sequence[str]) -> list[str]:
-    """nftables expressions, one of which matches each packet from (``saddr``) or to (``daddr``) these hosts."""
+    """Return nftables expressions that together match all packets from (``saddr``) or to (``daddr``) these hosts."""
     families = {
         "ether": [where.mac(name) for name in names],
         "ip": [str(where.host(name)) for name in names],
@@ -72,7 +72,7 @@ def _block_from(receiver: Target, sender: Target) -> None:
     _nft(receiver, ";".join(script))
 
     def stopped() -> bool:
-        # Something that must not arrive: an echo request, with the ARP question before it.
+        # Send traffic that must be dropped: an echo request and the ARP request before it.
         sender.run("ping", "-c", "1", "-W", "0.2", str(sender.lab.where.host(receiver.host)), check=False)
         return re.search(r"packets [1-9]", receiver.run("nft", "list", "table", "netdev", table)) is not None
 
@@ -114,7 +114,7 @@ def _isolate(target: Target, arriving: list[str], leaving: list[str]) -> None:
     if other is not None:
         answer = other.run("ping", "-c", "1", "-W", "0.3", str(target.lab.where.host(target.host)), check=False)
         if " 0% packet loss" in answer:
-            raise LabError(f"{target.host} still answers {other.host}; heal, then look at: nft list ruleset")
+            raise LabError(f"{target.host} is still reachable from {other.host}; heal, then check: nft list ruleset")
 
 
 def heal_isolate(target: Target) -> None:
@@ -123,13 +123,13 @@ def heal_isolate(target: Target) -> None:
 
 
 def replication_cut(target: Target) -> None:
-    """Between one database host and all others; everybody else reaches all of them."""
+    """Partition one database host from the other database hosts. All other hosts still reach all of them."""
     target.expect_running()
     _nft(target, replication_cut_script(target))
     for name in _other_databases(target):
         answer = target.run("ping", "-c", "1", "-W", "0.2", str(target.lab.where.host(name)), check=False)
         if " 0% packet loss" in answer:
-            raise LabError(f"{name} still answers {target.host}; heal, then look at: nft list ruleset")
+            raise LabError(f"{name} is still reachable from {target.host}; heal, then check: nft list ruleset")
 
 
 def _other_databases(target: Target) -> list[str]:
@@ -156,7 +156,7 @@ def heal_replication_cut(target: Target) -> None:
 
 
 def announcement_lost(target: Target) -> None:
-    """Gratuitous ARP and unsolicited advertisements of the virtual addresses do not arrive; answers to questions do."""
+    """Drop gratuitous ARP and unsolicited neighbor advertisements for the VIPs. Solicited replies still arrive."""
     target.expect_running()
     _drop_table(target, ANNOUNCEMENT_TABLE)
     script = [
@@ -172,7 +172,7 @@ def announcement_lost(target: Target) -> None:
     _nft(target, ";".join(script))
     rules = target.run("nft", "list", "chain", "netdev", ANNOUNCEMENT_TABLE, "arriving").count("drop")
     if rules != len(target.lab.where.vips):
-        raise LabError(f"{rules} rules on {target.host}; heal, then look at: nft list ruleset")
+        raise LabError(f"unexpected number of rules on {target.host} ({rules}); heal, then check: nft list ruleset")
 
 
 def heal_announcement_lost(target: Target) -> None:
@@ -181,7 +181,7 @@ def heal_announcement_lost(target: Target) -> None:
 
 
 def address_at_boot(target: Target) -> None:
-    """From its next boot on, the first virtual address is configured on this host, for ever and by nobody's lease."""
+    """Configure the first VIP statically on this host from its next boot, without a lease."""
     target.expect_running()
     address = target.lab.where.vips[0]
     text = (
@@ -193,7 +193,7 @@ def address_at_boot(target: Target) -> None:
 
 
 def heal_address_at_boot(target: Target) -> None:
-    """Only what stands there for ever: an address with a lifetime is a keeper's."""
+    """Remove the VIP only if it is permanent; an address with a lifetime belongs to the keeper."""
     if not target.running:
         return
     if target.run("sh", "-c", f"test -e {ADDRESS_UNIT} && echo there", check=False) == "there":

@@ -1,4 +1,4 @@
-"""Replication: an applier that is late, fails or leaves something out; a stray transaction; no semi-sync."""
+"""Replication faults: applier lag, errors and filters; errant transactions; semi-sync disabled."""
 
 from __future__ import annotations
 
@@ -8,14 +8,14 @@ from lab.faults.target import DEFAULT_TABLE, EFFECT_SECONDS, Target
 from lab.process import wait_until
 
 APPLIER_UNIT = "lab-applier-lock.service"
-AWAY = "_lab_away"
+RENAMED_SUFFIX = "_lab_away"
 ERRANT_SCHEMA = "lab_errant"
 SEMI_SYNC_MARK = "/run/lab-semi-sync-off"
 
 
 def slow_applier(target: Target) -> None:
     if not 1 <= target.percent <= 99:
-        raise LabError("slow_applier: --percent 1 to 99 (applier_held stops it altogether)")
+        raise LabError("slow_applier: --percent must be 1 to 99 (use applier_held to block the applier completely)")
     _hold_applier(target, target.percent)
 
 
@@ -42,7 +42,7 @@ def _hold_applier(target: Target, percent: int) -> None:
         lambda: target.sql(held) != "0",
         deadline=EFFECT_SECONDS,
         what=f"lock on {target.host} granted",
-        hint=f"a long transaction there? else: python -m lab exec {target.host} -- journalctl -u {APPLIER_UNIT}",
+        hint=f"check for a long transaction, then: python -m lab exec {target.host} -- journalctl -u {APPLIER_UNIT}",
         every=0.1,
     )
 
@@ -52,18 +52,18 @@ def heal_applier(target: Target) -> None:
 
 
 def applier_error(target: Target) -> None:
-    """A table that the applier needs is not there under its name: what it applies next fails, as with a lost row."""
+    """Rename a table on the replica, so that the next change to it stops the applier as a missing row would."""
     running_pid(target)
     schema, _dot, table = target.table.partition(".")
     if not table:
-        raise LabError(f"--table {target.table}: write it like {DEFAULT_TABLE}")
-    _changed_past_the_log(target, f"RENAME TABLE {schema}.{table} TO {schema}.{table}{AWAY}")
+        raise LabError(f"--table {target.table}: must be SCHEMA.TABLE, for example {DEFAULT_TABLE}")
+    _execute_unlogged(target, f"RENAME TABLE {schema}.{table} TO {schema}.{table}{RENAMED_SUFFIX}")
     failed = "SELECT COUNT(*) FROM performance_schema.replication_applier_status_by_worker WHERE LAST_ERROR_NUMBER > 0"
     wait_until(
         lambda: target.sql(failed) != "0",
         deadline=EFFECT_SECONDS,
         what=f"the applier of {target.host} failing",
-        hint=f"does anybody write to {target.table}?",
+        hint=f"check that a client is writing to {target.table}",
         every=0.1,
     )
 
@@ -73,16 +73,16 @@ def heal_applier_error(target: Target) -> None:
         return
     hidden = target.sql(
         "SELECT CONCAT(table_schema, '.', table_name) FROM information_schema.tables"
-        f" WHERE RIGHT(table_name, {len(AWAY)}) = '{AWAY}'"
+        f" WHERE RIGHT(table_name, {len(RENAMED_SUFFIX)}) = '{RENAMED_SUFFIX}'"
     ).split()
     for name in hidden:
-        _changed_past_the_log(target, f"RENAME TABLE {name} TO {name.removesuffix(AWAY)}")
+        _execute_unlogged(target, f"RENAME TABLE {name} TO {name.removesuffix(RENAMED_SUFFIX)}")
     if hidden:
         target.sql("START REPLICA SQL_THREAD")
 
 
-def _changed_past_the_log(target: Target, statement: str) -> None:
-    """As root, on a read-only server, without a transaction that anybody else would see."""
+def _execute_unlogged(target: Target, statement: str) -> None:
+    """Execute a statement as root on a read-only server, without writing it to the binlog."""
     target.sql(
         "SET SESSION sql_log_bin = OFF, lock_wait_timeout = 10; SET @was = @@GLOBAL.super_read_only;"
         f" SET GLOBAL super_read_only = OFF; {statement}; SET GLOBAL super_read_only = @was"
@@ -90,15 +90,15 @@ def _changed_past_the_log(target: Target, statement: str) -> None:
 
 
 def replication_filter(target: Target) -> None:
-    """As somebody sets it by hand: from now on the applier leaves the schema of --table out."""
+    """Set a replication filter that ignores the schema of --table, as an operator might do manually."""
     running_pid(target)
     _ignore(target, target.table.partition(".")[0])
     if not _ignored(target):
-        raise LabError(f"{target.host} filters nothing: does it replicate?")
+        raise LabError(f"the filter did not take effect on {target.host}; check that it is a replica")
 
 
 def heal_replication_filter(target: Target) -> None:
-    """Nothing brings back what was left out: the replica has to be cloned."""
+    """Remove the filter. Skipped transactions are not recovered: the replica must be cloned."""
     if not target.running or target.run("systemctl", "is-active", UNIT, check=False) != "active":
         return
     if _ignored(target):
@@ -122,7 +122,7 @@ def _ignored(target: Target) -> str:
 
 
 def errant_transaction(target: Target) -> None:
-    """A transaction of its own on a server that is to have none. Nothing but a rejoin takes it away again."""
+    """Commit an errant transaction on this server. Only a rejoin removes it."""
     running_pid(target)
     count = f"SELECT COUNT(*) FROM {ERRANT_SCHEMA}.stray"
     target.sql(
@@ -132,7 +132,7 @@ def errant_transaction(target: Target) -> None:
         f" INSERT INTO {ERRANT_SCHEMA}.stray (at) VALUES (NOW(6)); SET GLOBAL super_read_only = @was"
     )
     if target.sql(count) == "0":
-        raise LabError(f"{target.host} has no transaction of its own")
+        raise LabError(f"cannot create an errant transaction on {target.host}")
 
 
 def semi_sync_off(target: Target) -> None:
@@ -144,7 +144,7 @@ def semi_sync_off(target: Target) -> None:
 
 
 def heal_semi_sync_off(target: Target) -> None:
-    """On again in the same process; another one has begun with what its option file says."""
+    """Enable semi-sync again if mysqld has not restarted; a new process already uses its option file."""
     if not target.running:
         return
     marked = target.run("sh", "-c", f"cat {SEMI_SYNC_MARK} 2>/dev/null && rm {SEMI_SYNC_MARK}", check=False)

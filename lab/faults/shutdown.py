@@ -1,4 +1,4 @@
-"""The statement SHUTDOWN, past the guard of the unit, while commits wait for an acknowledgement."""
+"""The SQL statement SHUTDOWN, which bypasses the unit's stop guard, while commits wait for an acknowledgement."""
 
 from __future__ import annotations
 
@@ -6,8 +6,8 @@ from lab.faults import mysqld, network
 from lab.faults.clients import ROOT_LOGIN, SOCKET
 from lab.faults.target import Target
 
-# One program on the host does both. The keeper ends waiting sessions as soon as its lease expires, and a busy machine
-# needs longer than that for two separate faults.
+# One program on the host does both the partition and the SHUTDOWN. The keeper ends waiting sessions as soon as its
+# lease expires, and a busy machine needs longer than that for two separate faults.
 _PROGRAM = f"""\
 import subprocess, sys, time, pymysql
 cursor = pymysql.connect(unix_socket="{SOCKET}", {ROOT_LOGIN}, autocommit=True).cursor()
@@ -35,13 +35,13 @@ sys.exit("no COMMIT of a remote client is waiting; start a writer first")
 
 
 def shutdown_while_commits_wait(target: Target) -> None:
-    """Returns when the shutdown has begun; mysqld then runs for about ten more seconds."""
+    """Partition the host and issue SHUTDOWN. Return once it has begun; mysqld then runs for about 10 more seconds."""
     mysqld.running_pid(target)
     target.run("python3", "-c", _PROGRAM, network.replication_cut_script(target))
 
 
 def heal_shutdown(target: Target) -> None:
-    """The shutdown ends before the link is back, so that no waiting commit reaches a replica late."""
+    """Finish the shutdown before restoring the network, so that no waiting commit reaches a replica late."""
     if target.running and target.run("sh", "-c", f"test -e {mysqld.STOPPED_MARK} && echo stopped", check=False):
         target.run("systemctl", "stop", mysqld.UNIT)
     network.heal_replication_cut(target)

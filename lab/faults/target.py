@@ -1,4 +1,4 @@
-"""What a fault is done to: a host of a running lab."""
+"""The target of a fault: a host of a running lab."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ EFFECT_SECONDS = 30
 DEFAULT_STEP = 3600
 DEFAULT_PERCENT = 90
 DEFAULT_TABLE = "lossless_drill.ledger"
-# With root's home, where the password of the server's own root may be.
+# Set HOME so that clients find the MySQL root password in root's option file.
 _START_UNIT = ("systemd-run", "--setenv=HOME=/root", "--collect", "--quiet")
 
 
@@ -31,7 +31,7 @@ class Lab:
 
 
 def open_lab(config: Config) -> Lab:
-    """The lab of this configuration, which has to be up."""
+    """Return the lab of this configuration, which must be up."""
     client = engine.require()
     where = bridges.find(client, config)
     if where is None:
@@ -41,7 +41,7 @@ def open_lab(config: Config) -> Lab:
 
 @dataclass(frozen=True)
 class Target:
-    """One host and what the fault wants to know besides."""
+    """One host, and the options of the fault."""
 
     lab: Lab
     host: str
@@ -52,7 +52,7 @@ class Target:
     table: str = DEFAULT_TABLE
 
     def __post_init__(self) -> None:
-        """Whoever calls them as the inventory does means the same hosts."""
+        """Translate inventory names to the lab's short host names."""
         object.__setattr__(self, "host", own(self.host))
         object.__setattr__(self, "peer", self.peer and own(self.peer))
 
@@ -75,12 +75,12 @@ class Target:
             raise LabError(f"{self.host} is {self.container.status} already; heal it first")
 
     def sql(self, statement: str) -> str:
-        """As the server's root, and committed whatever the server's ``autocommit`` says."""
+        """Execute a statement as MySQL root, with autocommit on regardless of the server's setting."""
         client = (*self.lab.config.mysql_command.split(), "--init-command=SET autocommit = 1")
         return self.run(*client, "-N", "-B", "-e", statement)
 
     def start_unit(self, unit: str, *command: str) -> None:
-        """Something that goes on after this call, until ``stop_unit``."""
+        """Run a command in the background as a transient unit, until ``stop_unit``."""
         self.run(*_START_UNIT, f"--unit={unit}", *command)
 
     def stop_unit(self, unit: str) -> None:

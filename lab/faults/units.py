@@ -1,4 +1,4 @@
-"""Units of systemd on a host: their files, their properties, and signals to their main process."""
+"""systemd units on a host: their files, their properties, and signals to their main process."""
 
 from __future__ import annotations
 
@@ -49,15 +49,15 @@ def main_pid(target: Target, unit: str) -> int:
 
 
 def show(target: Target, unit: str, name: str) -> str:
-    """One property. While systemd reloads it may print nothing: then it is asked again."""
+    """Return one unit property. Retry on empty output, which can occur while systemd reloads."""
     value = [""]
 
-    def answers() -> bool:
+    def has_value() -> bool:
         value[0] = target.run("systemctl", "show", "-P", name, unit, check=False)
         return bool(value[0])
 
     wait_until(
-        answers,
+        has_value,
         deadline=EFFECT_SECONDS,
         what=f"{name} of {unit} on {target.host}",
         hint=f"python -m lab exec {target.host} -- systemctl status {unit}",
@@ -67,6 +67,6 @@ def show(target: Target, unit: str, name: str) -> str:
 
 
 def process_state(target: Target, pid: int) -> str:
-    """The letter of /proc/PID/stat; empty when there is no such process."""
+    """Return the state letter from /proc/PID/stat; empty if there is no such process."""
     stat = target.run("cat", f"/proc/{pid}/stat", check=False)
     return stat.rpartition(")")[2].split()[0] if ")" in stat else ""

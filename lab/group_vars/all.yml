@@ -2,8 +2,8 @@
 # Group variables of the collection for the lab (mysql_ha_*); the generated inventory links to this directory.
 mysql_ha_cluster: lab
 
-# Made on first use, for this lab only, next to its inventory: a lab is thrown away, and no password is committed.
-# Their ends are for validate_password.
+# Passwords are generated on first use and stored next to this lab's inventory, so none is committed. The suffix
+# satisfies validate_password.
 mysql_ha_lab_secrets: "{{ inventory_dir | dirname }}/secrets"
 mysql_ha_admin_password: "{{ lookup('ansible.builtin.password', mysql_ha_lab_secrets ~ '/admin', length=24, chars=['ascii_letters', 'digits']) }}+aA1"
 mysql_ha_manager_password: "{{ lookup('ansible.builtin.password', mysql_ha_lab_secrets ~ '/manager', length=24, chars=['ascii_letters', 'digits']) }}+aA1"
@@ -18,7 +18,7 @@ mysql_ha_router_password: "{{ lookup('ansible.builtin.password', mysql_ha_lab_se
 mysql_ha_replication_password: >-
   {{ lookup('ansible.builtin.password', mysql_ha_lab_secrets ~ '/replication', length=24, chars=['ascii_letters', 'digits']) }}+aA1
 
-# The lab's image carries MySQL of Debian sid.
+# The lab image contains Debian sid's MySQL.
 mysql_ha_install_from: distribution
 
 # Several servers share one small machine.
@@ -26,7 +26,8 @@ server_innodb_buffer_pool_size: 128M
 server_innodb_redo_log_capacity: 128M
 server_max_connections: 200
 
-# The drill: its account, where reports go, and the lab's own faults, which no process on a host could make or undo.
+# Drill settings: account, report directories, and the lab's fault commands, which can inject and undo faults that no
+# process on a host could.
 mysql_ha_drill_password: "{{ lookup('ansible.builtin.password', mysql_ha_lab_secrets ~ '/drill', length=24, chars=['ascii_letters', 'digits']) }}+aA1"
 mysql_ha_report_directory: "{{ inventory_dir | dirname | dirname }}/reports"
 mysql_ha_drill_report_directory: "{{ inventory_dir | dirname | dirname }}/drill"

@@ -1,4 +1,4 @@
-"""The working trees of the gates, each made once for a session."""
+"""Session-scoped working trees for the gates."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from . import workshop
 
 @pytest.fixture(scope="session")
 def workplace() -> Iterator[Path]:
-    """build/gates, for one session at a time: two in the same checkout would take each other's tree away."""
+    """Lock build/gates, because two sessions in the same checkout would delete each other's tree."""
     workshop.WORK.mkdir(parents=True, exist_ok=True)
     with (workshop.WORK / ".lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
@@ -30,21 +30,21 @@ def tree(workplace: Path) -> Path:
 
 @pytest.fixture(scope="session")
 def archive(tree: Path) -> Path:
-    """What ``ansible-galaxy collection build`` makes of the copy."""
-    place = workshop.WORK / "archive"
-    shutil.rmtree(place, ignore_errors=True)
-    workshop.run(["ansible-galaxy", "collection", "build", tree, "--output-path", place])
-    (built,) = place.glob("*.tar.gz")
+    """The archive that ``ansible-galaxy collection build`` creates from the copy."""
+    directory = workshop.WORK / "archive"
+    shutil.rmtree(directory, ignore_errors=True)
+    workshop.run(["ansible-galaxy", "collection", "build", tree, "--output-path", directory])
+    (built,) = directory.glob("*.tar.gz")
     return built
 
 
 @pytest.fixture(scope="session")
 def installed(archive: Path) -> Path:
     """The archive, installed into an empty folder."""
-    place = workshop.WORK / "installed"
-    shutil.rmtree(place, ignore_errors=True)
+    directory = workshop.WORK / "installed"
+    shutil.rmtree(directory, ignore_errors=True)
     workshop.run(
-        ["ansible-galaxy", "collection", "install", archive, "--collections-path", place, "--no-deps"],
-        environment={"ANSIBLE_COLLECTIONS_PATH": str(place)},
+        ["ansible-galaxy", "collection", "install", archive, "--collections-path", directory, "--no-deps"],
+        environment={"ANSIBLE_COLLECTIONS_PATH": str(directory)},
     )
-    return place
+    return directory

@@ -1,4 +1,4 @@
-"""Things that must not be committed: secrets, paths of somebody's machine, and hosts that only somebody can reach."""
+"""Detection of content that must not be committed: secrets, machine-specific paths and private hosts."""
 
 from __future__ import annotations
 
@@ -15,13 +15,13 @@ SECRETS = (
     re.compile(r"\$ANSIBLE_VAULT[;]"),
     re.compile(r"://[^\s/:@\"'{}<>]+:[^\s/:@\"'{}<>$]+@"),
 )
-# Homes of people and of the machines that this was written on. ("/root" alone is a home on every host.)
+# Home directories and paths of development machines. ("/root" alone exists on every host.)
 PATHS = re.compile(
     r"(?<![\w.$}/-])/(?:work/(?:main|shared)|opt/(?:wheels|pypi)|home/[a-z][\w-]*|Users/[A-Za-z]\w*|root/\S)"
 )
 URL = re.compile(r"\b(?:https?|ftp)://(?:[^\s/@\"'{}]+@)?(?P<host>\[[0-9a-fA-F:]+\]|[A-Za-z0-9.-]+)")
 
-# Hosts that everybody can reach, or that are nobody's.
+# Public hosts and reserved example names.
 PUBLIC_HOSTS = (
     "*.ansible.com",
     "*.contributor-covenant.org",
@@ -57,7 +57,7 @@ PUBLIC_HOSTS = (
     "www.rfc-editor.org",
 )
 
-# (file, what may stand in it, why)
+# (file pattern, allowed content, reason)
 ALLOWED = (
     ("tests/gates/test_checkers.py", re.compile(r".*"), "bad samples, on purpose"),
     ("lab/*", re.compile(r"/root[/]\.$"), "the home of root inside a lab's container"),
@@ -66,17 +66,17 @@ ALLOWED = (
 
 
 def findings(name: str, text: str) -> Iterator[str]:
-    """Each leak in one file as ``file:line: what``; a secret itself is not repeated."""
+    """Yield each leak in one file as ``file:line: what``, without repeating a secret."""
     for pattern in SECRETS:
         for match in pattern.finditer(text):
             if not _allowed(name, match.group()):
-                yield f"{name}:{_line(text, match)}: reads like a secret ({match.group()[:12]}...)"
+                yield f"{name}:{_line(text, match)}: looks like a secret ({match.group()[:12]}...)"
     for match in PATHS.finditer(text):
         if not _allowed(name, match.group()):
-            yield f"{name}:{_line(text, match)}: {match.group()}: a path of one machine"
+            yield f"{name}:{_line(text, match)}: {match.group()}: machine-specific path"
     for match in URL.finditer(text):
         if not _public(match["host"].lower().rstrip(".")) and not _allowed(name, match.group()):
-            yield f"{name}:{_line(text, match)}: {match['host']}: a host that not everybody may be able to reach"
+            yield f"{name}:{_line(text, match)}: {match['host']}: not a known public host"
 
 
 def _public(host: str) -> bool:

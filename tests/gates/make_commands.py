@@ -1,4 +1,4 @@
-"""``make`` as the documents say it, against the targets that the Makefile has."""
+"""Check of the ``make`` commands in the documentation against the Makefile's targets."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ CALL = re.compile(r"(?:^|[\s;&|(])make((?:[ \t]+[^\s;&|)#]+)+)")
 
 
 def targets(makefile: str) -> set[str]:
-    """The names that can be said after ``make``."""
+    """Return the Makefile's targets."""
     return set(TARGET.findall(makefile))
 
 
-def said(document: str) -> Iterator[str]:
-    """The targets named in the code blocks and code spans of a Markdown document."""
+def documented_targets(document: str) -> Iterator[str]:
+    """Yield the targets named in the code blocks and code spans of a Markdown document."""
     blocks = [block for _fence, block in FENCED.findall(document)]
     spans = INLINE.findall(FENCED.sub("", document))
     for code in [*blocks, *spans]:
@@ -29,6 +29,6 @@ def said(document: str) -> Iterator[str]:
 
 
 def findings(name: str, document: str, makefile: str) -> Iterator[str]:
-    """Each target that a document names and that is not there."""
-    for word in sorted(set(said(document)) - targets(makefile)):
+    """Yield a finding for each documented target that does not exist."""
+    for word in sorted(set(documented_targets(document)) - targets(makefile)):
         yield f"{name}: make {word}: the Makefile has no such target"

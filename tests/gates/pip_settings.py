@@ -1,4 +1,4 @@
-"""The settings of pip, as a file, for a program that is started without our environment and with another HOME."""
+"""Export of the pip settings to a file, for a program that runs with a clean environment and another HOME."""
 
 from __future__ import annotations
 
@@ -8,13 +8,13 @@ from pathlib import Path
 
 
 def write_for(home: Path, environment: Mapping[str, str]) -> Path:
-    """Write ``~/.config/pip/pip.conf`` below ``home``: the user's own file, and over it what the environment says."""
+    """Write ``~/.config/pip/pip.conf`` under ``home``: the user's settings, overridden by the environment."""
     settings = configparser.RawConfigParser()
-    own = Path(environment.get("HOME", "/nonexistent"))
+    user_home = Path(environment.get("HOME", "/nonexistent"))
     settings.read(
         [
-            own / ".pip" / "pip.conf",
-            Path(environment.get("XDG_CONFIG_HOME", own / ".config")) / "pip" / "pip.conf",
+            user_home / ".pip" / "pip.conf",
+            Path(environment.get("XDG_CONFIG_HOME", user_home / ".config")) / "pip" / "pip.conf",
             environment.get("PIP_CONFIG_FILE", "/nonexistent"),
         ]
     )

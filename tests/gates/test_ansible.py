@@ -1,4 +1,4 @@
-"""YAML, roles, playbooks and modules, by the tools that Ansible's own houses use."""
+"""Lint of YAML, roles, playbooks and modules with the standard Ansible tools."""
 
 from __future__ import annotations
 
@@ -41,14 +41,14 @@ def test_ansible_lint_production_finds_nothing(tree: Path) -> None:
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize("which", ["--test", "--skip-test"], ids=["pylint", "the rest"])
 def test_sanity_finds_nothing(tree: Path, which: str) -> None:
-    """Every test of ``ansible-test sanity``, with nothing ignored. Pylint takes longer than all others together."""
+    """Run all of ``ansible-test sanity`` with nothing ignored. Pylint takes longer than all other tests together."""
     ignored = [path for path in (TREE / "tests" / "sanity").glob("ignore*.txt") if path.read_text().strip()]
-    assert not ignored, f"sanity findings are ignored, not repaired: {ignored}"
+    assert not ignored, f"fix sanity findings instead of ignoring them: {ignored}"
     prepare_home()
     command = ["ansible-test", "sanity", which, "pylint", "--local", "--python", PYTHON, "--color", "no"]
-    # First its virtual environments, so that what pip says is not among the findings.
+    # Create the virtual environments first, to keep pip's output out of the findings.
     run([*command, "--prime-venvs"], cwd=tree, environment={"HOME": str(HOME)})
-    # Those of pylint, pep8 and validate-modules; the test of imports has to see Python as it is.
+    # Speed up only pylint, pep8 and validate-modules; the import test needs an unmodified Python.
     for packages in HOME.glob(".ansible/test/venv/sanity.[pv]*/*/*/lib/*/site-packages"):
         shutil.copy(CHECKOUT / "tests" / "quick_python.py", packages)
         (packages / "quick_python.pth").write_text("import quick_python\n")
@@ -56,10 +56,10 @@ def test_sanity_finds_nothing(tree: Path, which: str) -> None:
 
 
 def prepare_home() -> None:
-    """Let ansible-test install what it needs from the same index as everybody here.
+    """Make ansible-test install its requirements from the configured package index.
 
-    It makes its virtual environments under HOME (which we keep), passes on no variable but HOME and PATH, and gets
-    pip from a site of its own; Python brings pip along, so that needs no download.
+    It creates its virtual environments under HOME (which is cached), passes on only HOME and PATH, and downloads pip
+    from its own site. Python bundles pip, so the bootstrap script is replaced with ensurepip.
     """
     BOOTSTRAP.parent.mkdir(parents=True, exist_ok=True)
     BOOTSTRAP.write_text(

@@ -1,4 +1,4 @@
-"""The checkers that are our own: each finds what it is for, and leaves good samples alone."""
+"""Tests of the project's own checkers: each reports bad samples and accepts good ones."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def sample_role(root: Path, specs: str, defaults: str = "sample_port: 3306\n__sa
     return role
 
 
-def test_a_role_that_says_everything_passes(tmp_path: Path) -> None:
+def test_complete_role_spec_passes(tmp_path: Path) -> None:
     assert list(role_specs.findings(sample_role(tmp_path, SPECS), frozenset())) == []
 
 
@@ -46,29 +46,29 @@ def test_a_role_that_says_everything_passes(tmp_path: Path) -> None:
         ("    description: [What it does]\n", "", "main: no description"),
         ("type: int, ", "", "sample_port: no type"),
         (", description: [Where]", "", "sample_port: no description"),
-        ("no_log: true, ", "", "sample_password: reads like a secret"),
+        ("no_log: true, ", "", "sample_password: looks like a secret"),
         ("elements: str, ", "", "sample_hosts: a list without elements"),
         ("elements: str, ", "elements: dict, no_log: true, ", "sample_hosts: no_log hides each value"),
-        ("default: 3306", "default: 3307", "promises 3307, the default is 3306"),
-        ("sample_port:", "sample_gate:", "sample_port has a default, and is in no specification"),
-        ("sample_port:", "sample_gate:", "sample_gate promises a default that defaults/main.yml does not give"),
+        ("default: 3306", "default: 3307", "documents 3307, the default is 3306"),
+        ("sample_port:", "sample_gate:", "sample_port has a default but no specification"),
+        ("sample_port:", "sample_gate:", "sample_gate documents a default that is missing from defaults/main.yml"),
         ("  main:", "  start:", "no specification of the entry point main"),
         ("  main:", "  start:", "there is no tasks/start.yml"),
     ],
 )
-def test_a_role_that_keeps_something_to_itself_is_found(tmp_path: Path, good: str, bad: str, finding: str) -> None:
+def test_incomplete_role_spec_is_reported(tmp_path: Path, good: str, bad: str, finding: str) -> None:
     assert good in SPECS
     found = list(role_specs.findings(sample_role(tmp_path, SPECS.replace(good, bad)), frozenset()))
     assert any(finding in line for line in found), found
 
 
-def test_a_role_without_specifications_is_found(tmp_path: Path) -> None:
+def test_missing_role_spec_is_reported(tmp_path: Path) -> None:
     role = sample_role(tmp_path, SPECS)
     (role / "meta" / "argument_specs.yml").unlink()
     assert list(role_specs.findings(role, frozenset())) == ["sample: no meta/argument_specs.yml"]
 
 
-def test_an_entry_point_that_a_playbook_uses_has_to_be_specified(tmp_path: Path) -> None:
+def test_entry_point_used_by_playbook_must_be_specified(tmp_path: Path) -> None:
     role = sample_role(tmp_path, SPECS)
     playbook = tmp_path / "playbooks" / "site.yml"
     playbook.parent.mkdir()
@@ -101,7 +101,7 @@ def test_an_entry_point_that_a_playbook_uses_has_to_be_specified(tmp_path: Path)
         "http://8.8.8.8/simple",
     ],
 )
-def test_a_leak_is_found(text: str) -> None:
+def test_leak_is_reported(text: str) -> None:
     found = list(leaks.findings("roles/sample/files/x", f"one\n{text}\n"))
     assert len(found) == 1, found
     assert found[0].startswith("roles/sample/files/x:2: ")
@@ -119,7 +119,7 @@ def test_a_leak_is_found(text: str) -> None:
         "/var/lib/mysql /etc/lossless-mysql-ha /root build/home/x $HOME/home/x {{ role_path }}/home/x",
     ],
 )
-def test_what_everybody_may_see_is_no_leak(text: str) -> None:
+def test_public_content_is_not_a_leak(text: str) -> None:
     assert list(leaks.findings("README.md", text)) == []
 
 
@@ -139,20 +139,20 @@ MAKEFILE = "VENV := x\n.PHONY: demo\ndemo: lab ## show\n\techo\nlab-up:\n"
         "You can make anything of this; `makefile` and `cmake x` are no calls.",
     ],
 )
-def test_commands_that_are_there_pass(document: str) -> None:
+def test_existing_make_targets_pass(document: str) -> None:
     assert list(make_commands.findings("README.md", document, MAKEFILE)) == []
 
 
 @pytest.mark.parametrize("document", ["`make dmeo`", "```\nmake dmeo\n```", "```sh\n$ cd x; make demo dmeo\n```"])
-def test_a_command_that_is_not_there_is_found(document: str) -> None:
+def test_unknown_make_target_is_reported(document: str) -> None:
     (found,) = make_commands.findings("README.md", document, MAKEFILE)
     assert found == "README.md: make dmeo: the Makefile has no such target"
 
 
-def test_pip_is_told_what_the_environment_says(tmp_path: Path) -> None:
-    own = tmp_path / "own" / ".config" / "pip" / "pip.conf"
-    own.parent.mkdir(parents=True)
-    own.write_text("[global]\nindex-url = https://own.example/simple\ntimeout = 7\n")
+def test_pip_config_merges_user_file_and_environment(tmp_path: Path) -> None:
+    user_config = tmp_path / "own" / ".config" / "pip" / "pip.conf"
+    user_config.parent.mkdir(parents=True)
+    user_config.write_text("[global]\nindex-url = https://own.example/simple\ntimeout = 7\n")
     environment = {
         "HOME": str(tmp_path / "own"),
         "PIP_INDEX_URL": "https://index.example/simple?a=%20",
@@ -168,7 +168,7 @@ def test_pip_is_told_what_the_environment_says(tmp_path: Path) -> None:
     }
 
 
-def test_a_tool_that_fails_fails_the_gate_with_what_it_printed(workplace: Path) -> None:
+def test_failing_tool_fails_the_gate_with_its_output(workplace: Path) -> None:
     with pytest.raises(pytest.fail.Exception, match="No such file or directory"):
         workshop.run(["yamllint", workplace / "is-not-there.yml"])
     with pytest.raises(pytest.fail.Exception, match=r"requirements-dev\.txt"):

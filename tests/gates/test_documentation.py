@@ -1,4 +1,4 @@
-"""Documentation: of modules, roles and commands, as users will read it."""
+"""Checks of the module, role and command documentation."""
 
 from __future__ import annotations
 
@@ -13,18 +13,18 @@ from .workshop import CHECKOUT, NAME, files, run
 
 
 def modules(tree: Path) -> list[str]:
-    """The collection's modules by their full names."""
+    """Return the fully qualified names of the collection's modules."""
     return [f"{NAME}.{path.stem}" for path in sorted((tree / "plugins" / "modules").glob("*.py"))]
 
 
-def nothing(found: list[str]) -> None:
+def fail_on_findings(found: list[str]) -> None:
     """Fail with the findings, if there are any."""
     if found:
         pytest.fail("\n".join([f"{len(found)} findings:", *found]), pytrace=False)
 
 
 def test_documentation_renders(tree: Path) -> None:
-    """Modules, fragments and roles, references between them, and the markup of all."""
+    """Lint the markup and cross-references of modules, doc fragments and roles."""
     run(
         [
             "antsibull-docs",
@@ -38,45 +38,43 @@ def test_documentation_renders(tree: Path) -> None:
     )
 
 
-def test_every_module_says_what_it_is(tree: Path) -> None:
+def test_every_module_has_complete_documentation(tree: Path) -> None:
     names = modules(tree)
     assert names
-    told = json.loads(run(["ansible-doc", "--type", "module", "--json", *names]))
-    found = [f"{name}: ansible-doc does not find it" for name in names if name not in told]
-    for name, parts in sorted(told.items()):
+    module_docs = json.loads(run(["ansible-doc", "--type", "module", "--json", *names]))
+    found = [f"{name}: ansible-doc does not find it" for name in names if name not in module_docs]
+    for name, parts in sorted(module_docs.items()):
         doc = parts["doc"]
+        found += [f"{name}: no {key}" for key in ("version_added", "author", "attributes", "notes") if not doc.get(key)]
+        found += [f"{name}: no {key}" for key in ("examples", "return") if not parts.get(key)]
         found += [
-            f"{name}: no {word}" for word in ("version_added", "author", "attributes", "notes") if not doc.get(word)
-        ]
-        found += [f"{name}: no {word}" for word in ("examples", "return") if not parts.get(word)]
-        found += [
-            f"{name}: the attribute {word} is not described"
-            for word in ("check_mode", "diff_mode", "idempotent", "platform")
-            if word not in (doc.get("attributes") or {})
+            f"{name}: the attribute {key} is not described"
+            for key in ("check_mode", "diff_mode", "idempotent", "platform")
+            if key not in (doc.get("attributes") or {})
         ]
         if name not in (parts.get("examples") or ""):
             found.append(f"{name}: no example calls it by its full name")
-    nothing(found)
+    fail_on_findings(found)
 
 
-def test_action_group_holds_the_modules_that_take_the_connection(tree: Path) -> None:
-    """``module_defaults: group/lossless.mysql_ha.all`` reaches all of them, and no module that would refuse it."""
+def test_action_group_matches_modules_with_connection_options(tree: Path) -> None:
+    """``module_defaults: group/lossless.mysql_ha.all`` covers all of them, and no module that lacks the options."""
     group = {
         f"{NAME}.{name}" for name in yaml.safe_load((tree / "meta" / "runtime.yml").read_text())["action_groups"]["all"]
     }
-    told = json.loads(run(["ansible-doc", "--type", "module", "--json", *modules(tree)]))
-    connecting = {name for name, parts in told.items() if "members" in parts["doc"]["options"]}
-    documented = {name for name, parts in told.items() if "action_group" in parts["doc"]["attributes"]}
-    nothing(
-        [f"{name}: takes the connection and is not in the group" for name in sorted(connecting - group)]
-        + [f"{name}: in the group and does not take the connection" for name in sorted(group - connecting)]
-        + [f"{name}: documents another membership than it has" for name in sorted(documented ^ group)]
+    module_docs = json.loads(run(["ansible-doc", "--type", "module", "--json", *modules(tree)]))
+    connecting = {name for name, parts in module_docs.items() if "members" in parts["doc"]["options"]}
+    documented = {name for name, parts in module_docs.items() if "action_group" in parts["doc"]["attributes"]}
+    fail_on_findings(
+        [f"{name}: has the connection options but is not in the group" for name in sorted(connecting - group)]
+        + [f"{name}: is in the group but lacks the connection options" for name in sorted(group - connecting)]
+        + [f"{name}: its documented action group does not match runtime.yml" for name in sorted(documented ^ group)]
     )
 
 
 def test_every_entry_point_of_a_role_is_specified(tree: Path) -> None:
     included = role_specs.entry_points(tree)
-    nothing(
+    fail_on_findings(
         [
             line
             for role in sorted((tree / "roles").iterdir())
@@ -89,8 +87,8 @@ def test_commands_in_documents_exist(workplace: Path) -> None:
     makefile = (CHECKOUT / "Makefile").read_text()
     documents = [name for name in files() if name.suffix == ".md"]
     if Path("README.md") not in documents:
-        nothing(["README.md: is not there"])
-    nothing(
+        fail_on_findings(["README.md: does not exist"])
+    fail_on_findings(
         [
             line
             for name in documents

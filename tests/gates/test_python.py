@@ -1,4 +1,4 @@
-"""Python: style, form, types, and the oldest Python that the managed hosts have."""
+"""Python checks: lint, formatting, types, and compatibility with the oldest Python on managed hosts."""
 
 from __future__ import annotations
 
@@ -22,15 +22,15 @@ def test_types_are_strict(workplace: Path) -> None:
     run(["mypy", "--config-file", CHECKOUT / "mypy.ini"])
 
 
-def test_types_of_what_drives_the_lab_are_strict(tree: Path) -> None:
-    """They import the collection by its name, and the drill's programs by bare names."""
-    rooms = (str(tree.parents[2]), str(CHECKOUT / "roles" / "drill" / "files"))
+def test_harness_drills_and_benchmarks_pass_strict_mypy(tree: Path) -> None:
+    """These import the collection by its full name, and the drill programs as top-level modules."""
+    search_path = (str(tree.parents[2]), str(CHECKOUT / "roles" / "drill" / "files"))
     run(
         ["mypy", "--config-file", CHECKOUT / "mypy.ini", "--explicit-package-bases", "benchmarks", "drills", "harness"],
-        environment={"MYPYPATH": os.pathsep.join(rooms)},
+        environment={"MYPYPATH": os.pathsep.join(search_path)},
     )
 
 
 def test_managed_hosts_need_no_more_than_python_3_9(workplace: Path) -> None:
-    """Syntax and library alike, which is more than compiling with an old Python would tell."""
+    """vermin checks library use as well as syntax, which compiling with an old Python would not."""
     run(["vermin", "--target=3.9-", "--violations", "--no-tips", *ON_MANAGED_HOSTS])

@@ -1,4 +1,4 @@
-"""Where the gates work: the files of the checkout, a copy of them that tools accept, and a way to run a tool."""
+"""Helpers for the gates: list the checkout's files, copy them into a collection tree, and run a tool."""
 
 from __future__ import annotations
 
@@ -17,12 +17,12 @@ WORK = CHECKOUT / "build" / "gates"
 HOME = WORK / "home"
 TREE = WORK / "tree" / "ansible_collections" / "lossless" / "mysql_ha"
 NAME = "lossless.mysql_ha"
-# An ansible.cfg that says nothing: users do not have the one of this checkout.
+# An empty ansible.cfg, because users do not have this checkout's.
 NO_SETTINGS = WORK / "ansible.cfg"
 
 
 def files() -> list[Path]:
-    """What a clone of this checkout would hold, and new files that are not ignored; relative, sorted."""
+    """Return the tracked files and the untracked files that are not ignored, as sorted relative paths."""
     listed = subprocess.run(
         ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"],
         cwd=CHECKOUT,
@@ -34,22 +34,22 @@ def files() -> list[Path]:
 
 
 def make_tree() -> Path:
-    """A real copy at a path that ends as ansible-test wants it. It follows no symbolic link to a collection."""
+    """Copy the checkout to the path that ansible-test requires; it does not follow a symlink to a collection."""
     shutil.rmtree(TREE, ignore_errors=True)
     for name in files():
         target = TREE / name
         target.parent.mkdir(parents=True, exist_ok=True)
         shutil.copy2(CHECKOUT / name, target, follow_symlinks=False)
-    # ansible-test asks git for the files. Without a repository of its own the copy would be an ignored folder of ours.
+    # ansible-test lists files with git. Without its own repository the copy would be an ignored directory.
     subprocess.run(["git", "init", "-q", str(TREE)], check=True)
     return TREE
 
 
 def tool(name: str) -> str:
-    """A program of the virtual environment that runs the tests."""
+    """Return the path of a program in the virtual environment that runs the tests."""
     path = Path(sys.executable).with_name(name)
     if not path.exists():
-        pytest.fail(f"{name} is not in the virtual environment: is it in requirements-dev.txt?", pytrace=False)
+        pytest.fail(f"{name} is not in the virtual environment: check requirements-dev.txt", pytrace=False)
     return str(path)
 
 
@@ -60,12 +60,12 @@ def run(
     environment: Mapping[str, str] | None = None,
     timeout: float = 600,
 ) -> str:
-    """Run a program of the virtual environment; what it says on both streams. The test fails with that if it fails."""
+    """Run a program of the virtual environment and return its combined output. Fail the test with it on error."""
     arguments = [tool(str(command[0])), *map(str, command[1:])]
     done = subprocess.run(
         arguments,
         cwd=cwd,
-        env=surroundings(environment or {}),
+        env=tool_environment(environment or {}),
         timeout=timeout,
         check=False,
         stdin=subprocess.DEVNULL,
@@ -74,12 +74,12 @@ def run(
         text=True,
     )
     if done.returncode:
-        pytest.fail(f"{' '.join(map(str, command))} ended with {done.returncode}:\n{done.stdout}", pytrace=False)
+        pytest.fail(f"{' '.join(map(str, command))} exited with {done.returncode}:\n{done.stdout}", pytrace=False)
     return done.stdout
 
 
-def surroundings(additions: Mapping[str, str]) -> dict[str, str]:
-    """The environment of a tool: ours, with the collection's copy as the only one, and Ansible's home under build."""
+def tool_environment(additions: Mapping[str, str]) -> dict[str, str]:
+    """Return a tool's environment: the copy is the only collection, and Ansible's home is under build/."""
     environment = {key: value for key, value in os.environ.items() if not key.startswith(("ANSIBLE_", "PYTHONPATH"))}
     environment.update(
         PATH=f"{Path(sys.executable).parent}{os.pathsep}{os.environ.get('PATH', os.defpath)}",

@@ -1,4 +1,4 @@
-"""The lab itself: what is pure here as unit tests, the hosts and the faults against the running lab (marker lab)."""
+"""Tests of the lab: unit tests of its pure functions, and tests of hosts and faults that need it up (marker lab)."""
 
 from __future__ import annotations
 
@@ -49,11 +49,11 @@ def test_two_clones_have_different_labs(tmp_path: Path) -> None:
     assert one.container("db1") != two.container("db1")
 
 
-def test_an_empty_variable_is_not_set(tmp_path: Path) -> None:
+def test_empty_variable_counts_as_unset(tmp_path: Path) -> None:
     assert conf(tmp_path, LAB_NAME="", LAB_DB_HOSTS="") == conf(tmp_path)
 
 
-def test_a_named_lab_has_a_state_of_its_own(tmp_path: Path) -> None:
+def test_named_lab_has_its_own_state_directory(tmp_path: Path) -> None:
     assert conf(tmp_path).state == tmp_path / "build/lab"
     assert conf(tmp_path, LAB_NAME="big").state == tmp_path / "build/lab-big"
 
@@ -75,7 +75,7 @@ def test_a_named_lab_has_a_state_of_its_own(tmp_path: Path) -> None:
         {"LAB_MYSQLD": "/nowhere"},
     ],
 )
-def test_nonsense_is_refused_in_one_line_that_names_the_variable(tmp_path: Path, environ: dict[str, str]) -> None:
+def test_invalid_setting_gives_one_line_error_naming_the_variable(tmp_path: Path, environ: dict[str, str]) -> None:
     with pytest.raises(LabError, match=next(iter(environ))) as caught:
         config.load(environ, tmp_path)
     assert "\n" not in str(caught.value)
@@ -103,20 +103,20 @@ def test_no_subnet_is_free_when_a_route_covers_the_pool() -> None:
     assert network.free_subnets([IPv4Network("10.0.0.0/8")]) == []
 
 
-def test_routes_are_read_and_the_default_route_takes_nothing() -> None:
+def test_route_parsing_ignores_the_default_route() -> None:
     text = '[{"dst":"default"},{"dst":"10.213.0.0/24"},{"dst":"10.9.9.9"}]'
     assert network.routed(text) == [IPv4Network("10.213.0.0/24"), IPv4Network("10.9.9.9/32")]
 
 
-def test_nobody_shares_an_address_and_the_virtual_one_is_nobodys() -> None:
-    everybody = [f"db{n}" for n in range(1, config.MAX_DB_HOSTS + 1)] + ["control1", "app1"]
-    found = [str(WHERE.host(host)) for host in everybody] + [str(WHERE.gateway), *WHERE.vips]
+def test_host_gateway_and_vip_addresses_are_unique() -> None:
+    all_hosts = [f"db{n}" for n in range(1, config.MAX_DB_HOSTS + 1)] + ["control1", "app1"]
+    found = [str(WHERE.host(host)) for host in all_hosts] + [str(WHERE.gateway), *WHERE.vips]
     assert len(set(found)) == len(found)
     assert str(WHERE.host("db1")) == "10.213.7.11"
     assert WHERE.mac("db1") == "02:42:0a:d5:07:0b"
 
 
-def test_the_ula_is_one_and_belongs_to_the_name() -> None:
+def test_ula_prefix_is_derived_from_the_lab_name() -> None:
     assert network.ula("a") == network.ula("a") != network.ula("b")
     assert network.ula("a").prefixlen == 64
     assert str(network.ula("a")).startswith("fd")
@@ -148,7 +148,7 @@ def test_the_image_is_rebuilt_when_and_only_when_the_recipe_changes(
     assert image.tag(conf(tmp_path)) != before
 
 
-def test_the_mirror_is_the_main_archive_whatever_else_apt_knows() -> None:
+def test_mirror_choice_ignores_vendor_and_security_sources() -> None:
     rows = [
         "https://vendor.example/apt|tool|Vendor",
         "http://one.example/debian-security|bookworm-security|Debian-Security",
@@ -167,7 +167,7 @@ def test_without_a_debian_archive_the_error_says_what_to_set() -> None:
         mirror.choose(["https://vendor.example/apt|tool|Vendor"])
 
 
-def test_the_inventory_has_groups_places_and_virtual_addresses(tmp_path: Path) -> None:
+def test_inventory_has_groups_zones_and_vips(tmp_path: Path) -> None:
     chosen = conf(tmp_path, LAB_ZONES="db2=b/two", LAB_UNTIDY="no")
     data = inventory.build(chosen, WHERE, chosen.host_names)["all"]
     assert list(data["children"]["mysql"]["hosts"]) == ["db1", "db2", "db3"]
@@ -181,7 +181,7 @@ def test_the_inventory_has_groups_places_and_virtual_addresses(tmp_path: Path) -
     assert len(WHERE.vips) == 2
 
 
-def test_an_untidy_inventory_has_names_as_people_have_them_and_the_lab_knows_its_hosts_by_them(tmp_path: Path) -> None:
+def test_untidy_inventory_names_map_back_to_lab_hosts(tmp_path: Path) -> None:
     chosen = conf(tmp_path)
     called = list(inventory.build(chosen, WHERE, chosen.host_names)["all"]["children"]["mysql"]["hosts"])
     assert any(name != name.lower() for name in called) and any(len(name) > 64 for name in called)
@@ -190,14 +190,14 @@ def test_an_untidy_inventory_has_names_as_people_have_them_and_the_lab_knows_its
     assert names.own("web1") == "web1"
 
 
-def test_without_ipv6_there_is_one_virtual_address(tmp_path: Path) -> None:
+def test_without_ipv6_there_is_one_vip(tmp_path: Path) -> None:
     where = Addresses(v4=WHERE.v4, v6=None)
     data = inventory.build(conf(tmp_path), where, ["db1"])["all"]
     assert data["vars"]["mysql_ha_vip_addresses"] == ["10.213.7.100"]
     assert data["vars"]["lab_ipv6"] is False
 
 
-def test_the_inventory_is_written_with_group_variables_beside_it(tmp_path: Path) -> None:
+def test_inventory_is_written_with_group_vars(tmp_path: Path) -> None:
     chosen = conf(tmp_path)
     for _again in range(2):
         inventory.write(chosen, WHERE, chosen.host_names)
@@ -205,7 +205,7 @@ def test_the_inventory_is_written_with_group_variables_beside_it(tmp_path: Path)
     assert (chosen.inventory.parent / "group_vars" / "all.yml").exists()
 
 
-def test_the_collection_tree_leads_back_to_the_checkout(tmp_path: Path) -> None:
+def test_collection_tree_links_to_the_checkout(tmp_path: Path) -> None:
     (tmp_path / "galaxy.yml").touch()
     for _again in range(2):
         root = collection_tree.ensure(tmp_path)
@@ -232,11 +232,11 @@ def test_the_verdict_names_who_failed_over_and_the_endpoint() -> None:
     ]
 
 
-def test_a_host_is_healed_before_what_is_inside_it() -> None:
+def test_host_faults_are_healed_first() -> None:
     order = list(faults.FAULTS)
     assert order[:2] == ["host_frozen", "host_gone"]
     assert all(fault.description for fault in faults.FAULTS.values())
-    with pytest.raises(LabError, match="there are:"):
+    with pytest.raises(LabError, match="valid faults:"):
         faults.find("earthquake")
 
 
@@ -245,13 +245,13 @@ def test_every_fault_is_in_the_readme() -> None:
     assert set(re.findall(r"^\| `([a-z_]+)", text, re.MULTILINE)) >= set(faults.FAULTS)
 
 
-def test_a_seed_draws_the_same_settings_of_the_owner_again() -> None:
+def test_same_seed_draws_the_same_mysql_settings() -> None:
     assert before.draw(7) == before.draw(7) and len(before.draw(7)) == 7
     assert len({tuple(before.draw(seed).items()) for seed in range(20)}) > 15
     assert all(value in before.SETTINGS[name] for name, value in before.draw(7).items())
 
 
-def test_no_owner_has_settings_with_which_nothing_can_be_written() -> None:
+def test_drawn_settings_never_block_all_writes() -> None:
     together = {"binlog_format": "STATEMENT", "transaction_isolation": "READ-COMMITTED"}
     assert not [seed for seed in range(3000) if together.items() <= before.draw(seed).items()]
 
@@ -260,8 +260,8 @@ def test_no_owner_has_settings_with_which_nothing_can_be_written() -> None:
 
 
 @pytest.fixture
-def stand_in(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[subprocess.Popen[bytes]]:
-    """A process that passes for an engine, in a machine-wide directory of the test's own; none answers."""
+def fake_dockerd(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[subprocess.Popen[bytes]]:
+    """A process that stands in for dockerd, with a temporary RUN_DIR. Connecting to the engine always fails."""
     monkeypatch.setattr(engine, "RUN_DIR", tmp_path)
     monkeypatch.setattr(engine, "connect", lambda: None)
     with subprocess.Popen(["sleep", "600"]) as process:
@@ -270,30 +270,28 @@ def stand_in(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[subpro
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root starts engines")
-def test_the_engine_that_a_lab_started_is_stopped(stand_in: subprocess.Popen[bytes], tmp_path: Path) -> None:
-    began = Path(f"/proc/{stand_in.pid}/stat").read_text().rpartition(")")[2].split()[19]
-    (tmp_path / "dockerd.pid").write_text(f"{stand_in.pid} {began}\n")
-    assert engine.started_by_lab() == stand_in.pid
+def test_the_engine_that_a_lab_started_is_stopped(fake_dockerd: subprocess.Popen[bytes], tmp_path: Path) -> None:
+    began = Path(f"/proc/{fake_dockerd.pid}/stat").read_text().rpartition(")")[2].split()[19]
+    (tmp_path / "dockerd.pid").write_text(f"{fake_dockerd.pid} {began}\n")
+    assert engine.started_by_lab() == fake_dockerd.pid
     engine.stop_ours()
     assert engine.started_by_lab() is None
     assert not (tmp_path / "dockerd.pid").exists()
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root starts engines")
-def test_a_process_that_only_has_the_same_number_is_left_alone(
-    stand_in: subprocess.Popen[bytes], tmp_path: Path
-) -> None:
-    (tmp_path / "dockerd.pid").write_text(f"{stand_in.pid} 1\n")
+def test_process_with_a_reused_pid_is_not_stopped(fake_dockerd: subprocess.Popen[bytes], tmp_path: Path) -> None:
+    (tmp_path / "dockerd.pid").write_text(f"{fake_dockerd.pid} 1\n")
     engine.stop_ours()
-    assert stand_in.poll() is None
+    assert fake_dockerd.poll() is None
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root starts engines")
-def test_an_engine_with_stopped_hosts_of_another_lab_goes_on(
-    stand_in: subprocess.Popen[bytes], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+def test_engine_keeps_running_for_stopped_hosts_of_another_lab(
+    fake_dockerd: subprocess.Popen[bytes], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    began = Path(f"/proc/{stand_in.pid}/stat").read_text().rpartition(")")[2].split()[19]
-    (tmp_path / "dockerd.pid").write_text(f"{stand_in.pid} {began}\n")
+    began = Path(f"/proc/{fake_dockerd.pid}/stat").read_text().rpartition(")")[2].split()[19]
+    (tmp_path / "dockerd.pid").write_text(f"{fake_dockerd.pid} {began}\n")
 
     def listed(**given: Any) -> list[Any]:
         return [SimpleNamespace(id="stopped")] if given.get("all") else []
@@ -301,7 +299,7 @@ def test_an_engine_with_stopped_hosts_of_another_lab_goes_on(
     client = SimpleNamespace(containers=SimpleNamespace(list=listed), close=lambda: None)
     monkeypatch.setattr(engine, "connect", lambda: client)
     engine.stop_ours()
-    assert stand_in.poll() is None
+    assert fake_dockerd.poll() is None
 
 
 # --- the running lab ------------------------------------------------------------------------------------------------
@@ -326,7 +324,7 @@ def test_every_host_runs_without_a_failed_unit_of_the_lab(lab: faults.Lab) -> No
 
 
 @pytest.mark.lab
-def test_hosts_have_identities_of_their_own(lab: faults.Lab) -> None:
+def test_hosts_have_distinct_machine_ids_and_host_keys(lab: faults.Lab) -> None:
     for path in ("/etc/machine-id", "/etc/ssh/ssh_host_ed25519_key.pub"):
         found = [faults.Target(lab, name).run("cat", path) for name in ("control1", "app1")]
         assert all(found)
@@ -338,53 +336,53 @@ def pings(lab: faults.Lab, source: str, destination: str) -> bool:
     return " 0% packet loss" in faults.Target(lab, source).run("ping", "-c", "1", "-W", "1", address, check=False)
 
 
-def comes_back(lab: faults.Lab, source: str, destination: str) -> None:
-    """Within a few tries: the kernel asks for an unanswered neighbour once a second."""
+def wait_reachable(lab: faults.Lab, source: str, destination: str) -> None:
+    """Retry the ping, because the kernel probes an unresolved neighbour only once per second."""
     wait_until(lambda: pings(lab, source, destination), deadline=10, what=f"{source} reaching {destination}", hint="")
 
 
 @pytest.mark.lab
 @pytest.mark.parametrize("direction", ["both", "out", "in"])
-def test_a_cut_cuts_and_heals(lab: faults.Lab, direction: str) -> None:
+def test_partition_blocks_traffic_until_healed(lab: faults.Lab, direction: str) -> None:
     faults.inject(faults.Target(lab, "app1", peer="control1", direction=direction), "cut")
     assert not pings(lab, "app1", "control1")
     assert pings(lab, "app1", "db1")
     faults.heal(lab, "app1")
-    comes_back(lab, "app1", "control1")
+    wait_reachable(lab, "app1", "control1")
 
 
 @pytest.mark.lab
-def test_an_isolated_host_hears_ssh_from_this_machine_only(lab: faults.Lab) -> None:
+def test_isolated_host_accepts_only_ssh_from_this_machine(lab: faults.Lab) -> None:
     faults.inject(faults.Target(lab, "app1"), "isolate")
     assert not pings(lab, "app1", "control1")
     login = hosts.ssh_command(lab.config, str(lab.where.host("app1")))
     assert subprocess.run([*login, "true"], check=False, timeout=30).returncode == 0
     faults.heal(lab, "app1")
-    comes_back(lab, "app1", "control1")
+    wait_reachable(lab, "app1", "control1")
 
 
 @pytest.mark.lab
 @pytest.mark.parametrize("name", ["host_gone", "host_frozen", "isolate_all"])
-def test_a_lost_host_comes_back(lab: faults.Lab, name: str) -> None:
+def test_lost_host_is_reachable_after_heal(lab: faults.Lab, name: str) -> None:
     faults.inject(faults.Target(lab, "app1"), name)
     faults.heal(lab, "app1")
     faults.heal(lab, "app1")
-    comes_back(lab, "control1", "app1")
+    wait_reachable(lab, "control1", "app1")
 
 
 @pytest.mark.lab
-def test_a_host_can_miss_announcements_and_hears_them_again(lab: faults.Lab) -> None:
+def test_announcement_lost_keeps_other_traffic_and_heals(lab: faults.Lab) -> None:
     target = faults.Target(lab, "app1")
     faults.inject(target, "announcement_lost")
     assert faults.ANNOUNCEMENT_TABLE in target.run("nft", "list", "tables", "netdev")
-    assert " 0% packet loss" in target.run("ping", "-c", "1", "-W", "2", str(lab.where.host("control1"))), "only those"
+    assert " 0% packet loss" in target.run("ping", "-c", "1", "-W", "2", str(lab.where.host("control1")))
     faults.heal(lab, "app1", "announcement_lost")
     assert faults.ANNOUNCEMENT_TABLE not in target.run("nft", "list", "tables", "netdev")
 
 
 @pytest.mark.lab
-def test_hosts_left_over_by_a_checkout_that_is_gone_are_made_anew(lab: faults.Lab, tmp_path: Path) -> None:
-    """Seen in continuous integration: the same path, a new clone, the old hosts, and a key that they did not know."""
+def test_leftover_hosts_of_a_deleted_checkout_are_recreated(lab: faults.Lab, tmp_path: Path) -> None:
+    """In CI a new clone at the same path finds the old hosts, which do not accept its new SSH key."""
     small = {"LAB_DB_HOSTS": "1", "LAB_DISK": "volume", "LAB_UNTIDY": "no"}
     conf = config.load({"LAB_NAME": f"{lab.config.name}-left", **small}, tmp_path)
 

@@ -52,7 +52,7 @@ def test_the_routed_inventory_has_haproxy_and_a_manager_but_no_vip(tmp_path: Pat
 
 
 @pytest.mark.parametrize(("asked", "expected"), [("yes", True), ("", False)])
-def test_haproxy_stands_beside_the_vip_only_when_asked(tmp_path: Path, asked: str, expected: bool) -> None:
+def test_haproxy_is_added_to_a_vip_lab_only_on_request(tmp_path: Path, asked: str, expected: bool) -> None:
     chosen = config.load({"LAB_HAPROXY": asked}, tmp_path)
     data = inventory.build(chosen, Addresses(WHOLE, None), chosen.host_names)["all"]
     assert data["vars"]["mysql_ha_vip_addresses"] == ["10.213.7.100"]
@@ -82,7 +82,7 @@ def test_make_and_the_lab_agree_on_the_inventory(variables: dict[str, str]) -> N
 
 
 @pytest.mark.parametrize(("scenario", "companion"), [("routed_crash", "routed"), ("read_replicas", "replicas")])
-def test_a_routed_drill_gets_a_lab_of_its_own(scenario: str, companion: str) -> None:
+def test_routed_drill_gets_a_companion_lab(scenario: str, companion: str) -> None:
     expected = config.load({}).companion(companion)
     assert exported("ANSIBLE_INVENTORY", {"SCENARIO": scenario}) == str(expected.inventory)
     assert config.load({"LAB_COMPANION": exported("LAB_COMPANION", {"SCENARIO": scenario})}) == expected

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Every drill of playbooks/vars/drill_scenarios.yml on the lab, with a manager and without; and one that must fail."""
+"""Every drill in playbooks/vars/drill_scenarios.yml, with and without a manager, including one that must fail."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from tests.system import playbooks
 SCENARIOS: dict[str, Any] = yaml.safe_load((playbooks.ROOT / "playbooks" / "vars" / "drill_scenarios.yml").read_text())[
     "drill_scenarios"
 ]
-LEAVES_A_SURPLUS = {"primary_isolated"}
+LEAVES_UNACKNOWLEDGED = {"primary_isolated"}
 MANAGER = "lossless-mysql-ha-manager"
 MUST_FAIL = {"semisync_off_on_purpose"}
 
@@ -36,8 +36,8 @@ def history() -> list[dict[str, Any]]:
 
 
 @pytest.fixture(scope="module", autouse=True)
-def nothing_open(deployed: None) -> None:
-    """Other suites leave unacknowledged recoveries, and after those a drill acknowledges nothing."""
+def acknowledge_old_recoveries(deployed: None) -> None:
+    """Other suites leave unacknowledged recoveries, and while those exist a drill does not acknowledge its own."""
     for entry in history():
         if entry["trigger"] == "automatic" and not entry["acknowledged"]:
             on_control("mysql-ha", "ack", entry["id"])
@@ -45,7 +45,7 @@ def nothing_open(deployed: None) -> None:
 
 @pytest.fixture(params=["manager", "playbook"])
 def actor(request: pytest.FixtureRequest) -> Iterator[str]:
-    """Who is to fail over."""
+    """The component that performs the failover."""
     if request.param == "playbook":
         on_control("systemctl", "stop", MANAGER)
     yield request.param
@@ -66,21 +66,21 @@ def test_drill(scenario: str, actor: str) -> None:
     assert report["lost"] == 0
     assert report["performed_by"]["kind"] == ("playbook" if SCENARIOS[scenario]["mode"] == "planned" else actor)
     if report["performed_by"]["kind"] == "manager":
-        judged = next(entry for entry in history() if entry["id"] == report["performed_by"]["recovery"])
-        assert judged["acknowledged"]["by"] == "failover_drill"
-    if scenario in LEAVES_A_SURPLUS:
-        assert report["errant"] and report["archive"]["manifest"]["found"], "commits were waiting when it was cut off"
+        recovery = next(entry for entry in history() if entry["id"] == report["performed_by"]["recovery"])
+        assert recovery["acknowledged"]["by"] == "failover_drill"
+    if scenario in LEAVES_UNACKNOWLEDGED:
+        assert report["errant"] and report["archive"]["manifest"]["found"], "commits were waiting at the partition"
 
 
 @pytest.mark.parametrize("scenario", sorted(MUST_FAIL))
-def test_a_drill_whose_ground_was_taken_away_fails(scenario: str, actor: str) -> None:
+def test_drill_fails_when_semi_sync_is_disabled(scenario: str, actor: str) -> None:
     status, report, output = drill(scenario)
     assert status != 0 and report["verdict"] == "fail", playbooks.end(output)
     assert report["zero_loss"] != "proven"
     assert report["performed_by"]["kind"] == actor and report["refusal"]["refused"]
 
 
-def test_a_paused_manager_is_named_and_stays_paused() -> None:
+def test_paused_manager_is_reported_and_stays_paused() -> None:
     on_control("mysql-ha", "pause", "lab", "--reason", "storage maintenance", "--for", "1h")
     try:
         status, report, output = drill("primary_crash")

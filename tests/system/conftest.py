@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The lab's hosts cost less while these tests run; drills and benchmarks find them as they were."""
+"""Fixtures that reduce the CPU use of the lab hosts during these tests and restore the hosts afterwards."""
 
 from __future__ import annotations
 
@@ -11,8 +11,8 @@ import pytest
 from harness import keeper
 from harness.hosts import Hosts
 
-_PLACE = "/usr/lib/python3/dist-packages/quick_python"
-_RESTS = "/run/keeper-rests"
+_MODULE_PATH = "/usr/lib/python3/dist-packages/quick_python"
+_PAUSED_MARKER = "/run/keeper-rests"
 
 
 @pytest.fixture(autouse=True, scope="module")
@@ -20,21 +20,29 @@ def quick_python() -> Iterator[None]:
     hosts = Hosts()
     source = (Path(__file__).parents[1] / "quick_python.py").read_text()
     for name in hosts.names:
-        hosts.run(name, "sh", "-c", f'printf %s "$0" >{_PLACE}.py && echo import quick_python >{_PLACE}.pth', source)
+        hosts.run(
+            name,
+            "sh",
+            "-c",
+            f'printf %s "$0" >{_MODULE_PATH}.py && echo import quick_python >{_MODULE_PATH}.pth',
+            source,
+        )
     yield
     for name in hosts.names:
-        hosts.run(name, "rm", "-f", f"{_PLACE}.pth")
+        hosts.run(name, "rm", "-f", f"{_MODULE_PATH}.pth")
 
 
 @pytest.fixture(scope="module", autouse=True)
-def keepers_rest(request: pytest.FixtureRequest) -> Iterator[None]:
-    """From the deployment to the drills, which come last: with their questions they take a third of a slow core."""
+def pause_keepers(request: pytest.FixtureRequest) -> Iterator[None]:
+    """Stop the keepers between the deployment tests and the drills: their polling takes a third of a slow core."""
     hosts = Hosts()
     servers = [name for name in hosts.names if name.startswith("db")]
     for name in servers:
-        hosts.run(name, "sh", "-c", f"[ ! -e {_RESTS} ] || {{ rm {_RESTS}; systemctl start {keeper.UNIT}; }}")
+        hosts.run(
+            name, "sh", "-c", f"[ ! -e {_PAUSED_MARKER} ] || {{ rm {_PAUSED_MARKER}; systemctl start {keeper.UNIT}; }}"
+        )
     yield
     drills_follow = any(item.path.name == "test_drill.py" for item in request.session.items)
     if request.path.name == "test_own_playbook.py" and drills_follow:
         for name in servers:
-            hosts.run(name, "sh", "-c", f"touch {_RESTS}; systemctl stop {keeper.UNIT}")
+            hosts.run(name, "sh", "-c", f"touch {_PAUSED_MARKER}; systemctl stop {keeper.UNIT}")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Running a playbook of the collection on the lab, as ``make`` does, and reading its recap."""
+"""Helpers that run a collection playbook on the lab, as ``make`` does, and parse its recap."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ HOSTS = ("db1", "db2", "db3", "control1", "app1")
 
 
 def environment() -> dict[str, str]:
-    """What the Makefile exports, also when pytest was started by hand."""
+    """Return the environment that the Makefile exports, so that pytest also works when run directly."""
     return dict(
         os.environ,
         ANSIBLE_CONFIG=str(ROOT / "ansible.cfg"),
@@ -68,7 +68,7 @@ def playbook(name: str, *arguments: str) -> subprocess.CompletedProcess[str]:
 
 
 def install(place: Path) -> None:
-    """Build the package, and install it there."""
+    """Build the collection and install it under ``place``."""
     for command in (
         ("ansible-galaxy", "collection", "build", str(ROOT), "--output-path", str(place)),
         ("ansible-galaxy", "collection", "install", "--force", "--collections-path", str(place / "collections")),
@@ -77,8 +77,8 @@ def install(place: Path) -> None:
         assert done.returncode == 0, end(done.stdout)
 
 
-def own(place: Path, plays: list[dict[str, object]]) -> None:
-    """Somebody's own playbook ends well, with the package that is installed there."""
+def run_user_playbook(place: Path, plays: list[dict[str, object]]) -> None:
+    """Run the plays as a user's playbook against the collection installed under ``place``, and assert success."""
     (place / "own.yml").write_text(yaml.safe_dump(plays, sort_keys=False))
     done = subprocess.run(
         [str(BIN / "ansible-playbook"), "own.yml"],
@@ -91,16 +91,16 @@ def own(place: Path, plays: list[dict[str, object]]) -> None:
         check=False,
     )
     assert done.returncode == 0, end(done.stdout)
-    assert "no hosts matched" not in done.stdout.lower(), "nothing done is no success"
+    assert "no hosts matched" not in done.stdout.lower(), "a play matched no hosts"
 
 
 def changed(output: str) -> dict[str, int]:
-    """``changed=`` of each host in the recap."""
+    """Return the ``changed=`` count of each host in the recap."""
     return {host: int(count) for host, count in re.findall(r"^(\S+)\s+: ok=\d+\s+changed=(\d+)", output, re.MULTILINE)}
 
 
 def on_host(host: str, *command: str) -> str:
-    """What a command prints inside a host of the lab, past the network; its errors are not of interest."""
+    """Return the standard output of a command on a lab host, bypassing the network. Errors are ignored."""
     inner = shlex.join(command)
     done = run("python", "-m", "lab", "exec", host, "--", "sh", "-c", f"{inner} 2>/dev/null || true", seconds=60)
     assert done.returncode == 0, done.stdout
@@ -108,12 +108,12 @@ def on_host(host: str, *command: str) -> str:
 
 
 def end(output: str) -> str:
-    """The part of an output that a person wants to see when it failed."""
+    """Return the tail of the output, for a failure message."""
     return output[-6000:]
 
 
 def secrets() -> list[str]:
-    """The lab's passwords, each a canary: long and random, so that any trace of one is a leak."""
+    """Return the lab's passwords. They are long and random, so any occurrence in output is a leak."""
     found = [path.read_text().split()[0] for path in sorted((STATE / "secrets").iterdir())]
     assert len(found) >= 5
     return found

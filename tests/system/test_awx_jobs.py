@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Each job as AWX runs it: by ansible-runner, in a project folder, with the package and a survey's answers as text."""
+"""Every job run as AWX runs it: by ansible-runner in a project, with the built collection and string survey answers."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ class Tower:
         shutil.copytree(next(place.glob("collections/*/*/*/extensions/awx/project")), place / "project")
 
     def launch(self, job, **answers):
-        """:returns: the job's artifacts."""
+        """Run the job and return its artifacts."""
         assert set(answers) <= set(SPECS[job]["options"])
         environment = {**playbooks.environment(), "ANSIBLE_COLLECTIONS_PATH": str(self.place / "collections")}
         done = ansible_runner.run(
@@ -39,9 +39,9 @@ class Tower:
             suppress_env_files=True,
             quiet=True,
         )
-        said = done.stdout.read()
-        assert done.status == "successful", f"{job}: {playbooks.end(said)}"
-        assert not any(secret in said for secret in playbooks.secrets())
+        output = done.stdout.read()
+        assert done.status == "successful", f"{job}: {playbooks.end(output)}"
+        assert not any(secret in output for secret in playbooks.secrets())
         self.ran.add(job)
         return next(e for e in done.events if e["event"] == "playbook_on_stats")["event_data"]["artifact_data"]
 
@@ -51,7 +51,7 @@ def tower(tmp_path_factory):
     return Tower(tmp_path_factory.mktemp("awx"))
 
 
-def test_the_workflow_and_what_the_rulebook_starts(tower):
+def test_workflow_and_rulebook_jobs(tower):
     tower.cluster.hosts.run("control1", "systemctl", "stop", "lossless-mysql-ha-manager", check=False)
     assert tower.launch("failover_drill", drill_scenario="switchover")["lossless_drill"]["lost"] == 0
     assert tower.launch("status")["lossless_status"]["verdict"] == "lossless"
@@ -74,19 +74,19 @@ def test_backups(tower):
     tower.launch("recover_table", mysql_ha_restore_table=table, mysql_ha_recover_action="discard")
 
 
-def test_upkeep(tower):
+def test_maintenance_jobs(tower):
     for job in ("site", "upgrade", "change_passwords", "manager", "consistency_service"):
         tower.launch(job)
 
 
 def test_members(tower):
     if len(tower.names) < 4:
-        pytest.skip("it takes a fourth server: LAB_DB_HOSTS=4")
+        pytest.skip("needs a fourth server: LAB_DB_HOSTS=4")
     primary = tower.cluster.primary().name
     *_others, old, new = (name for name in tower.names if name != primary)
     with pytest.raises(AssertionError, match="member_is_primary"):
         tower.launch("replace_server", mysql_ha_old=old, mysql_ha_new=primary)
-    assert not tower.cluster.not_acknowledging(tower.cluster.look()[0]), "a wrong name has cost a member"
+    assert not tower.cluster.not_acknowledging(tower.cluster.look()[0]), "the refused job removed a member"
     tower.launch("replace_server", mysql_ha_old=old, mysql_ha_new=new)
     tower.launch("add_replica", mysql_ha_new=old)
 
@@ -101,5 +101,5 @@ def test_innodb_cluster(tower):
     tower.launch("dissolve_cluster")
 
 
-def test_none_was_left_out(tower):
+def test_every_job_was_run(tower):
     assert set(SPECS) - tower.ran <= ({"add_replica", "replace_server"} if len(tower.names) < 4 else set())

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""New passwords under load: nobody is logged out, the old ones end, and the manager still fails over."""
+"""Password rotation under load: no client is disconnected, old passwords stop working, and failover still works."""
 
 from __future__ import annotations
 
@@ -26,14 +26,14 @@ def logs_in(member, login):
     return True
 
 
-def test_all_of_them_but_the_application_s(tmp_path):
-    # Hosts that have an older library would get this one meanwhile, and their keepers a restart.
+def test_rotates_every_password_except_the_applications(tmp_path):
+    # Deploy first. Otherwise the rotation would update an older library on the hosts and restart their keepers.
     for name in ("site", "manager"):
         done = playbooks.playbook(name)
         assert done.returncode == 0, playbooks.end(done.stdout)
     before = Cluster.open()
     primary = before.primary()
-    # The lab makes each anew that it does not find.
+    # The lab regenerates every missing password.
     for secret in (playbooks.STATE / "secrets").iterdir():
         if secret.name != "drill":
             secret.unlink()

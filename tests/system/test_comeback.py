@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The old primary comes back: each drill's shortest rounds; and its mutants, which the same drill has to notice."""
+"""Rejoin of an old primary: the shortest rounds of each drill, and the mutants that the drill must detect."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ BROKEN = {
 }
 
 
-def drilled(*arguments: str) -> tuple[int, dict[str, Any]]:
+def run_drill(*arguments: str) -> tuple[int, dict[str, Any]]:
     done = playbooks.run("python", "-m", "drills", *arguments)
     report = playbooks.ROOT / "build" / "drill" / "report.json"
     return done.returncode, json.loads(report.read_text())
@@ -36,15 +36,15 @@ def drilled(*arguments: str) -> tuple[int, dict[str, Any]]:
     ],
     ids=lambda arguments: arguments[0],
 )
-def test_every_server_is_equal_afterwards(arguments: tuple[str, ...]) -> None:
-    code, report = drilled(*arguments)
+def test_all_servers_have_identical_data_after_rejoin(arguments: tuple[str, ...]) -> None:
+    code, report = run_drill(*arguments)
     assert code == 0 and report["verdict"] == "pass", report["reasons"]
     assert len(report["rounds"]) == len(arguments) - 1
 
 
 @pytest.mark.parametrize(("scenario", "case", "mutant"), list(BROKEN))
 def test_mutant(scenario: str, case: str, mutant: str) -> None:
-    code, report = drilled(scenario, case, "--mutant", mutant)
+    code, report = run_drill(scenario, case, "--mutant", mutant)
     assert code == 1 and report["verdict"] == "fail"
     broken = {check["name"] for check in report["checks"] if check["holds"] is False}
     assert broken and broken <= BROKEN[scenario, case, mutant], report["reasons"]

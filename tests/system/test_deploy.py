@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The way of a user on the lab: deploy, deploy again, switch over. In this order, on one cluster."""
+"""A user's first steps on the lab: deploy, deploy again, switch over. Run in this order on one cluster."""
 
 from __future__ import annotations
 
@@ -14,37 +14,38 @@ from lab.names import own
 from . import playbooks
 from .playbooks import HOSTS, secrets
 
-OVER = "/run/process-lists-are-over"
+STOP_MARKER = "/run/process-lists-are-over"
 WATCHER = f"""
 import os, sys, time
-said = set()
-while not os.path.exists({OVER!r}):
+seen = set()
+while not os.path.exists({STOP_MARKER!r}):
     for number in filter(str.isdigit, os.listdir("/proc")):
         for what in ("cmdline", "environ"):
             try:
                 with open("/proc/" + number + "/" + what, "rb", 0) as file:
-                    said.add(file.read())
+                    seen.add(file.read())
             except OSError:
                 pass
-    print("looked")
+    print("sampled")
     time.sleep(0.5)
-print(b"\\n".join(said).decode(errors="replace"))
+print(b"\\n".join(seen).decode(errors="replace"))
 """
-"""What ``ps axwwe`` shows, without a new process for each look."""
+"""Samples what ``ps axwwe`` shows, without starting a process for each sample."""
 
 
 @pytest.fixture
 def process_lists(tmp_path: Path) -> Iterator[Callable[[], list[str]]]:
-    """The process lists of all hosts, taken twice a second while the test runs; asked for, they are all there are."""
-    look = ("sh", "-c", f'rm -f {OVER}; exec python3 -c "$0"', WATCHER)
+    """Sample the process lists of all hosts twice a second. Calling the result stops sampling and returns them."""
+    watch_command = ("sh", "-c", f'rm -f {STOP_MARKER}; exec python3 -c "$0"', WATCHER)
     files = {host: tmp_path / host for host in HOSTS}
     watchers = [
-        playbooks.start("python", "-m", "lab", "exec", host, "--", *look, into=file) for host, file in files.items()
+        playbooks.start("python", "-m", "lab", "exec", host, "--", *watch_command, into=file)
+        for host, file in files.items()
     ]
 
     def end() -> list[str]:
         for host in HOSTS:
-            playbooks.on_host(host, "touch", OVER)
+            playbooks.on_host(host, "touch", STOP_MARKER)
         assert not any(watcher.wait(timeout=60) for watcher in watchers)
         return [file.read_text(errors="replace") for file in files.values()]
 
@@ -52,7 +53,7 @@ def process_lists(tmp_path: Path) -> Iterator[Callable[[], list[str]]]:
     end()
 
 
-def test_a_dry_run_on_new_hosts_ends_well() -> None:
+def test_check_mode_succeeds_on_new_hosts() -> None:
     done = playbooks.playbook("site", "--check", "--diff")
     assert done.returncode == 0, playbooks.end(done.stdout)
     assert not any(secret in done.stdout for secret in playbooks.secrets())
@@ -64,7 +65,7 @@ def test_site_deploys(record_property: pytest.RecordProperty) -> None:
 
 
 @pytest.mark.long
-def test_an_option_file_that_mysqld_would_pass_over_is_refused() -> None:
+def test_option_file_that_mysqld_would_ignore_is_refused() -> None:
     modes = {"db2": "0400", "db3": "0666"}
     try:
         for host, mode in modes.items():
@@ -77,19 +78,19 @@ def test_an_option_file_that_mysqld_would_pass_over_is_refused() -> None:
     assert done.returncode and set(map(own, named)) == set(modes), playbooks.end(done.stdout)
 
 
-def test_a_second_run_changes_nothing_and_no_password_shows_while_the_primary_changes(
+def test_second_run_is_idempotent_and_switchover_leaks_no_password(
     process_lists: Callable[[], list[str]],
 ) -> None:
     """Molecule's scenario begins with a second ``site``."""
     done = playbooks.run("molecule", "-vvv", "test", "--scenario-name", "switchover")
     assert done.returncode == 0, playbooks.end(done.stdout)
     site, recap, _others = done.stdout.split("\nPLAY RECAP", 2)
-    assert "module_args" in site, "it is not the output of -vvv"
+    assert "module_args" in site, "the output is not from -vvv"
     changes = {own(name): count for name, count in playbooks.changed(recap).items()}
     assert set(changes) == set(HOSTS) and not any(changes.values()), changes
     listings = process_lists()
     for listing in listings:
-        assert listing.count("looked\n") >= 20, "the process lists were not watched"
+        assert listing.count("sampled\n") >= 20, "the process lists were not sampled"
         assert "sshd" in listing and "PATH=" in listing, "arguments or environments were not seen"
     for secret in secrets():
         assert secret not in done.stdout, "a password is in the output of -vvv"

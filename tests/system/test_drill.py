@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A crash of the primary on the lab that test_deploy.py deployed; and no password is left anywhere afterwards."""
+"""A primary crash on the lab that test_deploy.py deployed, followed by a check for leaked passwords."""
 
 from __future__ import annotations
 
@@ -10,12 +10,12 @@ from . import playbooks
 from .playbooks import HOSTS, secrets
 
 
-def test_status_says_lossless() -> None:
+def test_status_reports_lossless() -> None:
     done = playbooks.playbook("status")
     assert done.returncode == 0 and "lossless: primary" in done.stdout, playbooks.end(done.stdout)
 
 
-def test_the_drill_of_a_primary_crash_passes_and_proves_that_nothing_was_lost() -> None:
+def test_primary_crash_drill_proves_zero_loss() -> None:
     manager = playbooks.on_host("control1", "systemctl", "is-active", "lossless-mysql-ha-manager").strip() == "active"
     done = playbooks.playbook("failover_drill", "-e", "drill_scenario=primary_crash")
     assert done.returncode == 0, playbooks.end(done.stdout)
@@ -28,7 +28,7 @@ def test_the_drill_of_a_primary_crash_passes_and_proves_that_nothing_was_lost() 
 
 
 def test_no_password_is_left_behind() -> None:
-    """In journals of systemd and of runs, in reports, and in files that others may read."""
+    """Check systemd journals, failover journals, reports and world-readable files."""
     texts = {f"journal of {host}": playbooks.on_host(host, "journalctl", "--no-pager", "--quiet") for host in HOSTS}
     texts["journals of runs"] = playbooks.on_host("control1", "grep", "-rh", "", "/var/lib/lossless-mysql-ha/journal")
     for folder in ("drill", "reports"):

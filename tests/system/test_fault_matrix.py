@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Three of the fault matrix's gate scenarios, by the manager, on the lab that test_deploy.py deployed."""
+"""Three gate scenarios of the fault matrix, driven by the manager, on the lab that test_deploy.py deployed."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ SCENARIOS = ("primary_crash", "only_acknowledger_hangs", "commits_wait_at_crash"
 
 @pytest.fixture
 def manager() -> Iterator[None]:
-    """It runs for these alone: drills by playbook fail over by themselves, and it would be faster."""
+    """Run the manager for this test only: it would pre-empt the failover of playbook-driven drills."""
     done = playbooks.playbook("manager")
     assert done.returncode == 0, playbooks.end(done.stdout)
     yield
@@ -24,7 +24,7 @@ def manager() -> Iterator[None]:
 
 
 @pytest.mark.usefixtures("manager")
-def test_three_of_the_gate() -> None:
+def test_three_gate_scenarios_pass() -> None:
     done = playbooks.run("python", "-m", "drills", "matrix", *SCENARIOS, "--driver", "manager")
     assert done.returncode == 0, playbooks.end(done.stdout)
     report = json.loads((playbooks.ROOT / "build" / "drills" / "report.json").read_text())

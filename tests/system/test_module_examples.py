@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Every task of every module's EXAMPLES, from the installed package, in an order that makes a story.
+"""Every task in the modules' EXAMPLES, run from the installed collection as one continuous scenario.
 
-They run as they stand, but for the names of hosts, addresses and transactions, which are the lab's.
+The tasks run unchanged, except that host names, addresses and GTIDs are replaced with the lab's.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from harness.backup_host import deploy
 from harness.cluster import Cluster
 
 from . import playbooks
-from .test_own_playbook import OF_A_GROUP, shown
+from .test_own_playbook import INNODB_CLUSTER_READMES, documented_plays
 
 pytestmark = pytest.mark.long
 
@@ -25,7 +25,7 @@ EXAMPLES = {
     path.stem.removeprefix("mysql_"): re.search(r'^EXAMPLES = r"""(.*?)^"""', path.read_text(), re.M | re.S)[1]
     for path in playbooks.ROOT.glob("plugins/modules/mysql_*.py")
 }
-SOMEBODY = "3e11fa47-71ca-11e1-9e33-c80aa9429562"
+EXAMPLE_UUID = "3e11fa47-71ca-11e1-9e33-c80aa9429562"
 CONTROL, BACKUP = "control1", "app1"
 VARIABLES = {
     "vault_mysql_monitor_password": "{{ mysql_ha_monitor_password }}",
@@ -34,41 +34,41 @@ VARIABLES = {
 }
 
 
-class Story:
-    """In the beginning db1 is the primary."""
+class ExampleRunner:
+    """Runs example tasks on the lab. Initially db1 is the primary."""
 
     def __init__(self, cluster, place):
-        self.cluster, self.place, self.told = cluster, place, set()
+        self.cluster, self.place, self.covered = cluster, place, set()
         self.db1 = cluster.primary().name
         self.db2, self.db3 = (each.name for each in cluster.access.members if each.name != self.db1)
         self.network = cluster.access.address.rpartition(".")[0]
-        self.words = {"db1": self.db1, "db2": self.db2, "db3": self.db3, "backup1": BACKUP}
-        self.words |= {"errant.db1": f"errant['{self.db1}']", "ledger": cluster.access.cluster}
-        self.words |= {"10.0.0": self.network, "192.0.2.30": str(cluster.hosts.lab.where.host(BACKUP))}
+        self.substitutions = {"db1": self.db1, "db2": self.db2, "db3": self.db3, "backup1": BACKUP}
+        self.substitutions |= {"errant.db1": f"errant['{self.db1}']", "ledger": cluster.access.cluster}
+        self.substitutions |= {"10.0.0": self.network, "192.0.2.30": str(cluster.hosts.lab.where.host(BACKUP))}
 
     def play(self, host, module, *numbers):
-        """Those tasks of a module; none: all."""
-        any_word = "|".join(map(re.escape, sorted(self.words, key=len, reverse=True)))
-        text = re.sub(any_word, lambda found: self.words[found[0]], EXAMPLES[module])
-        assert set(re.findall(r"(\d+\.\d+\.\d+)\.\d+", text)) <= {self.network}, "nobody outside the lab is asked"
+        """Return a play with the given example tasks of a module; all of them by default."""
+        pattern = "|".join(map(re.escape, sorted(self.substitutions, key=len, reverse=True)))
+        text = re.sub(pattern, lambda found: self.substitutions[found[0]], EXAMPLES[module])
+        assert set(re.findall(r"(\d+\.\d+\.\d+)\.\d+", text)) <= {self.network}, "an address is outside the lab"
         tasks = yaml.safe_load(text)
         numbers = numbers or range(len(tasks))
-        self.told |= {(module, number) for number in numbers}
+        self.covered |= {(module, number) for number in numbers}
         chosen = [tasks[number] for number in numbers]
         return {"hosts": host, "gather_facts": False, "become": True, "vars": VARIABLES, "tasks": chosen}
 
     def cloned(self, member, *numbers):
-        """The lab has no server to spare: a member stands in for the new one."""
-        words = self.words
-        self.words = {**words, "db3": member}
+        """Return the plays that remove, clone and re-add a member, since the lab has no spare server."""
+        substitutions = self.substitutions
+        self.substitutions = {**substitutions, "db3": member}
         out, back = self.play(CONTROL, "member", 0), self.play(CONTROL, "member", 1)
-        self.words = {**words, "db3": self.cluster.primary().name, "db4": member}
+        self.substitutions = {**substitutions, "db3": self.cluster.primary().name, "db4": member}
         clone = self.play(CONTROL, "clone", *numbers)
-        self.words = words
+        self.substitutions = substitutions
         return out, {**clone, "module_defaults": {"lossless.mysql_ha.mysql_clone": {"expendable": [member]}}}, back
 
     def run(self, *plays):
-        playbooks.own(self.place, list(plays))
+        playbooks.run_user_playbook(self.place, list(plays))
 
     def sql(self, host, statement):
         return self.cluster.hosts.sql(host, f"SET autocommit = 1; {statement}").strip()
@@ -78,45 +78,50 @@ class Story:
 
 
 @pytest.fixture(scope="module")
-def story(tmp_path_factory):
+def runner(tmp_path_factory):
     cluster, place = Cluster.open(), tmp_path_factory.mktemp("own")
     playbooks.install(place)
     try:
         with manager.kept_out(cluster):
-            yield Story(cluster, place)
+            yield ExampleRunner(cluster, place)
     finally:
         cluster.mend()
 
 
-def test_an_ordinary_day(story):
-    db1, play = story.db1, story.play
-    story.sql(db1, "CREATE DATABASE IF NOT EXISTS bank; CREATE TABLE IF NOT EXISTS bank.entry (id INT PRIMARY KEY)")
-    story.shell(story.db3, "rm -rf /srv/copies; install -d -o mysql /srv/copies")
-    story.run(
+def test_routine_operation_examples(runner):
+    db1, play = runner.db1, runner.play
+    runner.sql(db1, "CREATE DATABASE IF NOT EXISTS bank; CREATE TABLE IF NOT EXISTS bank.entry (id INT PRIMARY KEY)")
+    runner.shell(runner.db3, "rm -rf /srv/copies; install -d -o mysql /srv/copies")
+    runner.run(
         *(play(db1, module) for module in ("account", "vip", "port_check")),
         *(play(CONTROL, module) for module in ("topology_info", "consistency", "member")),
         play(CONTROL, "clone", 3),
     )
-    story.sql(db1, f"DROP USER lossless_repl_4711@'{story.network}.%'")
-    story.shell(db1, f"ip address del {story.network}.101/24 dev eth0")
-    story.shell(story.db3, "test -e /srv/copies/*/mysql.ibd; rm -r /srv/copies")
+    runner.sql(db1, f"DROP USER lossless_repl_4711@'{runner.network}.%'")
+    runner.shell(db1, f"ip address del {runner.network}.101/24 dev eth0")
+    runner.shell(runner.db3, "test -e /srv/copies/*/mysql.ibd; rm -r /srv/copies")
 
 
-def test_rows_are_lost_and_come_back(story):
-    db1, play = story.db1, story.play
-    deploy(story.cluster.hosts)
-    clone = Deployed(story.cluster, "clone")
-    story.sql(db1, "CREATE DATABASE IF NOT EXISTS shop; DROP TABLE IF EXISTS shop.orders")
-    story.sql(db1, "CREATE TABLE shop.orders (id INT PRIMARY KEY); INSERT INTO shop.orders VALUES (1), (2), (3)")
+def test_backup_and_table_recovery_examples(runner):
+    db1, play = runner.db1, runner.play
+    deploy(runner.cluster.hosts)
+    clone = Deployed(runner.cluster, "clone")
+    runner.sql(db1, "CREATE DATABASE IF NOT EXISTS shop; DROP TABLE IF EXISTS shop.orders")
+    runner.sql(db1, "CREATE TABLE shop.orders (id INT PRIMARY KEY); INSERT INTO shop.orders VALUES (1), (2), (3)")
     key = "/etc/lossless-mysql-ha/backup.key"
-    story.shell(BACKUP, f"umask 077; [ -e {key} ] || openssl rand -base64 32 >{key}; chown lossless-mysql-backup {key}")
-    story.run(play(CONTROL, "backup"))
+    runner.shell(
+        BACKUP, f"umask 077; [ -e {key} ] || openssl rand -base64 32 >{key}; chown lossless-mysql-backup {key}"
+    )
+    runner.run(play(CONTROL, "backup"))
     # The other examples have no key.
     clone.start()
     clone.finish()
-    story.sql(db1, "DELETE FROM shop.orders")
-    story.words[f"{SOMEBODY}:4711"] = f"\"{{{{ hostvars['{BACKUP}'].searched.found[-1].gtid }}}}\""
-    wanted = {"mysql_ha_restore_table": "shop.orders", "mysql_ha_restore_before": story.words[f"{SOMEBODY}:4711"][1:-1]}
+    runner.sql(db1, "DELETE FROM shop.orders")
+    runner.substitutions[f"{EXAMPLE_UUID}:4711"] = f"\"{{{{ hostvars['{BACKUP}'].searched.found[-1].gtid }}}}\""
+    restore_vars = {
+        "mysql_ha_restore_table": "shop.orders",
+        "mysql_ha_restore_before": runner.substitutions[f"{EXAMPLE_UUID}:4711"][1:-1],
+    }
     certificate = {
         "ansible.builtin.include_role": {"name": "lossless.mysql_ha.server", "tasks_from": "certificate"},
         "vars": {
@@ -124,56 +129,58 @@ def test_rows_are_lost_and_come_back(story):
             "server_certificate_group": "lossless-mysql-backup",
         },
     }
-    story.run(
+    runner.run(
         play(BACKUP, "binlog_stream"),
         play(CONTROL, "restore"),
-        {"import_playbook": "lossless.mysql_ha.recover_table", "vars": wanted},
+        {"import_playbook": "lossless.mysql_ha.recover_table", "vars": restore_vars},
         play(CONTROL, "restored_rows"),
         play(CONTROL, "restored_table"),
         {
             "import_playbook": "lossless.mysql_ha.recover_table",
-            "vars": {**wanted, "mysql_ha_recover_action": "discard"},
+            "vars": {**restore_vars, "mysql_ha_recover_action": "discard"},
         },
         {"import_playbook": "lossless.mysql_ha.point_in_time", "vars": {"mysql_ha_restore_state": "absent"}},
         {"hosts": BACKUP, "become": True, "tasks": [certificate]},
         play(CONTROL, "donor", 0),
-        *story.cloned(story.db3, 2),
+        *runner.cloned(runner.db3, 2),
         play(CONTROL, "donor", 1),
     )
-    assert story.sql(db1, "SELECT COUNT(*) FROM shop.orders") == "3"
+    assert runner.sql(db1, "SELECT COUNT(*) FROM shop.orders") == "3"
 
 
-def test_the_primary_changes_and_the_old_one_comes_back(story):
-    db1, db2, play = story.db1, story.db2, story.play
+def test_failover_and_rejoin_examples(runner):
+    db1, db2, play = runner.db1, runner.db2, runner.play
 
     def errant():
-        story.cluster.hosts.inject(db1, "errant_transaction")
-        return str(story.cluster.look()[1].errant[db1])
+        runner.cluster.hosts.inject(db1, "errant_transaction")
+        return str(runner.cluster.look()[1].errant[db1])
 
-    story.run(play(CONTROL, "failover", 0))
-    assert story.cluster.primary().name == db2
-    story.words |= dict.fromkeys((f"{SOMEBODY}:101", f"{SOMEBODY}:101-103"), errant())
-    story.words["/var/log/mysql/binlog.index"] = story.sql(db1, "SELECT @@log_bin_index")
-    story.shell(db1, "rm -rf /var/lib/lossless-mysql-ha/archive/*incident-2041")
-    story.run(play(db1, "topology_info", 0), play(db1, "binlog_archive"), play(db1, "rejoin", 1))
+    runner.run(play(CONTROL, "failover", 0))
+    assert runner.cluster.primary().name == db2
+    runner.substitutions |= dict.fromkeys((f"{EXAMPLE_UUID}:101", f"{EXAMPLE_UUID}:101-103"), errant())
+    runner.substitutions["/var/log/mysql/binlog.index"] = runner.sql(db1, "SELECT @@log_bin_index")
+    runner.shell(db1, "rm -rf /var/lib/lossless-mysql-ha/archive/*incident-2041")
+    runner.run(play(db1, "topology_info", 0), play(db1, "binlog_archive"), play(db1, "rejoin", 1))
     errant()
-    story.run(play(CONTROL, "replication", 1, 0))
-    story.cluster.hosts.kill(db2)
-    story.run(play(CONTROL, "failover", 1))
-    story.cluster.hosts.revive()
-    story.run(play(db2, "rejoin", 0), play(CONTROL, "replication", 0), play(CONTROL, "failover", 0))
-    story.run(*story.cloned(db1, 1, 0))
-    assert story.cluster.primary().name == db2 and not story.cluster.look()[1].errant
+    runner.run(play(CONTROL, "replication", 1, 0))
+    runner.cluster.hosts.kill(db2)
+    runner.run(play(CONTROL, "failover", 1))
+    runner.cluster.hosts.revive()
+    runner.run(play(db2, "rejoin", 0), play(CONTROL, "replication", 0), play(CONTROL, "failover", 0))
+    runner.run(*runner.cloned(db1, 1, 0))
+    assert runner.cluster.primary().name == db2 and not runner.cluster.look()[1].errant
 
 
-def test_as_an_innodb_cluster_with_the_plays_of_its_roles(story):
+def test_innodb_cluster_examples_and_role_plays(runner):
     innodb_cluster.deploy()
     try:
-        story.run(*shown(OF_A_GROUP), story.play(CONTROL, "cluster"), story.play(BACKUP, "router"))
+        runner.run(
+            *documented_plays(INNODB_CLUSTER_READMES), runner.play(CONTROL, "cluster"), runner.play(BACKUP, "router")
+        )
     finally:
         innodb_cluster.dissolve()
 
 
-def test_none_was_left_out(story):
+def test_every_example_was_run(runner):
     every = {(module, number) for module, text in EXAMPLES.items() for number in range(len(yaml.safe_load(text)))}
-    assert story.told == every
+    assert runner.covered == every

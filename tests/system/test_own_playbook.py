@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Somebody's own playbook: the plays that the pages show, run as they stand, with the package that users install."""
+"""The plays shown in the READMEs, run unchanged as a user's playbook against the built collection."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ import yaml
 from . import playbooks
 
 ROLES = {"backup", "consistency", "manager", "replication", "server", "vip"}
-OF_A_GROUP = [playbooks.ROOT / "roles" / name / "README.md" for name in ("innodb_cluster", "router")]
-"""They need another kind of cluster: test_module_examples.py runs them."""
+INNODB_CLUSTER_READMES = [playbooks.ROOT / "roles" / name / "README.md" for name in ("innodb_cluster", "router")]
+"""These plays need an InnoDB Cluster; test_module_examples.py runs them."""
 
 
-def shown(pages: list[Path]) -> list[dict[str, object]]:
+def documented_plays(pages: list[Path]) -> list[dict[str, object]]:
     plays = []
     for page in pages:
         for block in re.findall(r"^```yaml\n(.*?)^```", page.read_text(), re.MULTILINE | re.DOTALL):
@@ -28,7 +28,7 @@ def shown(pages: list[Path]) -> list[dict[str, object]]:
 
 @pytest.fixture
 def services() -> Iterator[None]:
-    """What follows fails over by itself, and compares when it wants to."""
+    """Disable the services afterwards: later tests run their own failovers and consistency checks."""
     yield
     for host, unit in (
         ("control1", "manager.service"),
@@ -43,9 +43,9 @@ def services() -> Iterator[None]:
 
 
 @pytest.mark.usefixtures("services")
-def test_each_play_that_is_documented_runs_from_the_package(tmp_path: Path) -> None:
+def test_documented_plays_run_from_the_installed_collection(tmp_path: Path) -> None:
     pages = [playbooks.ROOT / "README.md", *sorted(playbooks.ROOT.glob("roles/*/README.md"))]
-    plays = shown([page for page in pages if page not in OF_A_GROUP])
+    plays = documented_plays([page for page in pages if page not in INNODB_CLUSTER_READMES])
     assert {role["role"].rpartition(".")[2] for play in plays for role in play.get("roles", ())} == ROLES
     playbooks.install(tmp_path)
-    playbooks.own(tmp_path, plays)
+    playbooks.run_user_playbook(tmp_path, plays)

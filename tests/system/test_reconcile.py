@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Reconciliation under load: what was planted is found, and nothing else; and its mutants, which the drill notices.
+"""The consistency check under load finds exactly the injected differences, and the drill detects its mutants.
 
-The first test is short; the others take minutes. On the lab that test_deploy.py deployed.
+The first test is short; the others take minutes. They run on the lab that test_deploy.py deployed.
 """
 
 from __future__ import annotations
@@ -18,17 +18,17 @@ from . import playbooks
 
 SHORT = ("--delay", "3", "--minutes", "1", "--rounds", "5")
 MANY = (*SHORT[:-1], "20")
-"""Rows have to be in flight where a mutant looks."""
+"""More rounds, so that rows are in flight when a mutant reads them."""
 
 
-def drilled(*arguments: str) -> tuple[int, dict[str, Any]]:
+def run_drill(*arguments: str) -> tuple[int, dict[str, Any]]:
     done = playbooks.run("python", "-m", "drills", "reconcile", *arguments)
     report = playbooks.ROOT / "build" / "drill" / "report.json"
     return done.returncode, json.loads(report.read_text())
 
 
-def test_what_is_planted_is_found_and_nothing_else() -> None:
-    code, report = drilled("planted")
+def test_finds_exactly_the_injected_differences() -> None:
+    code, report = run_drill("planted")
     assert code == 0 and report["verdict"] == "pass", report["reasons"]
     planted = report["rounds"][0]["facts"]
     assert planted["found"] == planted["planted"] >= 40 and planted["writes"] > 100
@@ -37,15 +37,15 @@ def test_what_is_planted_is_found_and_nothing_else() -> None:
 @pytest.mark.long
 @pytest.mark.parametrize("case", [case for case in CASES if case != "planted"])
 def test_case(case: str) -> None:
-    code, report = drilled(case, *SHORT)
+    code, report = run_drill(case, *SHORT)
     assert code == 0 and report["verdict"] == "pass", report["reasons"]
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("mutant", list(MUTANTS))
 def test_mutant(mutant: str) -> None:
-    """Its own case notices it, by the checks that are about it; and what was done is undone all the same."""
-    code, report = drilled("--mutant", mutant, *MANY)
+    """The mutant's case fails only the related checks, and the drill still cleans up."""
+    code, report = run_drill("--mutant", mutant, *MANY)
     assert code == 1 and report["verdict"] == "fail"
     broken = {check["name"] for check in report["checks"] if check["holds"] is False}
     assert broken and broken <= MUTANTS[mutant].breaks, report["reasons"]

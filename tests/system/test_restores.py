@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Restores across gaps, failovers and damage; and the mutants, each of which its case has to notice."""
+"""Restores across gaps, failovers and corruption, and the mutant that each case must detect."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from . import playbooks
 pytestmark = pytest.mark.long
 
 
-def drilled(*arguments):
+def run_drill(*arguments):
     report = playbooks.ROOT / "build" / "drill" / "report.json"
     report.unlink(missing_ok=True)
     playbooks.run("python", "-m", "drills", "point_in_time", "--seed", "7", *arguments)
@@ -23,8 +23,8 @@ def drilled(*arguments):
 
 
 @pytest.mark.parametrize("case", CASES)
-def test_a_case_holds_and_notices_its_mutant(case):
-    assert not drilled(case)["reasons"]
+def test_case_passes_and_detects_its_mutant(case):
+    assert not run_drill(case)["reasons"]
     (mutant,) = (name for name, each in MUTANTS.items() if each.case == case)
-    reasons = drilled("--mutant", mutant)["reasons"]
+    reasons = run_drill("--mutant", mutant)["reasons"]
     assert reasons and "Traceback" not in str(reasons)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The drills on routed zones and their mutants, by the commands that a user types. They bring up a lab of their own."""
+"""The routed-zone drills and their mutants, run through ``make``. They start their own lab."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def test_the_manager_fails_over_and_nothing_is_lost(scenario: str) -> None:
         ("routed_shutdown", "direct_port", "no_acknowledged_transaction_lost"),
     ],
 )
-def test_the_mutant_fails_for_its_own_reason(scenario: str, mutant: str, finding: str) -> None:
+def test_mutant_fails_the_expected_check(scenario: str, mutant: str, finding: str) -> None:
     status, report = drill(scenario, mutant)
     violated = [one["name"] for one in (*report["invariants"], *report["conditions"]) if one["holds"] is False]
     assert status != 0 and finding in violated, report["reasons"]

@@ -63,7 +63,7 @@ def test_site_refuses_a_host_whose_nftables_does_not_work(cluster):
         cluster.hosts.run("db1", "mv", f"{nft}.real", nft)
 
 
-def test_a_hook_that_hangs_fails_the_role_and_alerts_until_it_works(cluster, tmp_path):
+def test_hanging_hook_fails_the_role_and_alerts_until_fixed(cluster, tmp_path):
     def deploy(**variables):
         play = {"hosts": "mysql", "become": True, "roles": ["lossless.mysql_ha.vip"]}
         (tmp_path / "vip.yml").write_text(yaml.safe_dump([play]))

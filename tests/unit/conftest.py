@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The checkout as ``ansible_collections.lossless.mysql_ha``, from a fresh clone, without Ansible and without Docker."""
+"""Make the checkout importable as ``ansible_collections.lossless.mysql_ha``, without Ansible or Docker."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ NAME = "ansible_collections.lossless.mysql_ha"
 
 
 def _make_importable() -> None:
-    """Put a collections path that leads to this checkout first; fail when another checkout is found all the same."""
+    """Prepend a collections path for this checkout; fail if another checkout is imported anyway."""
     if str(CHECKOUT) not in sys.path:
         sys.path.append(str(CHECKOUT))
     from lab.collection_tree import ensure
@@ -33,8 +33,8 @@ def _make_importable() -> None:
 
 _make_importable()
 
-# The time of an example says nothing on a machine that runs a lab as well. What continuous integration finds, everybody
-# can find again: there the examples are the same every time.
+# No deadline: timings are meaningless on a machine that also runs a lab. CI uses the same examples every time, so that
+# its failures are reproducible.
 _QUIET = [HealthCheck.too_slow]
 settings.register_profile("dev", deadline=None, max_examples=150, suppress_health_check=_QUIET)
 settings.register_profile("ci", deadline=None, max_examples=150, suppress_health_check=_QUIET, derandomize=True)
@@ -42,8 +42,8 @@ settings.load_profile(os.environ.get("HYPOTHESIS_PROFILE", "ci" if os.environ.ge
 
 
 @pytest.fixture(autouse=True)
-def _only_this_machine(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A unit test that asks another machine fails at once: it would wait for an answer, or disturb who gives one."""
+def _block_remote_connections(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Fail a unit test that connects to another machine: it would wait for a response or disturb that machine."""
     connect = socket.socket.connect
 
     def guarded(self: socket.socket, address: Any) -> None:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What has moved in module_utils, imported under its old name by a module, as Ansible packs and runs it."""
+"""Moved module_utils stay importable under their old names from a module that Ansible packages and runs."""
 
 from __future__ import annotations
 
@@ -20,15 +20,15 @@ NAMES = {
     "consistency.report": ("failure",),
     "failover.procedure": ("Procedure", "Refused", "Report"),
 }
-"""What was imported from files that are folders now, or whose content is in several."""
+"""Names that were imported from files that have since become packages or been split."""
 
 
 def imports() -> str:
     moved = ["from {} import {}".format(*f"{UTILS}.{old}".rsplit(".", 1)) for old in MOVED]
-    return "\n".join(moved + [f"from {UTILS}.{room} import {', '.join(names)}" for room, names in NAMES.items()])
+    return "\n".join(moved + [f"from {UTILS}.{module} import {', '.join(names)}" for module, names in NAMES.items()])
 
 
-def test_a_module_finds_all_of_it(tmp_path: Path) -> None:
+def test_module_can_import_every_old_name(tmp_path: Path) -> None:
     (tmp_path / "old_names.py").write_text(
         f"from ansible.module_utils.basic import AnsibleModule\n{imports()}\n"
         "AnsibleModule({}).exit_json(callables=[callable(run), callable(failure)])\n"
@@ -46,7 +46,7 @@ def test_a_module_finds_all_of_it(tmp_path: Path) -> None:
     assert json.loads(done.stdout.partition("=> ")[2])["callables"] == [True, True]
 
 
-def test_nothing_is_said_to_have_moved_that_is_still_there() -> None:
+def test_redirects_point_from_removed_files_to_existing_ones() -> None:
     for old, entry in MOVED.items():
         assert not (CHECKOUT / "plugins/module_utils" / f"{old.replace('.', '/')}.py").exists(), old
         target = entry["redirect"].removeprefix("lossless.mysql_ha.").replace(".", "/")

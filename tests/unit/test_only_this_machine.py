@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The guard of ``conftest.py`` around all unit tests."""
+"""Tests of the ``conftest.py`` guard that keeps unit tests from connecting to other machines."""
 
 from __future__ import annotations
 
@@ -8,13 +8,13 @@ import socket
 import pytest
 
 
-def test_another_machine_is_not_asked() -> None:
-    with socket.socket() as asking, pytest.raises(pytest.fail.Exception, match=r"nowhere\.invalid"):
-        asking.connect(("nowhere.invalid", 9))
+def test_remote_connection_fails_the_test() -> None:
+    with socket.socket() as client, pytest.raises(pytest.fail.Exception, match=r"nowhere\.invalid"):
+        client.connect(("nowhere.invalid", 9))
 
 
-def test_this_machine_is() -> None:
-    with socket.socket() as listening, socket.socket() as asking:
+def test_loopback_connection_is_allowed() -> None:
+    with socket.socket() as listening, socket.socket() as client:
         listening.bind(("127.0.0.1", 0))
         listening.listen()
-        asking.connect(listening.getsockname())
+        client.connect(listening.getsockname())

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What the application was told, and by whom."""
+"""Tests of the writer's record of which server acknowledged each transaction."""
 
 from __future__ import annotations
 
@@ -34,12 +34,12 @@ def writer(tmp_path: Path) -> Writer:
     return found
 
 
-def test_elsewhere_is_by_anybody_else_in_order(writer: Writer) -> None:
+def test_elsewhere_returns_other_servers_commits_in_order(writer: Writer) -> None:
     assert [line["ended"] for line in writer.elsewhere("a")] == [5.0, 6.0]
     assert [line["ended"] for line in writer.acknowledged("a")] == [1.0]
     assert writer.wait_elsewhere("a", 2, 0.0)[0]["ended"] == 5.0
 
 
-def test_too_few_elsewhere_is_said(writer: Writer) -> None:
-    with pytest.raises(HarnessError, match="2 of 3 transactions were acknowledged by others than a"):
+def test_wait_elsewhere_reports_too_few_commits(writer: Writer) -> None:
+    with pytest.raises(HarnessError, match="2 of 3 transactions were acknowledged by servers other than a"):
         writer.wait_elsewhere("a", 3, 0.0)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The deployed manager, asked by its command line: when it is ready, when it is kept out, what it did."""
+"""Tests of the CLI client of the deployed manager: readiness, pausing and recovery history."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from harness.manager import BY, Manager, kept_out, reported
 
 
 class Hosts:
-    """The control host. ``seen``: what the manager's status says, one look after the other."""
+    """A fake control host. ``seen`` holds the successive responses to ``status``."""
 
     def __init__(self, *seen: dict[str, Any], active: bool = True) -> None:
         self.seen = list(seen) or [status()]
@@ -40,15 +40,15 @@ class Hosts:
 
 def status(verdict: str = "healthy", primary: str = "db1", paused_by: str = "") -> dict[str, Any]:
     paused = {"by": paused_by, "reason": "r"} if paused_by else None
-    return {"verdict": verdict, "primary": primary, "reasons": ["so it is"], "paused": paused}
+    return {"verdict": verdict, "primary": primary, "reasons": ["some reason"], "paused": paused}
 
 
 def cluster(hosts: Hosts) -> Any:
     return SimpleNamespace(hosts=hosts, access=SimpleNamespace(cluster="lab"))
 
 
-def test_ready_is_healthy_with_that_primary_and_nothing_that_holds_it_back(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(manager, "_LOOK_AGAIN", 0.0)
+def test_ready_waits_for_healthy_primary_and_acknowledges_old_recoveries(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(manager, "_POLL_INTERVAL", 0.0)
     hosts = Hosts(status("unknown"), status(primary="db2"), status())
     hosts.history = [{"id": "r1", "ended_at": 1.0, "acknowledged": None}, {"id": "r2", "ended_at": None}]
     Manager(cluster(hosts)).ready("db1")
@@ -57,14 +57,14 @@ def test_ready_is_healthy_with_that_primary_and_nothing_that_holds_it_back(monke
     assert hosts.commands.count(("status",)) == 3
 
 
-def test_not_ready_in_time_is_said(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_ready_reports_the_reason_on_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(manager, "READY_SECONDS", 0.0)
-    with pytest.raises(HarnessError, match="sees db1 as degraded: so it is"):
+    with pytest.raises(HarnessError, match="sees db1 as degraded: some reason"):
         Manager(cluster(Hosts(status("degraded")))).ready("db1")
 
 
-def test_one_that_is_just_starting_is_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(manager, "_LOOK_AGAIN", 0.0)
+def test_ready_waits_for_a_starting_manager(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(manager, "_POLL_INTERVAL", 0.0)
     hosts = Hosts()
     answers = ['{"message": "starting"}', "no JSON", '{"recoveries": []}']
     later = hosts.run
@@ -77,10 +77,10 @@ def test_one_that_is_just_starting_is_waited_for(monkeypatch: pytest.MonkeyPatch
     assert answers == []
 
 
-def test_what_an_earlier_session_paused_is_resumed_and_what_a_person_paused_is_not(
+def test_ready_resumes_its_own_pause_but_not_an_operators(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(manager, "_LOOK_AGAIN", 0.0)
+    monkeypatch.setattr(manager, "_POLL_INTERVAL", 0.0)
     hosts = Hosts(status(paused_by=BY), status())
     Manager(cluster(hosts)).ready("db1")
     assert ("resume", "lab", "--by", BY) in hosts.commands
@@ -89,7 +89,7 @@ def test_what_an_earlier_session_paused_is_resumed_and_what_a_person_paused_is_n
         Manager(cluster(Hosts(status(paused_by="anna")))).ready("db1")
 
 
-def test_it_is_kept_out_and_let_in_again_whatever_happens() -> None:
+def test_manager_is_resumed_after_an_exception() -> None:
     hosts = Hosts()
     with pytest.raises(RuntimeError), kept_out(cluster(hosts)):
         raise RuntimeError
@@ -100,12 +100,12 @@ def test_it_is_kept_out_and_let_in_again_whatever_happens() -> None:
     assert none.commands == []
 
 
-def test_without_a_manager_there_is_nothing_to_measure() -> None:
+def test_missing_manager_is_an_error() -> None:
     with pytest.raises(HarnessError, match="deploy"):
         Manager(cluster(Hosts(active=False)))
 
 
-def test_recoveries_since_are_new_ended_and_the_oldest_first(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_since_returns_new_finished_recoveries_oldest_first(monkeypatch: pytest.MonkeyPatch) -> None:
     hosts = Hosts()
     hosts.history = [{"id": name, "ended_at": 2.0} for name in ("c", "b", "a")]
     assert [entry["id"] for entry in Manager(cluster(hosts)).since(["a"])] == ["b", "c"]
@@ -119,33 +119,33 @@ def test_the_report_is_at_the_end_of_the_journal() -> None:
     report = Report("run", "emergency", new_primary="db2", promoted_at=5.0).as_result()
     text = f'{{"what": "begin"}}\n{json.dumps({"what": "end", "report": report})}\n'
     assert reported(text) == report
-    with pytest.raises(HarnessError, match="how the failover ended"):
+    with pytest.raises(HarnessError, match="no final report"):
         reported('{"what": "begin"}\n')
 
 
-def test_a_manager_that_only_watches_can_not_act() -> None:
+def test_monitor_only_manager_cannot_fail_over() -> None:
     access: Any = SimpleNamespace(members=(), admin=None, replication=None)
     config = manager.watching(access, "c001")
     assert config.rules.dry_run and config.timing.tick == 0.5
     assert manager.watching(access, "fine", 0.1).timing.tick == 0.1
-    with pytest.raises(HaError, match="never acts"):
+    with pytest.raises(HaError, match="never fails over"):
         manager.never(config, Request("emergency"), "", "", "")
 
 
-def test_who_watches_waits_until_every_cluster_was_seen_well(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(manager, "_LOOK_AGAIN", 0.0)
-    seen = [Verdict("unknown", ("not looked yet",)), Verdict("healthy", ())]
-    looks = [seen[0], seen[0]]
+def test_until_healthy_waits_for_every_cluster(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(manager, "_POLL_INTERVAL", 0.0)
+    seen = [Verdict("unknown", ("not polled yet",)), Verdict("healthy", ())]
+    pending = [seen[0], seen[0]]
 
     class Late:
         @property
         def view(self) -> Any:
-            return SimpleNamespace(verdict=looks.pop() if looks else seen[1])
+            return SimpleNamespace(verdict=pending.pop() if pending else seen[1])
 
     early = SimpleNamespace(view=SimpleNamespace(verdict=seen[1]))
     watching: Any = SimpleNamespace(_clusters={"early": early, "late": Late()})
     manager.until_healthy(watching, 2, 5.0)
-    assert not looks
+    assert not pending
     watching._clusters["late"] = SimpleNamespace(view=SimpleNamespace(verdict=seen[0]))
-    with pytest.raises(HarnessError, match="unknown: not looked yet"):
+    with pytest.raises(HarnessError, match="unknown: not polled yet"):
         manager.until_healthy(watching, 2, 0.0)

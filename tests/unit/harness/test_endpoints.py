@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Where applications connect, with a VIP, with HAProxy, with both and with neither."""
+"""Tests of the application endpoints with a VIP, with HAProxy, with both and with neither."""
 
 from __future__ import annotations
 
@@ -25,18 +25,18 @@ def parsed(**given: Any) -> Access:
     return access._parse(defaultdict(str, known), Path("/ca.pem"))
 
 
-def test_the_vip_is_the_write_endpoint_also_beside_haproxy() -> None:
+def test_vip_takes_precedence_over_haproxy_for_writes() -> None:
     both = parsed(addresses=["10.0.0.100"], **HAPROXY)
     assert (both.write_endpoint, both.read_endpoint) == (("10.0.0.100", 3306), ("10.0.1.3", 5001))
 
 
-def test_without_a_vip_it_is_haproxys_writer_port() -> None:
+def test_write_endpoint_is_haproxy_without_a_vip() -> None:
     routed = parsed(write_ports={"db1": 3307, "db2": 0}, **HAPROXY)
     assert routed.write_endpoint == ("10.0.1.3", 5000)
     assert routed.write_ports == {"db1": 3307}
 
 
-def test_with_neither_the_error_names_both() -> None:
+def test_missing_endpoint_error_names_vip_and_haproxy() -> None:
     with pytest.raises(HarnessError, match=r"mysql_ha_vip_addresses.*mysql_haproxy"):
         _endpoint = parsed().write_endpoint
 

@@ -35,7 +35,7 @@ def test_a_counter_that_went_back_counts_as_no_time() -> None:
     assert (busy, steal) == (1.0, 0.0)
 
 
-def test_no_such_line() -> None:
+def test_missing_cpu_line_is_an_error() -> None:
     with pytest.raises(ValueError, match="cpu"):
         ticks("intr 1 2 3\n")
 
@@ -53,5 +53,5 @@ def test_steal_is_weighted_by_time() -> None:
     assert found["cores"] >= 1
 
 
-def test_without_a_sample_there_is_still_a_machine() -> None:
+def test_summary_accepts_no_samples() -> None:
     assert summary([], "")["load"] == 0.0

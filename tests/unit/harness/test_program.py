@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Reading what a program writes while it writes."""
+"""Tests of running a drill program and reading its output as it is written."""
 
 from __future__ import annotations
 
@@ -21,13 +21,13 @@ def test_only_whole_lines_are_read_and_each_once(tmp_path: Path) -> None:
     assert program.new_lines() == [{"a": 3}]
 
 
-def test_one_that_was_never_started_can_be_stopped(tmp_path: Path) -> None:
+def test_stop_without_start_is_harmless(tmp_path: Path) -> None:
     program = Program("writer", tmp_path, {}, output="log")
     program.stop()
     assert program.ended
 
 
-def test_its_password_is_nowhere_when_it_has_ended(tmp_path: Path) -> None:
+def test_password_is_removed_from_disk_after_stop(tmp_path: Path) -> None:
     script = tmp_path / "program" / "sleep.py"
     script.parent.mkdir()
     script.write_text("import time\ntime.sleep(60)\n")
