@@ -23,12 +23,12 @@ def documented_targets(document: str) -> Iterator[str]:
     for code in [*blocks, *spans]:
         for line in code.splitlines():
             for call in CALL.finditer(line.partition(" #")[0]):
-                for word in call[1].split():
-                    if re.fullmatch(r"[A-Za-z][\w.-]*", word):
-                        yield word
+                for target in call[1].split():
+                    if re.fullmatch(r"[A-Za-z][\w.-]*", target):
+                        yield target
 
 
 def findings(name: str, document: str, makefile: str) -> Iterator[str]:
     """Yield a finding for each documented target that does not exist."""
-    for word in sorted(set(documented_targets(document)) - targets(makefile)):
-        yield f"{name}: make {word}: the Makefile has no such target"
+    for target in sorted(set(documented_targets(document)) - targets(makefile)):
+        yield f"{name}: make {target}: the Makefile has no such target"

@@ -162,7 +162,7 @@ def test_the_mirror_is_found_before_the_first_apt_update() -> None:
     assert mirror.choose(rows) == "http://one.example/debian"
 
 
-def test_without_a_debian_archive_the_error_says_what_to_set() -> None:
+def test_missing_debian_archive_error_names_lab_mirror() -> None:
     with pytest.raises(LabError, match="LAB_MIRROR"):
         mirror.choose(["https://vendor.example/apt|tool|Vendor"])
 
