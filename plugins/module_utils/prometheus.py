@@ -12,10 +12,17 @@ Sample = tuple[Labels, Optional[float]]
 
 
 def family(name: str, kind: str, about: str, samples: Iterable[Sample]) -> str:
-    """Return a metric family with its header. A value of None gives no sample, and no sample gives no family."""
-    lines = [f"{name}{_labels(labels)} {_value(value)}\n" for labels, value in samples if value is not None]
-    if not lines:
+    """Return a metric family with its header. A value of None gives no sample, and no sample gives no family.
+
+    Of samples with identical labels only the first is kept: a duplicate makes node_exporter reject the whole file.
+    """
+    values: dict[str, float] = {}
+    for labels, value in samples:
+        if value is not None:
+            values.setdefault(_labels(labels), value)
+    if not values:
         return ""
+    lines = [f"{name}{labels} {_value(value)}\n" for labels, value in values.items()]
     escaped = about.replace("\\", "\\\\").replace("\n", "\\n")
     return f"# HELP {name} {escaped}\n# TYPE {name} {kind}\n{''.join(lines)}"
 
@@ -25,7 +32,9 @@ def _labels(labels: Labels) -> str:
 
 
 def _escaped(value: str) -> str:
-    return value.replace("\\", "\\\\").replace('"', '\\"').replace("\n", "\\n")
+    """Escape a label value, including invalid UTF-8, which would make the reader reject all metrics."""
+    valid = value.encode("utf-8", "backslashreplace").decode("utf-8")
+    return valid.replace("\\", "\\\\").replace('"', '\\"').replace("\n", "\\n")
 
 
 def _value(value: float) -> str:

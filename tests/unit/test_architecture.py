@@ -45,7 +45,7 @@ ROOMS: dict[str, frozenset[str]] = {
     "failover": _SEMI_SYNC | {"durable_file", "fault_points", "journal"},
     "rejoin": _SEMI_SYNC | _SERVICE | {"rows"},
     "keeper": _READING | {"config_file", "http_service", "prometheus"},
-    "consistency": _SEMI_SYNC | {"rows", "config_file", "durable_file"},
+    "consistency": _SEMI_SYNC | {"rows", "config_file", "durable_file", "prometheus"},
     # Who calls it has the copy compared: a backup that vouches for itself proves nothing.
     "backup": _SEMI_SYNC | _SERVICE | {"rows", "http_service"},
     "restore": _SEMI_SYNC | _SERVICE | {"rows", "http_service", "backup", "consistency"},

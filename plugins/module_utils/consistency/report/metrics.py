@@ -16,6 +16,7 @@ from __future__ import annotations
 from typing import Iterable, Iterator, Optional, Sequence
 
 from ...coerce import mapping, real
+from ...prometheus import Labels, Sample, family
 from ..findings import BY_SEVERITY, PASS
 from .formatting import Fields, entries, passed, severity_rank, table_name
 
@@ -24,8 +25,6 @@ EVERY = 1000
 MOST = 5000
 """Maximum number of table results, and of assertions, that are exported."""
 
-Labels = tuple[tuple[str, str], ...]
-Sample = tuple[Labels, Optional[float]]
 Family = tuple[str, str, Iterable[Sample]]
 """Name, help text, samples. All are gauges, because the file is rewritten by every run."""
 
@@ -38,7 +37,7 @@ def render(report: Fields, run: str, last_passed: Optional[float]) -> str:
     :param last_passed: when this run last passed, including now, in seconds since the epoch; None if never.
     """
     base = _base(str(report.get("cluster")), run)
-    return "".join(_family(*family) for family in _families(report, base, last_passed))
+    return _gauges(_families(report, base, last_passed))
 
 
 def render_failure(cluster: str, run: str, code: str, now: float, last_passed: Optional[float]) -> str:
@@ -53,7 +52,7 @@ def render_failure(cluster: str, run: str, code: str, now: float, last_passed: O
         ("last_run_timestamp_seconds", _LAST_RUN, [(base, now)]),
         ("last_passed_run_timestamp_seconds", _LAST_PASSED, [(base, last_passed)]),
     )
-    return "".join(_family(*family) for family in families)
+    return _gauges(families)
 
 
 _PASSED = "1 when all that was to be compared was compared in the last run, and is the same."
@@ -179,32 +178,5 @@ def _verdict_labels(entry: Fields) -> Labels:
     return (("verdict", str(entry.get("verdict"))), ("code", str(entry.get("code") or "")))
 
 
-# --- the format ------------------------------------------------------------------------------------------------------
-def _family(name: str, help_text: str, samples: Iterable[Sample]) -> str:
-    """Render a metric family with its header, or nothing if it has no samples.
-
-    Of samples with identical labels only the first is kept: a duplicate makes the collector reject the whole file.
-    """
-    lines: dict[str, str] = {}
-    for labels, value in samples:
-        if value is not None:
-            lines.setdefault(_labels(labels), _value(value))
-    if not lines:
-        return ""
-    full = f"{_PREFIX}{name}"
-    body = "".join(f"{full}{labels} {value}\n" for labels, value in lines.items())
-    return f"# HELP {full} {help_text}\n# TYPE {full} gauge\n{body}"
-
-
-def _labels(labels: Labels) -> str:
-    return "{" + ",".join(f'{name}="{_escaped(value)}"' for name, value in labels) + "}"
-
-
-def _escaped(value: str) -> str:
-    """Escape a label value, including invalid UTF-8, which would make the collector reject the file."""
-    valid = value.encode("utf-8", "backslashreplace").decode("utf-8")
-    return valid.replace("\\", "\\\\").replace('"', '\\"').replace("\n", "\\n")
-
-
-def _value(value: float) -> str:
-    return str(int(value)) if value == int(value) and abs(value) < 1e15 else repr(value)
+def _gauges(families: Iterable[Family]) -> str:
+    return "".join(family(f"{_PREFIX}{name}", "gauge", help_text, samples) for name, help_text, samples in families)
