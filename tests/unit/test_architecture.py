@@ -21,7 +21,7 @@ COLLECTION = "ansible_collections.lossless.mysql_ha."
 GLUE = "ansible"
 # Plugins that run on the controller, inside Ansible itself.
 CONTROLLER = ("plugins/lookup/", "plugins/action/", "plugins/filter/", "plugins/plugin_utils/")
-GROUND = frozenset({"gtid", "errors", "refusal", "coerce"})
+GROUND = frozenset({"gtid", "errors", "refusal", "coerce", "units"})
 
 _READING = frozenset({"ground", "server", "topology"})
 _SERVICE = frozenset({"config_file", "durable_file", "fault_points"})

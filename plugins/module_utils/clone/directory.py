@@ -19,10 +19,11 @@ from ..gtid import GtidSet
 from ..refusal import Refusal
 from ..server.read import read_state
 from ..server.session import Session
+from ..units import format_size
 from . import directory_plan as plan
 from .copy import PreparedClone, Statement, Throttle, follow, set_limits, set_variables
 from .facts import read_clone_facts, read_progress, server_uuid_of
-from .progress import Progress, size
+from .progress import Progress
 
 
 @dataclasses.dataclass(frozen=True)
@@ -94,7 +95,7 @@ def clone_into(connect: Callable[[], Session], request: Request, *, check_only: 
             if check_only:
                 return DirectoryReport(True, state.name, ("wait for the running clone",), progress=facts.clone)
             return _monitor(session, connect, request, begun, None)
-        sentence = f"clone {state.name} into {path}, {size(verdict.data)}"
+        sentence = f"clone {state.name} into {path}, {format_size(verdict.data)}"
         planned = DirectoryReport(
             True,
             state.name,

@@ -12,8 +12,8 @@ from typing import Any, Iterator, Mapping, Optional, Union
 
 from ..refusal import Reason, Refusal
 from ..server.state import ServerState
+from ..units import format_size
 from .plan import LISTED, MARGIN, MIN_PACKET, SPARE, CloneFacts
-from .progress import size
 
 FORMAT = 1
 BEGUN, COMPLETE = "begun", "complete"
@@ -143,7 +143,7 @@ def _refusal_reasons(donor: ServerState, facts: CloneFacts, path: str, target: T
     if target.parent and target.free < needed:
         yield Reason(
             "disk_space_short",
-            f"not enough disk space for {path}: {size(target.free)} free, {size(needed)} needed",
+            f"not enough disk space for {path}: {format_size(target.free)} free, {format_size(needed)} needed",
             {"free": target.free, "needed": needed},
             "Free disk space, or choose another file system.",
         )

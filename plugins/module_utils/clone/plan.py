@@ -20,8 +20,9 @@ from ..server.dialect import Dialect, version_tuple
 from ..server.settings import data_omitting_drift
 from ..server.state import OFF, ON, Member, Observation, ServerState, TermRow
 from ..topology.diagnose import errant, primary_of_record
+from ..units import format_size
 from . import progress as clone_progress
-from .progress import Progress, size
+from .progress import Progress
 
 MIN_PACKET = 2 << 20
 """The minimum max_allowed_packet that CLONE requires."""
@@ -135,7 +136,7 @@ class Ready:
 
     def sentence(self, recipient: str) -> str:
         lost = f", overwriting {self.wipes} (it is listed as expendable)" if self.wipes else ""
-        return f"clone {recipient} from {self.donor}, {size(self.data)}{lost}"
+        return f"clone {recipient} from {self.donor}, {format_size(self.data)}{lost}"
 
 
 Verdict = Union[Unchanged, Running, Ready, Refusal]
@@ -705,7 +706,8 @@ class _Planner:
         if own.free is not None and own.free < self.needed(donor):
             yield _reason(
                 "disk_space_short",
-                f"{name} has {size(own.free)} free and needs {size(self.needed(donor))} for the data of {donor.name}",
+                f"{name} has {format_size(own.free)} free and needs {format_size(self.needed(donor))}"
+                f" for the data of {donor.name}",
                 "Free disk space in the file system of its data directory, then run again.",
                 member=name,
                 free=own.free,
@@ -720,7 +722,7 @@ class _Planner:
         if self.own.free is None:
             yield (
                 f"the free disk space of {self.recipient.name} was not checked, because that works only on its host:"
-                f" {size(self.needed(donor))} are needed"
+                f" {format_size(self.needed(donor))} are needed"
             )
         if donor.name == self.primary_name:
             yield f"the donor is the primary, {donor.name}, because no replica is eligible"

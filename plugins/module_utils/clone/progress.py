@@ -11,6 +11,8 @@ import collections
 import dataclasses
 from typing import Any, Mapping, Optional, Sequence
 
+from ..units import format_duration, format_size
+
 RUNNING, COMPLETED, FAILED = "In Progress", "Completed", "Failed"
 DROP, RESTART, RECOVERY = "DROP DATA", "RESTART", "RECOVERY"
 LOCAL = "LOCAL INSTANCE"
@@ -196,14 +198,14 @@ def line(recipient: str, donor: str, progress: Progress, rate: float, still: flo
     if progress.data:
         total = progress.estimate
         share = f" ({100 * progress.data // total} %)" if total else ""
-        parts.append(f"{size(progress.data)} of {size(total)}{share}")
+        parts.append(f"{format_size(progress.data)} of {format_size(total)}{share}")
     copying = progress.state == RUNNING and progress.stage.endswith("COPY")
     if copying and still >= STALL_AFTER:
         parts.append(f"no progress for {still:.0f} s (check the network, the donor and the disks; MySQL retries)")
     elif copying and rate > 0:
-        parts.append(f"{size(rate)}/s")
+        parts.append(f"{format_size(rate)}/s")
         left = (progress.estimate - progress.data) / rate
-        parts.append(f"about {duration(left)} left")
+        parts.append(f"about {format_duration(max(left, 0))} left")
     return ", ".join(parts)
 
 
@@ -222,22 +224,3 @@ def unreachable_line(recipient: str, donor: str, handed_over: bool, away: float,
         f"{recipient} from {donor}: unreachable for {away:.0f} s: it restarts when the copy is complete{hint}, and"
         " until then the copy continues on the servers"
     )
-
-
-def size(number: float) -> str:
-    """Format a number of bytes, such as ``1.4 GiB``."""
-    for unit in ("B", "KiB", "MiB", "GiB"):
-        if number < 1000:
-            return f"{number:.0f} {unit}" if unit == "B" or number >= 100 else f"{number:.1f} {unit}"
-        number /= 1024
-    return f"{number:.1f} TiB"
-
-
-def duration(seconds: float) -> str:
-    """Format a duration, such as ``42 s``, ``7 min 05 s`` or ``2 h 10 min``."""
-    whole = max(round(seconds), 0)
-    if whole < 60:
-        return f"{whole} s"
-    if whole < 3600:
-        return f"{whole // 60} min {whole % 60:02d} s"
-    return f"{whole // 3600} h {whole % 3600 // 60:02d} min"

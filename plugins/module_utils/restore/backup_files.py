@@ -10,8 +10,8 @@ from typing import Callable, Iterator, Optional, Sequence
 from ..backup import file_codec
 from ..backup.manifest import File
 from ..binlog.archive_rows import digest
-from ..clone.progress import size
 from ..errors import HaError
+from ..units import format_size
 
 
 def plain_name(path: str) -> str:
@@ -74,6 +74,6 @@ class BackupFiles:
                 for each in concurrent.futures.as_completed(work):
                     each.result()
                     done += work[each]
-                    self.on_progress(f"{label} the full backup: {size(done)} of {size(total)}")
+                    self.on_progress(f"{label} the full backup: {format_size(done)} of {format_size(total)}")
             finally:
                 pool.shutdown(cancel_futures=True)

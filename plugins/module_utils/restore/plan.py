@@ -10,11 +10,11 @@ from typing import Collection, Iterator, Mapping, Optional, Sequence, Union
 from ..backup.contents import Contents, FullBackup
 from ..backup.coverage import ArchivedBinlog, RestorableRange, RollForwardFile
 from ..backup.manifest import CLONE, MYDUMPER, MYSQLDUMP, PHYSICAL, XTRABACKUP, Manifest
-from ..clone.progress import size
 from ..coerce import utc
 from ..gtid import EMPTY, GtidSet
 from ..refusal import Reason, Refusal
 from ..server.dialect import version_tuple
+from ..units import format_size
 from .target import Before, Moment, Newest, Target, Through
 
 LOADERS: Mapping[str, str] = {CLONE: "", XTRABACKUP: "", MYDUMPER: "myloader", MYSQLDUMP: "mysql"}
@@ -76,7 +76,8 @@ class RestorePlan:
 
     @property
     def sentence(self) -> str:
-        return f"restore {self.full.name} ({size(self.full.data_size)}), then {len(self.files)} archived binlog files"
+        size = format_size(self.full.data_size)
+        return f"restore {self.full.name} ({size}), then {len(self.files)} archived binlog files"
 
 
 def decide(
@@ -236,8 +237,8 @@ def _refusal_reasons(found: RestorePlan, contents: Contents, spec: RestoreSpec, 
     if host.free < needed:
         yield Reason(
             "disk_space_short",
-            f"not enough disk space: {size(host.free)} free, {size(needed)} needed for {size(data)} of data,"
-            f" {size(logs)} of binlogs and {size(REDO)} of redo log",
+            f"not enough disk space: {format_size(host.free)} free, {format_size(needed)} needed for"
+            f" {format_size(data)} of data, {format_size(logs)} of binlogs and {format_size(REDO)} of redo log",
             {"free": host.free, "needed": needed},
             "Choose a larger file system (option into) or a newer backup.",
         )

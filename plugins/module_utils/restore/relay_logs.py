@@ -21,9 +21,9 @@ from ..binlog.events import GtidEvent
 from ..binlog.files import membership
 from ..binlog.statement_names import TableName
 from ..binlog.touched import scan
-from ..clone.progress import size
 from ..errors import HaError
 from ..gtid import EMPTY, GtidSet
+from ..units import format_size
 from .target import Target, TargetTracker, committed_at
 from .truncate import TruncationFinder
 
@@ -96,7 +96,7 @@ class RelayLogs:
             if self._tracker.reached:
                 break
             path = next(paths)
-            on_progress(f"reading archived binlog {number} of {len(files)}, {size(self.size)} so far")
+            on_progress(f"reading archived binlog {number} of {len(files)}, {format_size(self.size)} so far")
             self._copy_file(path, passage, key)
         self.gtids = self._gathered.taken()
         with open(os.path.join(self.directory, INDEX), "w", encoding="utf-8") as index:

@@ -6,12 +6,12 @@ from __future__ import annotations
 from typing import Any, Mapping
 
 from ..backup.contents import PASS
-from ..clone.progress import size
 from ..coerce import utc
 from ..consistency import findings
-from ..consistency.report.formatting import duration, format_count
+from ..consistency.report.formatting import format_count
 from ..consistency.report.page import text
 from ..consistency.report.style import BAD, ICONS, NOTICE, STYLE, WELL
+from ..units import format_duration, format_size
 
 PHASES: Mapping[str, str] = {
     "deciding": "Planning the restore",
@@ -38,7 +38,7 @@ def headline(report: Mapping[str, Any]) -> str:
     """Return the result as one sentence, also used in the systemd journal."""
     if report["verdict"] == PASS:
         return (
-            f"{report['backup']} was restored in {duration(recovery_seconds(report))} and matches the primary:"
+            f"{report['backup']} was restored in {format_duration(recovery_seconds(report))} and matches the primary:"
             f" {format_count(report['tables_compared'], 'table')}, {format_count(report['rows_compared'], 'row')}"
         )
     if report["tried"]:
@@ -55,10 +55,10 @@ def render(report: Mapping[str, Any], compared: str = "") -> str:
     numbers = "".join(
         f"<div><dt>{title}</dt><dd>{text(value)}</dd></div>"
         for title, value in (
-            ("Recovery time", duration(recovery_seconds(report))),
+            ("Recovery time", format_duration(recovery_seconds(report))),
             ("Backup", report["method"]),
             ("Taken", utc(report["backup_taken_at"])),
-            ("Data", size(report["backup_size"])),
+            ("Data", format_size(report["backup_size"])),
             ("Replayed from binlogs", format_count(report["restored_from_stream"], "transaction")),
             ("Rows compared", f"{report['rows_compared']:,}"),
             ("Differences", report["differences"]),
@@ -71,7 +71,8 @@ def render(report: Mapping[str, Any], compared: str = "") -> str:
         f'<meta http-equiv="Content-Security-Policy" content="{_POLICY}"><link rel="icon" href="data:,">'
         f"<title>Restore of {text(report['cluster'])}</title><style>{STYLE}</style></head><body>{ICONS}<main>"
         f'<div class="about"><span>Cluster <b>{text(report["cluster"])}</b>: restore verification</span>'
-        f"<span><time>{text(utc(report['started_at']))}</time>, took {text(duration(report['seconds']))}</span></div>"
+        f"<span><time>{text(utc(report['started_at']))}</time>,"
+        f" took {text(format_duration(report['seconds']))}</span></div>"
         f'<header class="verdict {tone}"><svg class="sign {tone}" aria-hidden="true"><use href="#{sign}"/></svg>'
         f"<div><h1>{text(headline(report))}</h1></div>{advice}{rows}</header>"
         f'<dl class="numbers">{numbers}</dl>{_phases(report)}'
@@ -83,7 +84,7 @@ def render(report: Mapping[str, Any], compared: str = "") -> str:
 def _phases(report: Mapping[str, Any]) -> str:
     longest = max([*report["phases"].values(), 0.001])
     rows = "".join(
-        f"<tr><td>{text(PHASES.get(phase, phase))}</td><td class=number>{text(duration(seconds))}</td>"
+        f"<tr><td>{text(PHASES.get(phase, phase))}</td><td class=number>{text(format_duration(seconds))}</td>"
         '<td width="40%"><svg class="phase" width="100%" height="10" aria-hidden="true">'
         f'<rect width="{max(round(100 * seconds / longest), 1)}%" height="10" fill="currentColor"/></svg></td></tr>'
         for phase, seconds in report["phases"].items()

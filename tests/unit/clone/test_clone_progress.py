@@ -11,10 +11,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.clone.progress i
     Meter,
     Progress,
     Stage,
-    duration,
     from_rows,
     line,
-    size,
     unreachable_line,
 )
 
@@ -109,18 +107,6 @@ def test_any_progress_ends_a_stall() -> None:
     assert meter.still_for(8.0) == 8.0
     meter.take(9.0, at("PAGE COPY", 5))
     assert meter.still_for(9.0) == 0.0
-
-
-@pytest.mark.parametrize(
-    ("number", "text"), [(0, "0 B"), (999, "999 B"), (1536, "1.5 KiB"), (5 * GIB, "5.0 GiB"), (2000 * GIB, "2.0 TiB")]
-)
-def test_sizes_are_formatted(number: int, text: str) -> None:
-    assert size(number) == text
-
-
-@pytest.mark.parametrize(("seconds", "text"), [(-1, "0 s"), (59.4, "59 s"), (425, "7 min 05 s"), (7800, "2 h 10 min")])
-def test_durations_are_formatted(seconds: float, text: str) -> None:
-    assert duration(seconds) == text
 
 
 def test_every_clone_stage_has_a_description() -> None:

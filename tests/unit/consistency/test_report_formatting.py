@@ -138,22 +138,6 @@ def test_percent_never_rounds_up_to_100(part: Any, shown: str) -> None:
     assert report_words.percent(part) == shown
 
 
-@pytest.mark.parametrize(
-    ("seconds", "shown"),
-    [
-        (0.04, "0.0 s"),
-        (59.94, "59.9 s"),
-        (59.96, "1 min 0 s"),
-        (3599.6, "60 min 0 s"),
-        (3661, "1 h 1 min"),
-        (None, "-"),
-        (-1, "-"),
-    ],
-)
-def test_durations(seconds: Any, shown: str) -> None:
-    assert report_words.duration(seconds) == shown.replace("60 min 0 s", "1 h 0 min")
-
-
 def test_non_critical_assertion_is_reported_but_does_not_fail() -> None:
     lesser = reports.assertion("orders by state", "db2", findings.DIFFERENT, severity="warning")
     report = reports.passing(assertions=[lesser])

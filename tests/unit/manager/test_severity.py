@@ -213,27 +213,7 @@ def test_one_stale_cluster_does_not_mark_loop_stalled() -> None:
 
 
 # --- formatting ------------------------------------------------------------------------------------------------------
-@pytest.mark.parametrize(
-    ("value", "words"),
-    [
-        (0.04, "0.0 s"),
-        (9.9, "9.9 s"),
-        (9.96, "9 s"),
-        (41, "41 s"),
-        (119.9, "119 s"),
-        (120, "2 min"),
-        (7200, "2 h"),
-        (172800, "2 d"),
-        (None, "-"),
-        (float("nan"), "-"),
-    ],
-)
-def test_seconds(value: Any, words: str) -> None:
-    assert formatting.seconds(value) == words
-
-
-def test_milliseconds_and_counts() -> None:
-    assert [formatting.milliseconds(value) for value in (74.4, 1240, None)] == ["74 ms", "1.24 s", "-"]
+def test_counts() -> None:
     assert [formatting.counted(value, "member") for value in (1, 3, None)] == ["1 member", "3 members", "- members"]
 
 

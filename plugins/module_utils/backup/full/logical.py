@@ -15,11 +15,11 @@ import time
 from typing import Callable, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from ... import durable_file
-from ...clone.progress import size
 from ...errors import HaError
 from ...fault_points import reach
 from ...gtid import GtidSet
 from ...server.session import Session
+from ...units import format_size
 from ..file_codec import Writer, name_suffixes
 from ..manifest import File, Table
 from . import dump_accounts_and_programs, fallback_dump, finalize, table_checksums
@@ -231,7 +231,7 @@ def _read_output(job: BackupJob, program: ToolProcess, definitions: BackupLock) 
         if now - checked_at >= _POLL_INTERVAL:
             checked_at = now
             definitions.still_held()
-            job.report_progress(f"mysqldump has written {size(taken)}, {size(taken / (now - started))}/s")
+            job.report_progress(f"mysqldump has written {format_size(taken)}, {format_size(taken / (now - started))}/s")
         if job.throttle.data:
             pause(started + taken / (job.throttle.data << 20) - now)
 
@@ -316,7 +316,7 @@ def mydumper(job: BackupJob) -> BackupResult:
                 continue
             checked_at, taken = now, bytes_written()
             definitions.still_held()
-            job.report_progress(f"mydumper has written {size(taken)}, {size(taken / (now - started))}/s")
+            job.report_progress(f"mydumper has written {format_size(taken)}, {format_size(taken / (now - started))}/s")
             if definitions.is_tool_active(program, job.login.user):
                 active_at = now
             elif now - active_at > _HANG_TIMEOUT:
@@ -338,7 +338,7 @@ def mydumper(job: BackupJob) -> BackupResult:
         job.codec,
         threads=job.readers,
         on_progress=lambda done, total: job.report_progress(
-            f"counting rows and finalizing: {size(done)} of {size(total)}"
+            f"counting rows and finalizing: {format_size(done)} of {format_size(total)}"
         ),
         read=lambda path, chunk: rows.feed(os.path.basename(path), chunk),
     )

@@ -11,11 +11,11 @@ import dataclasses
 from typing import Any, Iterator, Mapping, Optional, Sequence, Union
 
 from ...clone.plan import LISTED, MARGIN, MIN_PACKET, SPARE, CloneFacts, permanently_missing
-from ...clone.progress import size
 from ...refusal import Reason, Refusal
 from ...server.dialect import Dialect, version_tuple
 from ...server.state import ON, Observation, ServerState
 from ...topology.diagnose import errant, primary_of_record
+from ...units import format_size
 from ..manifest import CLONE, MYDUMPER, MYSQLDUMP, XTRABACKUP
 
 MYSQLPUMP = "mysqlpump"
@@ -91,7 +91,7 @@ class BackupPlan:
 
     @property
     def sentence(self) -> str:
-        return f"back up {self.source} by {self.method}, {size(self.data)}"
+        return f"back up {self.source} by {self.method}, {format_size(self.data)}"
 
 
 def decide(
@@ -217,7 +217,8 @@ class _Checks:
         if host.free < needed:
             yield _reason(
                 "disk_space_short",
-                f"the repository has {size(host.free)} free, but a backup of {source} needs {size(needed)}",
+                f"the repository has {format_size(host.free)} free,"
+                f" but a backup of {source} needs {format_size(needed)}",
                 "Free up disk space, or move the repository to a larger file system.",
                 free=host.free,
                 needed=needed,

@@ -13,13 +13,13 @@ from typing import Any, Callable, Mapping, Optional, Sequence
 
 from ... import durable_file
 from ...clone.copy import Throttle
-from ...clone.progress import size
 from ...errors import HaError
 from ...fault_points import reach
 from ...refusal import Refusal
 from ...server.session import Login, Session
 from ...server.state import Member
 from ...topology.observe import Members
+from ...units import format_size
 from .. import background, manifest
 from ..file_codec import FileCodec
 from ..manifest import CLONE, MYDUMPER, MYSQLDUMP, XTRABACKUP, Manifest
@@ -155,7 +155,7 @@ def _execute(
             codec,
             copied.files,
             threads=request.threads,
-            on_progress=lambda done, total: report_progress(f"finalizing: {size(done)} of {size(total)}"),
+            on_progress=lambda done, total: report_progress(f"finalizing: {format_size(done)} of {format_size(total)}"),
         )
         reach("backup:put_away")
         completed = Manifest(

@@ -17,8 +17,8 @@ import time
 from typing import Callable, Iterator, Optional, Sequence
 
 from ... import durable_file
-from ...clone.progress import size
 from ...errors import HaError
+from ...units import format_size
 from .. import schedule
 from ..manifest import Manifest
 from ..repository import Repository, shared
@@ -46,7 +46,9 @@ def take(settings: config.Config, log: Say, sleep: Callable[[float], object] = t
         file.append(schedule.ended(time.time(), manifest.name))
     for warning in backup_plan.warnings:
         log(warning)
-    log(f"{manifest.name} of {manifest.source} is complete: {size(manifest.size)}, {len(manifest.tables)} tables")
+    log(
+        f"{manifest.name} of {manifest.source} is complete: {format_size(manifest.size)}, {len(manifest.tables)} tables"
+    )
 
 
 def _back_up_with_retries(

@@ -19,8 +19,8 @@ import time
 from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
 from ... import durable_file, fault_points
-from ...clone.progress import size
 from ...errors import HaError
+from ...units import format_size
 from .. import index, index_file, manifest
 from ..index import Entry, Epoch, Removed
 from ..manifest import Manifest
@@ -185,7 +185,7 @@ class RepositoryDownload:
         top = f"{FULL}/{full.name}"
         if os.path.lexists(self._path(top, manifest.MANIFEST)):
             return {}
-        self._report_progress(f"{full.name}: {size(full.size)}")
+        self._report_progress(f"{full.name}: {format_size(full.size)}")
         errors = fetcher.files({f"{top}/{file.path}": file.sha256 for file in full.files})
         if errors:
             shutil.rmtree(self._path(top), ignore_errors=True)
@@ -230,7 +230,8 @@ class RepositoryDownload:
         if needed > free:
             raise HaError(
                 "offsite_no_room",
-                f"the download needs {size(needed)}, but {self._repository.directory} has only {size(free)} free",
+                f"the download needs {format_size(needed)},"
+                f" but {self._repository.directory} has only {format_size(free)} free",
                 evidence={"bytes": needed, "free": free},
                 next_step="Free up disk space, or download only the newest full backup (--newest).",
             )

@@ -15,8 +15,8 @@ import time
 from typing import Any, Callable, Mapping, Optional, Sequence
 
 from ... import durable_file, fault_points
-from ...clone.progress import size
 from ...errors import HaError
+from ...units import format_size
 from ..repository import IDENTITY, OFFSITE, Repository
 from . import config, names
 from .fetch_files import digest
@@ -173,7 +173,7 @@ class OffsiteCopy:
         paths = [item.path for item in found.items.values()]
         top = os.path.commonpath(paths)
         what = top if len(paths) == 1 else f"{len(paths)} files" + (f" of {top}" if top else "")
-        self._report_progress(f"{what}: {f'copied, {size(total)}, and ' if found.new else ''}read back")
+        self._report_progress(f"{what}: {f'copied, {format_size(total)}, and ' if found.new else ''}read back")
 
     def _digests(self, wanted: Sequence[str] | Mapping[str, Item]) -> dict[str, str]:
         digests = self._remote.digests(tuple(wanted))

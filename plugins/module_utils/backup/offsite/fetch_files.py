@@ -10,7 +10,7 @@ import os
 from typing import Callable, Iterable, Iterator, Mapping, Sequence
 
 from ... import durable_file, fault_points
-from ...clone.progress import size
+from ...units import format_size
 from . import names
 from .plan import STEP_ITEMS, STEP_SIZE
 from .remote import Remote
@@ -88,7 +88,7 @@ class Fetcher:
                 yield name, digest(os.path.join(self._coming, name))
                 fault_points.reach("offsite:came")
             done += sum(self._listed[name] for name in batch)
-            self._report_progress(f"{size(done)} of {size(total)}")
+            self._report_progress(f"{format_size(done)} of {format_size(total)}")
         large = [name for name in every if self._listed[name] >= LARGE]
         with concurrent.futures.ThreadPoolExecutor(THREADS) as pool:
             work = {pool.submit(self._resume, name): name for name in large}
@@ -96,7 +96,7 @@ class Fetcher:
                 for each in concurrent.futures.as_completed(work):
                     yield work[each], each.result()
                     done += self._listed[work[each]]
-                    self._report_progress(f"{size(done)} of {size(total)}")
+                    self._report_progress(f"{format_size(done)} of {format_size(total)}")
             finally:
                 for each in work:
                     each.cancel()

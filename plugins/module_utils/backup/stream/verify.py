@@ -16,6 +16,7 @@ from typing import Any, Callable, Iterator, Optional
 from ... import durable_file
 from ...errors import HaError
 from ...gtid import EMPTY, GtidSet
+from ...units import format_size
 from .. import file_codec, index
 from ..index import Closed, Epoch, Removed
 from ..repository import Repository
@@ -74,7 +75,7 @@ def verify(repository: Repository, key: Optional[bytes] = None, report_progress:
         if not file_problems:
             found.transactions += entry.transactions
             found.gtids |= entry.gtids
-        report_progress(f"{number} of {len(closed)} files, {found.size / 1e9:.1f} GB, {len(problems)} problems")
+        report_progress(f"{number} of {len(closed)} files, {format_size(found.size)}, {len(problems)} problems")
     epochs = [each for each in entries if isinstance(each, Epoch)]
     if epochs:
         problems += _open_file(repository, epochs[-1].name, key)

@@ -325,19 +325,6 @@ def format_count(number: Any, noun: str) -> str:
     return f"{value:,} {noun}{'' if value == 1 else 's'}"
 
 
-def duration(seconds: Any) -> str:
-    """Format a duration as ``0.4 s``, ``3 min 12 s``, ``5 h 3 min``; ``-`` if unknown."""
-    value = real(seconds)
-    if value is None or value < 0:
-        return "-"
-    if value < 59.95:
-        return f"{value:.1f} s"
-    minutes, rest = divmod(round(value), 60)
-    if minutes < 60:
-        return f"{minutes} min {rest} s"
-    return f"{minutes // 60:,} h {minutes % 60} min"
-
-
 def percent(part: Any) -> str:
     """Format a fraction as a percentage, rounding down so that 0.9999 is not 100 %."""
     value = real(part)

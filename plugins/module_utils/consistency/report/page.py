@@ -12,6 +12,7 @@ import html
 from typing import Any, Iterable, Sequence
 
 from ...coerce import mapping, real, sequence, utc
+from ...units import format_duration
 from .. import findings
 from ..findings import BY_SEVERITY, COUNT, EXTRA, MISSING, PASS, VALUE
 from . import formatting as report_words
@@ -121,7 +122,7 @@ def _head(report: Fields) -> str:
         f"<span>Cluster <b>{text(report.get('cluster'))}</b>: primary <b>{text(report.get('primary'))}</b> with "
         f"{replicas or 'no replica'}; {modes or 'no mode'}</span>"
         f"<span><time>{text(utc(report.get('started_at')))}</time>, took "
-        f"{text(report_words.duration(report.get('seconds')))}</span></div>"
+        f"{text(format_duration(report.get('seconds')))}</span></div>"
         f'<header class="verdict {_tone(ended)}">{_icon(ended)}<div>{_headline_badge(ended)}'
         f"<h1>{text(report_words.headline(report))}</h1></div>{what}{_unfinished(report)}</header>"
     )

@@ -11,7 +11,8 @@ import dataclasses
 from typing import Any, Iterator, Mapping, Optional
 
 from ...coerce import mapping, real, sequence, utc
-from .formatting import age, seconds
+from ...units import format_duration
+from .formatting import age
 from .member_status import Fields
 
 DAY = 86400.0
@@ -60,7 +61,7 @@ def assess_backups(cluster: Fields, now: float) -> Optional[BackupStatus]:
         return BackupStatus(True, "backup status unknown", (f"{trouble}.",), _UNREACHABLE_HINT)
     window = mapping(data.get("promise"))
     state = str(window.get("state"))
-    why = [f"{trouble}. This backup status is {seconds(old)} old."] if trouble else []
+    why = [f"{trouble}. This backup status is {format_duration(old, coarse=True)} old."] if trouble else []
     why += [f"{_capitalize(window.get('why'))}."] if state == BROKEN and window.get("why") else []
     why += [f"{sentence}." for sentence in map(_failure, failed_schedules(data))]
     damages = [mapping(damage) for damage in sequence(data.get("damages"))]
@@ -121,7 +122,7 @@ def _headline(data: Fields, window: Fields, state: str) -> str:
         return "nothing can be restored"
     lost = missing_seconds(data)
     return (
-        f"PITR is missing {seconds(lost)} of the last {days}"
+        f"PITR is missing {format_duration(lost, coarse=True)} of the last {days}"
         if lost
         else f"PITR coverage of the last {days} is unknown"
     )
@@ -192,13 +193,13 @@ def archiver_lag(cluster: Fields, now: float) -> Optional[float]:
 
 def _facts(cluster: Fields, data: Fields, now: float) -> Iterator[tuple[str, str]]:
     taken, proven = last_full(data), last_verified(data)
-    yield "last full backup", f"{seconds(age(taken, now))} ago" if taken is not None else "none"
-    yield "last verified", f"{seconds(age(proven, now))} ago" if proven is not None else "never"
+    yield "last full backup", f"{format_duration(age(taken, now), coarse=True)} ago" if taken is not None else "none"
+    yield "last verified", f"{format_duration(age(proven, now), coarse=True)} ago" if proven is not None else "never"
     stream = mapping(data.get("stream"))
     late = archiver_lag(cluster, now)
     state = str(stream.get("state") or "")
     state_suffix = "" if state in ("", "streaming") else f", {state}"
-    yield "binlog archiver", f"lag {seconds(late)}{state_suffix}" if late is not None else "none"
+    yield "binlog archiver", f"lag {format_duration(late, coarse=True)}{state_suffix}" if late is not None else "none"
     offsite = mapping(data.get("offsite"))
     if offsite:
         left = real(offsite.get("behind"))

@@ -7,7 +7,8 @@ from typing import Any, Iterator, Mapping
 
 from ...coerce import mapping, real
 from ...topology.lineage import rejoin_command
-from .formatting import age, natural, seconds
+from ...units import format_duration
+from .formatting import age, natural
 
 Fields = Mapping[str, Any]
 
@@ -57,7 +58,7 @@ def traits(member: Fields) -> list[str]:
     """Describe a replica's non-default configuration."""
     delay = real(member.get("replication_delay_s"))
     if delay:
-        return [f"read replica, delayed by {seconds(delay)}"]
+        return [f"read replica, delayed by {format_duration(delay, coarse=True)}"]
     if member.get("read_replica"):
         return ["read replica"]
     return ["never promoted"] if member.get("never_promote") else []
@@ -95,7 +96,7 @@ def describe_replication_problems(cluster: Fields, now: float) -> Iterator[str]:
     for name in disconnected_members(cluster):
         member = found[name]
         lasted = age(member.get("loose_since"), now)
-        since = f" for {seconds(lasted)}" if lasted is not None else ""
+        since = f" for {format_duration(lasted, coarse=True)}" if lasted is not None else ""
         if member.get("doing"):
             yield f"{name} {member['doing']}: it will replicate from the primary automatically afterwards."
         elif member.get("read_replica") and member.get("errant"):
@@ -120,8 +121,8 @@ def describe_replication_problems(cluster: Fields, now: float) -> Iterator[str]:
         )
     for name, still in stalled_appliers(cluster).items():
         yield (
-            f"{name} is receiving but has applied nothing for {seconds(still)}: its disk may be full, or a lock or a"
-            " long transaction is blocking the applier."
+            f"{name} is receiving but has applied nothing for {format_duration(still, coarse=True)}: its disk"
+            " may be full, or a lock or a long transaction is blocking the applier."
             + ("" if found[name].get("read_replica") else " It cannot be promoted until the applier continues.")
         )
     for name, member in found.items():

@@ -15,6 +15,7 @@ import string
 from typing import Iterable, Mapping, Sequence
 
 from ...coerce import mapping, real, sequence, utc
+from ...units import format_duration, format_milliseconds
 from . import formatting, member_status, severity, timeline
 from .markup import sign as _sign
 from .markup import text
@@ -141,11 +142,11 @@ def _header(summary: str, totals: Mapping[str, int], status: member_status.Field
     facts = (
         f"<b>{text(manager.get('host'))}</b>",
         f"version {text(manager.get('version'))}",
-        f"up {text(formatting.seconds(started))}",
+        f"up {text(format_duration(started, coarse=True))}",
         text(formatting.counted(manager.get("clusters"), "cluster")),
         text(formatting.counted(manager.get("members"), "member")),
-        f"polls every {text(formatting.seconds(manager.get('tick_s')))}",
-        f"{text(formatting.milliseconds(None if late is None else late * 1000))} late",
+        f"polls every {text(format_duration(manager.get('tick_s'), coarse=True))}",
+        f"{text(format_milliseconds(None if late is None else late * 1000))} late",
     )
     chips = "".join(
         f'<li class="{level}{"" if totals[level] else " nil"}">{_sign(level)}<b>{totals[level]}</b> {text(words)}</li>'
@@ -287,7 +288,7 @@ def _node(name: str, member: member_status.Fields, role: str, attached: bool = T
     role_label = "out of service" if out else counts if role != "primary" else ""
     words = [text(word) for word in (answer, writable, role_label, *member_status.traits(member)) if word]
     if lag is not None and role != "primary":
-        words.append(f"lag {text(formatting.seconds(lag))}")
+        words.append(f"lag {text(format_duration(lag, coarse=True))}")
     label = member.get("out_of_service") or member.get("message")
     message = f'<small class="message">{text(label)}</small>' if label else ""
     return (
@@ -346,7 +347,7 @@ def _entry(recovery: member_status.Fields, now: float, with_cluster: bool) -> st
     outcome = str(recovery.get("outcome"))
     name = recovery.get("cluster")
     where = f'<td><a href="{_cluster_url(str(name))}">{text(name)}</a></td>' if with_cluster else ""
-    gone = formatting.seconds(formatting.age(recovery.get("at"), now))
+    gone = format_duration(formatting.age(recovery.get("at"), now), coarse=True)
     sign = _sign(_OUTCOME_SIGNS.get(outcome, "notice"))
     cells = (
         f"<td><time>{text(utc(recovery.get('at')))}</time>"
@@ -354,7 +355,7 @@ def _entry(recovery: member_status.Fields, now: float, with_cluster: bool) -> st
         f"<td class=outcome>{sign}<b>{text(severity.result_text(recovery))}</b>{_details(recovery)}</td>",
         f"<td class=move data-label=Primary>{_primary_change(recovery)}</td>",
         f"<td data-label='Zero loss'>{text(recovery.get('zero_loss'))}</td>",
-        f"<td class=number data-label='Write outage'>{text(formatting.milliseconds(recovery.get('outage_ms')))}</td>",
+        f"<td class=number data-label='Write outage'>{text(format_milliseconds(recovery.get('outage_ms')))}</td>",
         f"<td data-label=Phases>{_phases(recovery)}</td><td data-label=Acknowledged>{_acknowledged(recovery)}</td>",
     )
     return f"<tr>{''.join(cells)}</tr>"
@@ -400,8 +401,7 @@ def _details(recovery: member_status.Fields) -> str:
     if hooks:
         lines = [
             f"{hook.get('when')} {hook.get('name')}: {'ok' if hook.get('ok') else 'failed'} in "
-            f"{formatting.milliseconds(hook.get('duration_ms'))}"
-            + (f", {hook['message']}" if hook.get("message") else "")
+            f"{format_milliseconds(hook.get('duration_ms'))}" + (f", {hook['message']}" if hook.get("message") else "")
             for hook in hooks
         ]
         parts.append(f"<h4>Hooks</h4>{_list(lines)}")
@@ -431,12 +431,12 @@ def _phases(recovery: member_status.Fields) -> str:
     bars = "".join(
         f'<rect class="p{number % 2}" x="{(start - begin) / whole * 160:.1f}" y="{number % 2}" height="9" '
         f'width="{max(length / whole * 160, 1.0):.1f}">'
-        f"<title>{text(name)}: {formatting.milliseconds(length)}, from {formatting.milliseconds(start)}</title></rect>"
+        f"<title>{text(name)}: {format_milliseconds(length)}, from {format_milliseconds(start)}</title></rect>"
         for number, (name, start, length) in enumerate(phases)
     )
     longest = sorted(phases, key=lambda phase: -phase[2])[:2]
-    label = ", ".join(f"{text(name)} {text(formatting.milliseconds(length))}" for name, _start, length in longest)
+    label = ", ".join(f"{text(name)} {text(format_milliseconds(length))}" for name, _start, length in longest)
     return (
         f'<svg class="phases" viewBox="0 0 160 10" role="img" aria-label="{len(phases)} phases">{bars}</svg>'
-        f"<small>{text(formatting.milliseconds(whole))}: {label}</small>"
+        f"<small>{text(format_milliseconds(whole))}: {label}</small>"
     )

@@ -11,10 +11,11 @@ import shlex
 from typing import Any, Iterable, Iterator, Mapping, Optional, Sequence
 
 from ...coerce import mapping, real, utc
+from ...units import format_duration, format_milliseconds
 from .. import readiness
 from ..verdict import ALIVE_BUT_BLOCKED, DEAD, DEAD_OR_ISOLATED
 from . import backup_status
-from .formatting import age, milliseconds, natural, seconds, sentences
+from .formatting import age, natural, sentences
 from .member_status import (
     Fields,
     describe_replication_problems,
@@ -277,7 +278,7 @@ def _why(
     cluster: Fields, open_recovery: Fields, level: str, backup_problem: Optional[backup_status.BackupStatus], now: float
 ) -> Iterator[str]:
     if _is_stale(cluster, now):
-        stale = seconds(age(cluster.get("updated_at"), now))
+        stale = format_duration(age(cluster.get("updated_at"), now), coarse=True)
         yield f"The manager has not polled this cluster for {stale}: this status may be stale."
     yield from _write_reasons(cluster, level, now)
     if open_recovery:
@@ -422,9 +423,11 @@ def headline_with_duration(assessment: Assessment, cluster: Fields, now: float) 
     """Return the headline with severity and duration: ``CRITICAL: write outage for 95 s: primary dead``."""
     lasted = age(since(assessment, cluster), now)
     if assessment.impact:
-        impact = assessment.impact if lasted is None else f"{assessment.impact} for {seconds(lasted)}"
+        impact = (
+            assessment.impact if lasted is None else f"{assessment.impact} for {format_duration(lasted, coarse=True)}"
+        )
         return with_severity(assessment.level, f"{impact}: {dataclasses.replace(assessment, impact='').headline}")
-    state = assessment.state if lasted is None else f"{assessment.state} for {seconds(lasted)}"
+    state = assessment.state if lasted is None else f"{assessment.state} for {format_duration(lasted, coarse=True)}"
     return with_severity(assessment.level, f"{state}, {assessment.doing}" if assessment.doing else state)
 
 
@@ -484,7 +487,9 @@ def recovery_line(recovery: Fields) -> str:
     parts = [f"{utc(recovery.get('at'))}: {what}"]
     if recovery.get("outcome") == "promoted":
         parts += [f"zero loss {recovery['zero_loss']}"] if recovery.get("zero_loss") else []
-        parts += [f"outage {milliseconds(recovery['outage_ms'])}"] if recovery.get("outage_ms") is not None else []
+        parts += (
+            [f"outage {format_milliseconds(recovery['outage_ms'])}"] if recovery.get("outage_ms") is not None else []
+        )
     if is_unacknowledged(recovery):
         parts.append("not yet acknowledged")
     return ", ".join(parts) + "."

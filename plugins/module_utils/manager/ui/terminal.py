@@ -10,6 +10,7 @@ import dataclasses
 from typing import Any, Iterable, Iterator, Mapping, Sequence
 
 from ...coerce import mapping, real, sequence, utc
+from ...units import format_duration, format_milliseconds
 from . import backup_status, formatting, member_status, severity
 
 _SIGNS = {severity.PERSON: "x", severity.ACTING: ">", severity.NOTICE: "!", severity.QUIET: "=", severity.WELL: "."}
@@ -77,10 +78,10 @@ def _manager(manager: member_status.Fields, data: member_status.Fields, now: flo
     return ", ".join(
         (
             f"manager {clean(manager.get('version'))} on {clean(manager.get('host'))}",
-            f"up {formatting.seconds(formatting.age(manager.get('started_at'), now))}",
+            f"up {format_duration(formatting.age(manager.get('started_at'), now), coarse=True)}",
             formatting.counted(manager.get("members"), "member"),
-            f"polls every {formatting.seconds(manager.get('tick_s'))}",
-            f"{formatting.milliseconds(None if late is None else late * 1000)} late",
+            f"polls every {format_duration(manager.get('tick_s'), coarse=True)}",
+            f"{format_milliseconds(None if late is None else late * 1000)} late",
         )
     )
 
@@ -142,7 +143,7 @@ def _members(found: member_status.Fields, pen: Styler) -> Iterator[str]:
             part
             for part in (
                 {True: "writable", False: "read-only"}.get(member.get("writable"), "") if up else "",  # type: ignore[arg-type]
-                f"lag {formatting.seconds(lag)}" if lag is not None and not first else "",
+                f"lag {format_duration(lag, coarse=True)}" if lag is not None and not first else "",
                 "" if up else str(member.get("answer") or "unreachable").replace("_", " "),
                 "out of service" if member_status.is_out(member) else "",
                 *(f"({trait})" for trait in member_status.traits(member) if not first),
@@ -169,7 +170,7 @@ def clusters(found: Sequence[member_status.Fields], now: float, pen: Styler) -> 
             _SIGNS.get(str(entry.get("level")), "?"),
             clean(entry.get("name")),
             clean(severity.with_severity(entry.get("level"), clean(entry.get("headline")))),
-            formatting.seconds(formatting.age(entry.get("since"), now)),
+            format_duration(formatting.age(entry.get("since"), now), coarse=True),
             clean(entry.get("primary")),
             f"{clean(entry.get('members_answering'))}/{clean(entry.get('members'))}",
             clean(entry.get("term")),
@@ -197,7 +198,7 @@ def history(found: Sequence[member_status.Fields], pen: Styler) -> str:
             clean(severity.result_text(entry)),
             _primary_change(entry),
             clean(entry.get("zero_loss")),
-            formatting.milliseconds(entry.get("outage_ms")),
+            format_milliseconds(entry.get("outage_ms")),
             _acknowledged_by(entry),
         )
         for entry in found
@@ -229,7 +230,7 @@ def recovery(entry: member_status.Fields, pen: Styler) -> str:
     lines = [pen.bold(f"{clean(entry.get('cluster'))}: {clean(severity.recovery_line(entry))}")]
     lines += _labelled("run", [f"{entry['run_id']}, recovery {entry.get('id')}"] if entry.get("run_id") else [], pen)
     phases = [
-        f"{phase.get('name')} {formatting.milliseconds(phase.get('duration_ms'))}"
+        f"{phase.get('name')} {format_milliseconds(phase.get('duration_ms'))}"
         for phase in map(mapping, sequence(entry.get("phases")))
     ]
     lines += _labelled("took", [", ".join(phases)] if phases else [], pen)
@@ -346,7 +347,7 @@ def _gaps_and_fulls(data: member_status.Fields, now: float, pen: Styler) -> Iter
     for full in reversed(backup_status.fulls(data)):
         proven = real(full.get("proven_at"))
         failed = f"failed: {clean(full.get('verdict'))}" if full.get("verdict") else "never"
-        tried = f"{formatting.seconds(formatting.age(proven, now))} ago" if proven is not None else failed
+        tried = f"{format_duration(formatting.age(proven, now), coarse=True)} ago" if proven is not None else failed
         start, end = (clean(utc(full.get(key))) for key in ("start", "end"))
         rows.append((clean(full.get("name")), clean(full.get("source")), start, end, tried))
     if len(rows) > 1:

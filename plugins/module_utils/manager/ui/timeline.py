@@ -9,8 +9,9 @@ from __future__ import annotations
 from typing import Iterator, Mapping, Sequence
 
 from ...coerce import mapping, real, sequence, utc
+from ...units import format_duration, format_size
 from . import backup_status
-from .formatting import seconds
+from .formatting import age
 from .markup import sign, text
 from .member_status import Fields
 
@@ -160,7 +161,7 @@ def list_of_fulls(cluster: Fields, now: float) -> str:
     rows = "".join(
         f"<tr><td><b>{text(full.get('name'))}</b><small>{text(full.get('method'))} of {text(full.get('source'))}, "
         f"MySQL {text(full.get('server_version'))}</small></td><td>{_last_verified(full, now)}</td>"
-        f"<td>{_range(full)}</td><td class=number>{text(_size(full.get('size')))}</td></tr>"
+        f"<td>{_range(full)}</td><td class=number>{text(format_size(full.get('size')))}</td></tr>"
         for full in found
     )
     return (
@@ -179,16 +180,6 @@ def _range(full: Mapping[str, object]) -> str:
 def _last_verified(full: Mapping[str, object], now: float) -> str:
     proven, verdict = real(full.get("proven_at")), full.get("verdict")
     if proven is not None:
-        return f"{sign('well')} {text(seconds(now - proven))} ago<small>{text(utc(proven))}</small>"
+        elapsed = format_duration(age(proven, now), coarse=True)
+        return f"{sign('well')} {text(elapsed)} ago<small>{text(utc(proven))}</small>"
     return f"{sign('person')} failed: {text(verdict)}" if verdict else "never"
-
-
-def _size(value: object) -> str:
-    size = real(value)
-    if size is None:
-        return "-"
-    for unit in ("B", "kB", "MB", "GB"):
-        if abs(size) < 1000:
-            return f"{size:.3g} {unit}"
-        size /= 1000
-    return f"{size:.3g} TB"

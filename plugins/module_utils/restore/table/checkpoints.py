@@ -9,8 +9,8 @@ from __future__ import annotations
 import dataclasses
 from typing import Any, Mapping, Optional, TypeVar
 
-from ...clone.progress import size
 from ...rows.lookup import Bound
+from ...units import format_size
 
 
 @dataclasses.dataclass
@@ -30,7 +30,7 @@ class SendCheckpoint(Checkpoint):
 
     @property
     def line(self) -> str:
-        return f"{self.rows} rows, {size(self.size)}"
+        return f"{self.rows} rows, {format_size(self.size)}"
 
 
 @dataclasses.dataclass
@@ -41,7 +41,7 @@ class ExportCheckpoint(Checkpoint):
 
     @property
     def line(self) -> str:
-        return f"{self.rows} rows, {size(self.size)}"
+        return f"{self.rows} rows, {format_size(self.size)}"
 
 
 @dataclasses.dataclass

@@ -7,11 +7,11 @@ import os
 from typing import Optional, Sequence
 
 from ...binlog.statement_names import TableName
-from ...clone.progress import size
 from ...errors import HaError
 from ...rows import session_settings
 from ...server import schema
 from ...server.session import Login, Session, StatementFailed
+from ...units import format_size
 from . import account, facts, names
 from .definition import Facts, TableSnapshot, identifier, quote_table
 from .names import StagingNames
@@ -150,7 +150,8 @@ class Primary:
         if free < needed:
             raise HaError(
                 "disk_space_short",
-                f"not enough disk space in the primary's data directory: {size(free)} free, {size(needed)} needed",
+                f"not enough disk space in the primary's data directory: {format_size(free)} free,"
+                f" {format_size(needed)} needed",
                 evidence={"free": free, "needed": needed},
                 next_step="Free disk space on the primary and the replicas, or export the table.",
             )
