@@ -258,3 +258,10 @@ def test_table_is_consistent_only_if_all_replicas_and_modes_pass() -> None:
 
 def test_unknown_values_are_shown_as_a_dash() -> None:
     assert [page.text(value) for value in (None, "", "-", 0, False)] == ["&ndash;"] * 3 + ["0", "False"]
+
+
+@pytest.mark.parametrize(("omitted", "words"), [(1, "And 1 entry more"), (2, "And 2 entries more")])
+def test_omitted_repair_entries_are_counted(omitted: int, words: str) -> None:
+    report = reports.rich()
+    report["repair"] = report["repair"][:1] * (page.OPENED + omitted)
+    assert words in page_text(report)

@@ -319,10 +319,10 @@ def joined(names: Iterable[str], conjunction: str = "and") -> str:
     return f"{', '.join(every[:-1])} {conjunction} {every[-1]}"
 
 
-def format_count(number: Any, noun: str) -> str:
-    """Format a count as ``1 row``, ``1,300 rows``."""
+def format_count(number: Any, noun: str, plural: str = "") -> str:
+    """Format a count as ``1 row``, ``1,300 rows``. ``plural``: for a noun that does not just add an s."""
     value = whole(number)
-    return f"{value:,} {noun}{'' if value == 1 else 's'}"
+    return f"1 {noun}" if value == 1 else f"{value:,} {plural or noun + 's'}"
 
 
 def percent(part: Any) -> str:

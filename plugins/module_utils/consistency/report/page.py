@@ -462,7 +462,7 @@ def _repair(report: Fields) -> str:
         return ""
     cards = "".join(_repair_card(entry) for entry in every[:OPENED])
     more = len(every) - OPENED
-    rest = f"<p>And {text(format_count(more, 'entry'))} more, in the JSON report.</p>" if more > 0 else ""
+    rest = f"<p>And {text(format_count(more, 'entry', 'entries'))} more, in the JSON report.</p>" if more > 0 else ""
     return (
         "<section><h2>Repair plan for review</h2><p><b>Nothing here was executed.</b> The recommended fix is to "
         "rebuild the replica by cloning the primary. The statements fix only the rows that were found, not the cause "
