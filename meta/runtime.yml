@@ -92,7 +92,7 @@ plugin_routing:
     manager.face.client: {redirect: lossless.mysql_ha.manager.ui.client}
     manager.face.http: {redirect: lossless.mysql_ha.manager.ui.http}
     manager.face.kept: {redirect: lossless.mysql_ha.manager.ui.backup_status}
-    manager.face.markup: {redirect: lossless.mysql_ha.manager.ui.markup}
+    manager.face.markup: {redirect: lossless.mysql_ha.html_frame}
     manager.face.metrics: {redirect: lossless.mysql_ha.manager.ui.metrics}
     manager.face.page: {redirect: lossless.mysql_ha.manager.ui.page}
     manager.face.phrases: {redirect: lossless.mysql_ha.manager.ui.formatting}

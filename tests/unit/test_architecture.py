@@ -36,6 +36,8 @@ ROOMS: dict[str, frozenset[str]] = {
     "journal": frozenset({"ground", "durable_file"}),
     "http_service": frozenset({"ground"}),
     "prometheus": frozenset(),
+    "html_style": frozenset(),
+    "html_frame": frozenset({"html_style"}),
     "server": frozenset({"ground"}),
     "topology": frozenset({"ground", "server"}),
     "binlog": frozenset({"ground"}),
@@ -45,15 +47,19 @@ ROOMS: dict[str, frozenset[str]] = {
     "failover": _SEMI_SYNC | {"durable_file", "fault_points", "journal"},
     "rejoin": _SEMI_SYNC | _SERVICE | {"rows"},
     "keeper": _READING | {"config_file", "http_service", "prometheus"},
-    "consistency": _SEMI_SYNC | {"rows", "config_file", "durable_file", "prometheus"},
+    "consistency": _SEMI_SYNC | {"rows", "config_file", "durable_file", "prometheus", "html_frame", "html_style"},
     # Who calls it has the copy compared: a backup that vouches for itself proves nothing.
     "backup": _SEMI_SYNC | _SERVICE | {"rows", "http_service"},
     "restore": _SEMI_SYNC | _SERVICE | {"rows", "http_service", "backup", "consistency"},
-    "verification": _SEMI_SYNC | _SERVICE | {"rows", "http_service", "backup", "restore", "consistency"},
+    "verification": _SEMI_SYNC
+    | _SERVICE
+    | {"rows", "http_service", "backup", "restore", "consistency", "html_frame", "html_style"},
     # InnoDB Cluster. It and the rooms of semi-sync do not know each other; the manager knows both.
     "group": _READING | {"clone", "journal"} | _SERVICE,
     "router": frozenset({"ground", "server"}) | _SERVICE,
-    "manager": _SEMI_SYNC | _SERVICE | {"http_service", "prometheus", "journal", "failover", "group"},
+    "manager": _SEMI_SYNC
+    | _SERVICE
+    | {"http_service", "prometheus", "journal", "failover", "group", "html_frame", "html_style"},
 }
 DECIDERS = frozenset(
     {"plan", "policy", "verdict", "election", "lease", "fence_plan", "lease_quorum", "durability", "proof", "diagnose"}

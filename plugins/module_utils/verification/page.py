@@ -8,9 +8,10 @@ from typing import Any, Mapping
 from ..backup.contents import PASS
 from ..coerce import utc
 from ..consistency import findings
-from ..consistency.report.formatting import format_count
+from ..consistency.report.formatting import format_count, one_line
 from ..consistency.report.page import text
-from ..consistency.report.style import BAD, ICONS, NOTICE, STYLE, WELL
+from ..consistency.report.style import BAD, FRAME, NOTICE, WELL
+from ..html_frame import icon
 from ..units import format_duration, format_size
 
 PHASES: Mapping[str, str] = {
@@ -26,7 +27,6 @@ PHASES: Mapping[str, str] = {
 }
 RECOVERY = frozenset({"deciding", "full_backup", "stream", "executing", "settling", "starting"})
 """The phases that a real restore also needs."""
-_POLICY = "default-src 'none'; style-src 'unsafe-inline'; img-src data:"
 
 
 def recovery_seconds(report: Mapping[str, Any]) -> float:
@@ -64,21 +64,17 @@ def render(report: Mapping[str, Any], compared: str = "") -> str:
             ("Differences", report["differences"]),
         )
     )
-    return (
-        '<!DOCTYPE html>\n<html lang="en"><head><meta charset="utf-8">'
-        '<meta name="viewport" content="width=device-width, initial-scale=1">'
-        '<meta name="color-scheme" content="light dark">'
-        f'<meta http-equiv="Content-Security-Policy" content="{_POLICY}"><link rel="icon" href="data:,">'
-        f"<title>Restore of {text(report['cluster'])}</title><style>{STYLE}</style></head><body>{ICONS}<main>"
+    body = (
         f'<div class="about"><span>Cluster <b>{text(report["cluster"])}</b>: restore verification</span>'
         f"<span><time>{text(utc(report['started_at']))}</time>,"
         f" took {text(format_duration(report['seconds']))}</span></div>"
-        f'<header class="verdict {tone}"><svg class="sign {tone}" aria-hidden="true"><use href="#{sign}"/></svg>'
+        f'<header class="verdict {tone}">{icon(sign, tone)}'
         f"<div><h1>{text(headline(report))}</h1></div>{advice}{rows}</header>"
         f'<dl class="numbers">{numbers}</dl>{_phases(report)}'
         f"<footer>Restored up to <code>{text(report['restored_gtid'])}</code>. The copy has been removed; nothing was"
-        " written to any cluster member.</footer></main></body></html>\n"
+        " written to any cluster member.</footer>"
     )
+    return FRAME.render(one_line(f"Restore of {report['cluster']}"), f"<main>{body}</main>")
 
 
 def _phases(report: Mapping[str, Any]) -> str:

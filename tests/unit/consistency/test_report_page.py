@@ -178,7 +178,7 @@ def test_each_verdict_has_an_icon_and_a_label(verdict: str) -> None:
 
 def test_every_verdict_has_a_colour_a_shape_and_a_label() -> None:
     assert set(report_style.TONES) == set(report_words.LABELS) == set(findings.BY_SEVERITY)
-    assert len({report_style._SHAPES[verdict] for verdict in findings.BY_SEVERITY}) == len(findings.BY_SEVERITY)
+    assert len({report_style.ICONS[verdict] for verdict in findings.BY_SEVERITY}) == len(findings.BY_SEVERITY)
     assert set(report_words.MODES) == set(findings.MODES)
 
 

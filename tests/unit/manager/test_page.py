@@ -224,14 +224,14 @@ def test_search_shows_only_matching_clusters() -> None:
 @pytest.mark.parametrize("level", severity.LEVELS)
 def test_each_level_has_icon_and_label(level: str) -> None:
     """Colour is never the only indicator."""
-    assert f'<symbol id="{level}"' in page_style.SIGNS
-    shapes = re.findall(r"<symbol id=\"\w+\" viewBox=\"0 0 16 16\">(.*?)</symbol>", page_style.SIGNS)
+    assert f'<symbol id="{level}"' in page_style.FRAME.render("", "")
+    shapes = re.findall(r"<symbol id=\"\w+\" viewBox=\"0 0 16 16\">(.*?)</symbol>", page_style.FRAME.render("", ""))
     assert len(set(shapes)) == len(severity.LEVELS)
     assert severity.LEVELS[level] in read(every_page()["all"]).visible_text
 
 
 def test_light_and_dark_themes_define_same_colours() -> None:
-    light, dark = page_style.STYLE.split("@media (prefers-color-scheme:dark)", 1)
+    light, dark = page_style.FRAME.stylesheet.split("@media (prefers-color-scheme:dark)", 1)
     names = re.compile(r"--[\w-]+(?=:)")
     assert set(names.findall(light)) == set(names.findall(dark.split("}}")[0]))
 
@@ -246,11 +246,11 @@ def _luminance(colour: str) -> float:
 @pytest.mark.parametrize("mode", ["light", "dark"])
 def test_text_contrast_is_sufficient(mode: str) -> None:
     """WCAG AA requires 4.5 to 1 between text and background."""
-    light, dark = page_style.STYLE.split("@media (prefers-color-scheme:dark)", 1)
+    light, dark = page_style.FRAME.stylesheet.split("@media (prefers-color-scheme:dark)", 1)
     colours = dict(re.findall(r"--([\w-]+):#([0-9a-f]{3,6})", light if mode == "light" else dark.split("}}")[0]))
     pairs = [(ink, ground) for ink in ("ink", "soft") for ground in ("paper", "card")]
-    for level in ("person", "acting", "notice", "quiet", "well"):
-        pairs += [(level, "card")] + ([("ink", f"{level}-wash"), ("soft", f"{level}-wash")] if level != "well" else [])
+    for tone in ("bad", "info", "notice", "quiet", "well"):
+        pairs += [(tone, "card"), ("ink", f"{tone}-wash"), ("soft", f"{tone}-wash")]
     for ink, ground in pairs:
         high, low = sorted((_luminance(colours[ink]), _luminance(colours[ground])), reverse=True)
         assert (high + 0.05) / (low + 0.05) >= 4.5, (mode, ink, ground)

@@ -12,12 +12,13 @@ import html
 from typing import Any, Iterable, Sequence
 
 from ...coerce import mapping, real, sequence, utc
+from ...html_frame import escape, icon
 from ...units import format_duration
 from .. import findings
 from ..findings import BY_SEVERITY, COUNT, EXTRA, MISSING, PASS, VALUE
 from . import formatting as report_words
 from .formatting import ASSERTION, LABELS, MODES, SERVER, Fields, Finding, format_count
-from .style import ICONS, STYLE, TONES
+from .style import FRAME, TONES
 
 OPENED = 40
 """Findings shown in full; the others get one line each."""
@@ -33,9 +34,6 @@ BEFORE = 24
 STATEMENTS = 200
 PASSES = 500
 
-_POLICY = "default-src 'none'; style-src 'unsafe-inline'; img-src data:"
-"""Content security policy: even if something bypassed ``text``, it could not run or load anything."""
-
 _KINDS = {
     MISSING: "missing on {replica}",
     EXTRA: "only on {replica}",
@@ -49,21 +47,14 @@ _KINDS = {
 
 # --- escaping --------------------------------------------------------------------------------------------------------
 def text(value: Any) -> str:
-    """Escape a value for HTML content and attributes; return a dash for an unknown value."""
-    if value is None or value in ("", "-"):
-        return "&ndash;"
-    return html.escape("".join(map(_sound, str(value))), quote=True)
-
-
-def _sound(character: str) -> str:
-    """Replace a bidirectional control, line break or invisible character with its escape code."""
-    return report_words.escape(character) if report_words.hidden(character) else character
+    """Escape a value for HTML, showing bidirectional controls, line breaks and invisible characters as codes."""
+    return escape(None if value is None else report_words.one_line(str(value)))
 
 
 def _icon(verdict: str) -> str:
-    """Render an icon from SIGNS. A label always accompanies it."""
+    """Render the icon of a verdict. A label always accompanies it."""
     kind = verdict if verdict in TONES else findings.ERROR
-    return f'<svg class="sign {_tone(verdict)}" aria-hidden="true"><use href="#{kind}"/></svg>'
+    return icon(kind, _tone(verdict))
 
 
 def _tone(verdict: str) -> str:
@@ -96,14 +87,8 @@ def render(report: Fields) -> str:
         )
     )
     verdict = str(report.get("verdict"))
-    return (
-        '<!DOCTYPE html>\n<html lang="en"><head><meta charset="utf-8">'
-        '<meta name="viewport" content="width=device-width, initial-scale=1">'
-        '<meta name="color-scheme" content="light dark">'
-        f'<meta http-equiv="Content-Security-Policy" content="{_POLICY}">'
-        f'<link rel="icon" href="data:,"><title>{text(LABELS.get(verdict, verdict))}: {text(report.get("cluster"))}'
-        f"</title><style>{STYLE}</style></head><body>{ICONS}<main>{body}</main></body></html>\n"
-    )
+    title = f"{LABELS.get(verdict, verdict)}: {report.get('cluster') or '-'}"
+    return FRAME.render(report_words.one_line(title), f"<main>{body}</main>")
 
 
 def _is_severe(finding: Finding) -> bool:

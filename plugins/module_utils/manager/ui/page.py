@@ -2,24 +2,21 @@
 """The manager's status page: an overview, and one cluster in detail. Pure: mappings of ``api.py`` in, HTML out.
 
 It loads no external resources and works without JavaScript. With JavaScript it refreshes in place and warns when the
-manager is unreachable, because a stale page that looks live is worse than none. Every value is escaped by ``text``. No
-state is shown by colour alone: each has an icon and a label.
+manager is unreachable, because a stale page that looks live is worse than none. Every value is escaped. No state
+is shown by colour alone: each has an icon and a label.
 """
 
 from __future__ import annotations
 
-import base64
-import hashlib
 import html
 import string
 from typing import Iterable, Mapping, Sequence
 
 from ...coerce import mapping, real, sequence, utc
+from ...html_frame import escape, icon
 from ...units import format_duration, format_milliseconds
 from . import formatting, member_status, severity, timeline
-from .markup import sign as _sign
-from .markup import text
-from .style import SCRIPT, SIGNS, STYLE
+from .style import FRAME
 
 HISTORY = 25
 """Number of recoveries in the overview."""
@@ -31,13 +28,8 @@ REFRESH_S = 5
 _PLAIN = frozenset(string.ascii_letters + string.digits + "-._~")
 
 
-def _hash(content: str) -> str:
-    return "'sha256-" + base64.b64encode(hashlib.sha256(content.encode()).digest()).decode() + "'"
-
-
 CONTENT_SECURITY_POLICY = (
-    f"default-src 'none'; style-src {_hash(STYLE)}; script-src {_hash(SCRIPT)}; img-src data:; connect-src 'self'; "
-    "form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
+    f"{FRAME.policy}; connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
 )
 
 _OUTCOME_SIGNS: Mapping[str, str] = {
@@ -54,7 +46,7 @@ _OUTCOME_SIGNS: Mapping[str, str] = {
 
 def _since(row: severity.Row) -> str:
     at = utc(severity.since(row.assessment, row.cluster))
-    return "" if at == "-" else f'<span class="soft since">since {text(at)}</span>'
+    return "" if at == "-" else f'<span class="soft since">since {escape(at)}</span>'
 
 
 def _cluster_url(name: str) -> str:
@@ -113,7 +105,7 @@ def cluster(
 def not_found(name: str, status: member_status.Fields, now: float) -> str:
     body = (
         '<nav><a href="/">&larr; All clusters</a></nav>'
-        f"{_header('', {}, status, now)}<h1>No cluster {text(name)}</h1>"
+        f"{_header('', {}, status, now)}<h1>No cluster {escape(name)}</h1>"
         "<p>This manager does not monitor a cluster of that name.</p>"
     )
     return _document("No such cluster", body, ())
@@ -122,14 +114,10 @@ def not_found(name: str, status: member_status.Fields, now: float) -> str:
 def _document(title: str, body: str, rows: Sequence[severity.Row]) -> str:
     urgent = sum(row.assessment.needs_attention for row in rows)
     mark = f"({urgent}) " if urgent else ""
-    return (
-        '<!DOCTYPE html>\n<html lang="en"><head><meta charset="utf-8">'
-        '<meta name="viewport" content="width=device-width, initial-scale=1">'
-        '<meta name="color-scheme" content="light dark">'
-        f'<noscript><meta http-equiv="refresh" content="{REFRESH_S}"></noscript>'
-        f'<link rel="icon" href="data:,"><title>{mark}{text(title)}</title><style>{STYLE}</style></head>'
-        f'<body>{SIGNS}<p id="silent" role="alert" hidden></p><main id="page">{body}</main>'
-        f"<script>{SCRIPT}</script></body></html>\n"
+    return FRAME.render(
+        f"{mark}{title}",
+        f'<p id="silent" role="alert" hidden></p><main id="page">{body}</main>',
+        head=f'<noscript><meta http-equiv="refresh" content="{REFRESH_S}"></noscript>',
     )
 
 
@@ -140,31 +128,33 @@ def _header(summary: str, totals: Mapping[str, int], status: member_status.Field
     trouble = severity.manager_problem(status, now)
     started = formatting.age(manager.get("started_at"), now)
     facts = (
-        f"<b>{text(manager.get('host'))}</b>",
-        f"version {text(manager.get('version'))}",
-        f"up {text(format_duration(started, coarse=True))}",
-        text(formatting.counted(manager.get("clusters"), "cluster")),
-        text(formatting.counted(manager.get("members"), "member")),
-        f"polls every {text(format_duration(manager.get('tick_s'), coarse=True))}",
-        f"{text(format_milliseconds(None if late is None else late * 1000))} late",
+        f"<b>{escape(manager.get('host'))}</b>",
+        f"version {escape(manager.get('version'))}",
+        f"up {escape(format_duration(started, coarse=True))}",
+        escape(formatting.counted(manager.get("clusters"), "cluster")),
+        escape(formatting.counted(manager.get("members"), "member")),
+        f"polls every {escape(format_duration(manager.get('tick_s'), coarse=True))}",
+        f"{escape(format_milliseconds(None if late is None else late * 1000))} late",
     )
     chips = "".join(
-        f'<li class="{level}{"" if totals[level] else " nil"}">{_sign(level)}<b>{totals[level]}</b> {text(words)}</li>'
+        f'<li class="{level}{"" if totals[level] else " nil"}">{icon(level)}<b>{totals[level]}</b> {escape(words)}</li>'
         for level, words in severity.LEVELS.items()
         if totals
     )
     notes = ""
     if trouble:
-        notes += f'<p class="note person">{_sign("person")}<span><b>Polling is delayed:</b> {text(trouble)}.</span></p>'
+        notes += (
+            f'<p class="note person">{icon("person")}<span><b>Polling is delayed:</b> {escape(trouble)}.</span></p>'
+        )
     if manager.get("dry_run"):
         notes += (
-            f'<p class="note quiet">{_sign("quiet")}<span><b>Dry run:</b> this manager only logs what it would '
+            f'<p class="note quiet">{icon("quiet")}<span><b>Dry run:</b> this manager only logs what it would '
             "do.</span></p>"
         )
-    title = f"<h1>{text(summary)}</h1>" if summary else ""
+    title = f"<h1>{escape(summary)}</h1>" if summary else ""
     return (
         f'<header><div class="about"><span>Manager {" &middot; ".join(facts)}</span>'
-        f"<span>as of <time>{text(utc(now))}</time></span></div>"
+        f"<span>as of <time>{escape(utc(now))}</time></span></div>"
         f"{title}{f'<ul class=totals>{chips}</ul>' if chips else ''}{notes}</header>"
     )
 
@@ -195,7 +185,7 @@ def _levels(rows: Sequence[severity.Row], now: float) -> str:
         cards = "".join(_card(row, now) for row in opened)
         tiles = "".join(_tile(row, now) for row in inside[len(opened) :])
         parts.append(
-            f'<section class="level"><h2>{_sign(level)}{text(words)} '
+            f'<section class="level"><h2>{icon(level)}{escape(words)} '
             f'<span class="soft">{len(inside)}</span></h2>'
             f"{f'<div class=cards>{cards}</div>' if cards else ''}{f'<ul class=tiles>{tiles}</ul>' if tiles else ''}"
             "</section>"
@@ -209,24 +199,24 @@ def _tile(row: severity.Row, now: float) -> str:
     up = sum(member_status.is_reachable(member) for _name, member in members)
     label = row.cluster.get("primary") if row.assessment.level == severity.WELL else row.assessment.headline
     headline = severity.headline_with_duration(row.assessment, row.cluster, now)
-    title = text(f"{row.name}: {headline}; {up} of {len(members)} members reachable")
+    title = escape(f"{row.name}: {headline}; {up} of {len(members)} members reachable")
     return (
         f'<li class="{row.assessment.level}"><a href="{_cluster_url(row.name)}" title="{title}">'
-        f"{_sign(row.assessment.level)}"
-        f"<b>{text(row.name)}</b><small><span>{text(label)}</span><span>{up}/{len(members)}</span></small></a></li>"
+        f"{icon(row.assessment.level)}"
+        f"<b>{escape(row.name)}</b><small><span>{escape(label)}</span><span>{up}/{len(members)}</span></small></a></li>"
     )
 
 
 def _card(row: severity.Row, now: float) -> str:
     """Render a cluster as a card: verdict, reasons, blockers, topology and last recovery."""
     found = row.cluster
-    facts = "".join(f"<div><dt>{title}</dt><dd>{text(value)}</dd></div>" for title, value in severity.figures(found))
+    facts = "".join(f"<div><dt>{title}</dt><dd>{escape(value)}</dd></div>" for title, value in severity.figures(found))
     recovery = mapping(found.get("last_recovery"))
     return (
         f'<article class="card {row.assessment.level}">'
-        f'<header><h3>{_sign(row.assessment.level)}<a href="{_cluster_url(row.name)}">{text(row.name)}</a></h3>'
+        f'<header><h3>{icon(row.assessment.level)}<a href="{_cluster_url(row.name)}">{escape(row.name)}</a></h3>'
         f"<dl>{facts}</dl>"
-        f"<p><b>{text(severity.headline_with_duration(row.assessment, found, now))}</b> {_since(row)}</p></header>"
+        f"<p><b>{escape(severity.headline_with_duration(row.assessment, found, now))}</b> {_since(row)}</p></header>"
         f"{_reasons(row)}{_topology(found)}{timeline.strip(found, now)}{_last_recovery(recovery, row)}</article>"
     )
 
@@ -237,19 +227,19 @@ def _reasons(row: severity.Row) -> str:
     if reasons:
         parts.append(f'<div class="why"><h4>Why</h4>{_list(reasons)}</div>')
     if row.assessment.next_step:
-        parts.append(f'<div class="why"><h4>What to do</h4><p>{text(row.assessment.next_step)}</p></div>')
+        parts.append(f'<div class="why"><h4>What to do</h4><p>{escape(row.assessment.next_step)}</p></div>')
     held = severity.holds(row.cluster)
     if held:
         parts.append(f'<div class="why"><h4>Why automatic failover is on hold</h4>{_list(held)}</div>')
     commands = row.assessment.commands
     if commands:
-        lines = "".join(f"<li><code>{text(command)}</code></li>" for command in commands)
+        lines = "".join(f"<li><code>{escape(command)}</code></li>" for command in commands)
         parts.append(f'<div class="why"><h4>Run on the manager\'s host</h4><ul class="plain">{lines}</ul></div>')
     return f'<div class="reasons">{"".join(parts)}</div>' if parts else ""
 
 
 def _list(lines: Iterable[str]) -> str:
-    return f"<ul>{''.join(f'<li>{text(line)}</li>' for line in lines)}</ul>"
+    return f"<ul>{''.join(f'<li>{escape(line)}</li>' for line in lines)}</ul>"
 
 
 def _topology(found: member_status.Fields) -> str:
@@ -262,14 +252,14 @@ def _topology(found: member_status.Fields) -> str:
     left = (
         _node(str(primary), head, "primary")
         if head is not None
-        else f'<div class="node gone"><b>{text(primary)}</b><small>primary unknown to this manager</small></div>'
+        else f'<div class="node gone"><b>{escape(primary)}</b><small>primary unknown to this manager</small></div>'
     )
     others = []
     for name, member in members:
         if name == primary:
             continue
         kind, words = member_status.link(member, found)
-        wire = f'<span class="wire {kind}"><i></i><small>{text(words)}</small></span>'
+        wire = f'<span class="wire {kind}"><i></i><small>{escape(words)}</small></span>'
         others.append(f"<li>{wire}{_node(name, member, 'replica', kind == 'on')}</li>")
     right = f'<ul class="replicas">{"".join(others)}</ul>' if others else '<p class="soft">no replica</p>'
     return f'<div class="topology">{left}{right}</div>'
@@ -280,21 +270,21 @@ def _node(name: str, member: member_status.Fields, role: str, attached: bool = T
     up = member_status.is_reachable(member)
     out = member_status.is_out(member)
     state = "quiet" if out else "person" if not up else "well" if attached else "notice"
-    where = " / ".join(text(part) for part in (member.get("city"), member.get("zone")) if part)
+    where = " / ".join(escape(part) for part in (member.get("city"), member.get("zone")) if part)
     writable = {True: "writable", False: "read-only"}.get(member.get("writable"), "") if up else ""  # type: ignore[arg-type]
     answer = "" if up else str(member.get("answer") or "unreachable").replace("_", " ")
     lag = real(member.get("lag_s"))
     counts = {True: "semi-sync", False: "not semi-sync"}.get(member.get("acknowledges"), "")  # type: ignore[arg-type]
     role_label = "out of service" if out else counts if role != "primary" else ""
-    words = [text(word) for word in (answer, writable, role_label, *member_status.traits(member)) if word]
+    words = [escape(word) for word in (answer, writable, role_label, *member_status.traits(member)) if word]
     if lag is not None and role != "primary":
-        words.append(f"lag {text(format_duration(lag, coarse=True))}")
+        words.append(f"lag {escape(format_duration(lag, coarse=True))}")
     label = member.get("out_of_service") or member.get("message")
-    message = f'<small class="message">{text(label)}</small>' if label else ""
+    message = f'<small class="message">{escape(label)}</small>' if label else ""
     return (
         f'<div class="node {role}{"" if up else " gone"}">'
-        f"<b>{_sign(state)}{text(name)}</b>"
-        f"<small><span>{role if role == 'primary' else ''}</span> {text(member.get('address'))}</small>"
+        f"<b>{icon(state)}{escape(name)}</b>"
+        f"<small><span>{role if role == 'primary' else ''}</span> {escape(member.get('address'))}</small>"
         f"<small>{' &middot; '.join([*([where] if where else []), *words])}</small>{message}</div>"
     )
 
@@ -303,7 +293,7 @@ def _last_recovery(recovery: member_status.Fields, row: severity.Row) -> str:
     if not recovery:
         return ""
     line = severity.recovery_line(recovery)
-    return "" if line in row.assessment.why else f'<p class="last soft">Last recovery: {text(line)}</p>'
+    return "" if line in row.assessment.why else f'<p class="last soft">Last recovery: {escape(line)}</p>'
 
 
 # --- failover dry run ------------------------------------------------------------------------------------------------
@@ -311,19 +301,19 @@ def _explained(explained: member_status.Fields) -> str:
     """Render what the manager would do if the primary failed now."""
     plan, durability = formatting.sentences(explained.get("plan")), formatting.sentences(explained.get("durability"))
     obstacles = [mapping(entry) for entry in sequence(explained.get("obstacles"))]
-    parts = [f"<h2>If the primary failed now</h2><p>{text(explained.get('would'))}</p>"]
+    parts = [f"<h2>If the primary failed now</h2><p>{escape(explained.get('would'))}</p>"]
     if obstacles:
         rows = "".join(
-            f"<tr><td>{text(entry.get('message') or entry.get('msg'))} <code>{text(entry.get('code'))}</code></td>"
-            f"<td>{text(entry.get('next_step'))}</td></tr>"
+            f"<tr><td>{escape(entry.get('message') or entry.get('msg'))} <code>{escape(entry.get('code'))}</code></td>"
+            f"<td>{escape(entry.get('next_step'))}</td></tr>"
             for entry in obstacles
         )
         parts.append(
-            f"<h3>{_sign('notice')}Failover blockers</h3><table><thead><tr><th>Blocker</th>"
+            f"<h3>{icon('notice')}Failover blockers</h3><table><thead><tr><th>Blocker</th>"
             f"<th>What to do</th></tr></thead><tbody>{rows}</tbody></table>"
         )
     if plan:
-        parts.append(f"<h3>Failover plan</h3><ol>{''.join(f'<li>{text(line)}</li>' for line in plan)}</ol>")
+        parts.append(f"<h3>Failover plan</h3><ol>{''.join(f'<li>{escape(line)}</li>' for line in plan)}</ol>")
     if durability:
         parts.append(f"<h3>Fault tolerance</h3>{_list(durability)}")
     return f'<section class="explained">{"".join(parts)}</section>'
@@ -346,16 +336,16 @@ def _history(recoveries: Sequence[member_status.Fields], now: float, with_cluste
 def _entry(recovery: member_status.Fields, now: float, with_cluster: bool) -> str:
     outcome = str(recovery.get("outcome"))
     name = recovery.get("cluster")
-    where = f'<td><a href="{_cluster_url(str(name))}">{text(name)}</a></td>' if with_cluster else ""
+    where = f'<td><a href="{_cluster_url(str(name))}">{escape(name)}</a></td>' if with_cluster else ""
     gone = format_duration(formatting.age(recovery.get("at"), now), coarse=True)
-    sign = _sign(_OUTCOME_SIGNS.get(outcome, "notice"))
+    sign = icon(_OUTCOME_SIGNS.get(outcome, "notice"))
     cells = (
-        f"<td><time>{text(utc(recovery.get('at')))}</time>"
-        f"<small>{text(gone)} ago, {text(recovery.get('trigger'))}</small></td>{where}",
-        f"<td class=outcome>{sign}<b>{text(severity.result_text(recovery))}</b>{_details(recovery)}</td>",
+        f"<td><time>{escape(utc(recovery.get('at')))}</time>"
+        f"<small>{escape(gone)} ago, {escape(recovery.get('trigger'))}</small></td>{where}",
+        f"<td class=outcome>{sign}<b>{escape(severity.result_text(recovery))}</b>{_details(recovery)}</td>",
         f"<td class=move data-label=Primary>{_primary_change(recovery)}</td>",
-        f"<td data-label='Zero loss'>{text(recovery.get('zero_loss'))}</td>",
-        f"<td class=number data-label='Write outage'>{text(format_milliseconds(recovery.get('outage_ms')))}</td>",
+        f"<td data-label='Zero loss'>{escape(recovery.get('zero_loss'))}</td>",
+        f"<td class=number data-label='Write outage'>{escape(format_milliseconds(recovery.get('outage_ms')))}</td>",
         f"<td data-label=Phases>{_phases(recovery)}</td><td data-label=Acknowledged>{_acknowledged(recovery)}</td>",
     )
     return f"<tr>{''.join(cells)}</tr>"
@@ -363,16 +353,16 @@ def _entry(recovery: member_status.Fields, now: float, with_cluster: bool) -> st
 
 def _primary_change(recovery: member_status.Fields) -> str:
     old, new = recovery.get("old_primary"), recovery.get("new_primary")
-    term = f"<small>term {text(recovery.get('term'))}</small>" if recovery.get("term") is not None else ""
-    return f"{text(old)} &rarr; {text(new)}{term}" if new else f"{text(old)}{term}"
+    term = f"<small>term {escape(recovery.get('term'))}</small>" if recovery.get("term") is not None else ""
+    return f"{escape(old)} &rarr; {escape(new)}{term}" if new else f"{escape(old)}{term}"
 
 
 def _acknowledged(recovery: member_status.Fields) -> str:
     seen = mapping(recovery.get("acknowledged"))
     if seen:
-        return f"{text(seen.get('by'))}<small>{text(utc(seen.get('at')))}</small>"
+        return f"{escape(seen.get('by'))}<small>{escape(utc(seen.get('at')))}</small>"
     if severity.is_unacknowledged(recovery):
-        return f"<b>not yet</b><small><code>mysql-ha ack {text(recovery.get('id'))}</code></small>"
+        return f"<b>not yet</b><small><code>mysql-ha ack {escape(recovery.get('id'))}</code></small>"
     return "&ndash;"
 
 
@@ -384,20 +374,20 @@ def _details(recovery: member_status.Fields) -> str:
     failed = [hook for hook in hooks if not hook.get("ok")]
     parts = []
     if severity.is_maintenance(recovery):
-        parts.append(f"<h4>Request</h4><p>{text(severity.request_text(recovery))}</p>")
+        parts.append(f"<h4>Request</h4><p>{escape(severity.request_text(recovery))}</p>")
         for title, key in (("Steps", "plan"), ("Fault tolerance", "survives"), ("Notes", "notes")):
             label = formatting.sentences(recovery.get(key))
             parts.append(f"<h4>{title}</h4>{_list(label)}" if label else "")
     if recovery.get("verdict") or reasons:
         parts.append(
-            f"<h4>Verdict: {text(severity.verdict_text(recovery.get('verdict')))}</h4>"
+            f"<h4>Verdict: {escape(severity.verdict_text(recovery.get('verdict')))}</h4>"
             f"{_list(reasons) if reasons else ''}"
         )
     if refusal:
         title = "Why it was not done" if severity.is_maintenance(recovery) else "Why no replica was promoted"
         parts.append(f"<h4>{title}</h4>{_list(refusal)}")
     if recovery.get("next_step"):
-        parts.append(f"<h4>What to do</h4><p>{text(recovery['next_step'])}</p>")
+        parts.append(f"<h4>What to do</h4><p>{escape(recovery['next_step'])}</p>")
     if hooks:
         lines = [
             f"{hook.get('when')} {hook.get('name')}: {'ok' if hook.get('ok') else 'failed'} in "
@@ -406,13 +396,13 @@ def _details(recovery: member_status.Fields) -> str:
         ]
         parts.append(f"<h4>Hooks</h4>{_list(lines)}")
     marks = [
-        f"{word} <code>{text(recovery[key])}</code>"
+        f"{word} <code>{escape(recovery[key])}</code>"
         for word, key in (("recovery", "id"), ("run", "run_id"), ("journal", "journal"))
         if recovery.get(key)
     ]
     parts.append(f"<p class=soft>{', '.join(marks)}</p>" if marks else "")
     count = f", {len(failed)} hook{'s' if len(failed) > 1 else ''} failed" if failed else ""
-    key = text(recovery.get("id"))
+    key = escape(recovery.get("id"))
     opened = " open" if refusal and severity.is_unacknowledged(recovery) else ""
     return f'<details data-key="{key}"{opened}><summary>details{count}</summary>{"".join(parts)}</details>'
 
@@ -431,12 +421,12 @@ def _phases(recovery: member_status.Fields) -> str:
     bars = "".join(
         f'<rect class="p{number % 2}" x="{(start - begin) / whole * 160:.1f}" y="{number % 2}" height="9" '
         f'width="{max(length / whole * 160, 1.0):.1f}">'
-        f"<title>{text(name)}: {format_milliseconds(length)}, from {format_milliseconds(start)}</title></rect>"
+        f"<title>{escape(name)}: {format_milliseconds(length)}, from {format_milliseconds(start)}</title></rect>"
         for number, (name, start, length) in enumerate(phases)
     )
     longest = sorted(phases, key=lambda phase: -phase[2])[:2]
-    label = ", ".join(f"{text(name)} {text(format_milliseconds(length))}" for name, _start, length in longest)
+    label = ", ".join(f"{escape(name)} {escape(format_milliseconds(length))}" for name, _start, length in longest)
     return (
         f'<svg class="phases" viewBox="0 0 160 10" role="img" aria-label="{len(phases)} phases">{bars}</svg>'
-        f"<small>{text(format_milliseconds(whole))}: {label}</small>"
+        f"<small>{escape(format_milliseconds(whole))}: {label}</small>"
     )

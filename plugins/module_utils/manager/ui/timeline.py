@@ -9,10 +9,10 @@ from __future__ import annotations
 from typing import Iterator, Mapping, Sequence
 
 from ...coerce import mapping, real, sequence, utc
+from ...html_frame import escape, icon
 from ...units import format_duration, format_size
 from . import backup_status
 from .formatting import age
-from .markup import sign, text
 from .member_status import Fields
 
 LISTED = 40
@@ -39,13 +39,13 @@ def strip(cluster: Fields, now: float) -> str:
         if assessment.state == backup_status.KEPT
         else "quiet"
     )
-    facts = "".join(f"<div><dt>{text(title)}</dt><dd>{text(value)}</dd></div>" for title, value in assessment.facts)
+    facts = "".join(f"<div><dt>{escape(title)}</dt><dd>{escape(value)}</dd></div>" for title, value in assessment.facts)
     # Problems that need attention are already shown above, with the cluster's reasons.
     more = () if assessment.attention else (*assessment.why, assessment.next_step)
-    description = "".join(f"<p class=soft>{text(sentence)}</p>" for sentence in more if sentence)
+    description = "".join(f"<p class=soft>{escape(sentence)}</p>" for sentence in more if sentence)
     headline = assessment.headline[:1].upper() + assessment.headline[1:]
     return (
-        f'<section class="kept"><h4>Backups</h4><p>{sign(kind)} <b>{text(headline)}</b></p>'
+        f'<section class="kept"><h4>Backups</h4><p>{icon(kind)} <b>{escape(headline)}</b></p>'
         f"{description}{_line(catalogue) if catalogue else ''}{f'<dl>{facts}</dl>' if facts else ''}</section>"
     )
 
@@ -80,7 +80,7 @@ def _line(catalogue: Fields) -> str:
     covered = "".join(_covered(catalogue, scale))
     holes = "".join(
         f'<rect class="gap" y="22" height="22" {scale.span(start, end)}>'
-        f"<title>{text(f'{utc(start)} to {utc(end)} cannot be restored: {why}')}</title></rect>"
+        f"<title>{escape(f'{utc(start)} to {utc(end)} cannot be restored: {why}')}</title></rect>"
         for start, end, why in gaps
     )
     window_start = scale.at(now - length)
@@ -90,7 +90,7 @@ def _line(catalogue: Fields) -> str:
     words += [("full", "full backup")] if any(real(full.get("proven_at")) is None for full in fulls) else []
     words += [("proven", "verified full backup")] if any(real(f.get("proven_at")) for f in fulls) else []
     return (
-        f'<svg class="time" width="100%" height="66" role="img" aria-label="{text(summary)}">'
+        f'<svg class="time" width="100%" height="66" role="img" aria-label="{escape(summary)}">'
         f'<rect class="nothing" x="0" y="22" width="100%" height="22"/>{covered}{holes}'
         f'<rect class="promise" x="{window_start:.2f}%" width="1.5" y="14" height="36"/>'
         f"{''.join(_mark(full, scale) for full in fulls)}{''.join(_labels(scale, days or 0.0, now))}</svg>"
@@ -104,7 +104,7 @@ def _covered(catalogue: Fields, scale: _Scale) -> Iterator[str]:
         if start is not None and end is not None and end > scale.start:
             yield (
                 f'<rect class="covered" y="22" height="22" {scale.span(start, end)}>'
-                f"<title>{text(f'restorable from {utc(start)} to {utc(end)}')}</title></rect>"
+                f"<title>{escape(f'restorable from {utc(start)} to {utc(end)}')}</title></rect>"
             )
 
 
@@ -121,7 +121,7 @@ def _mark(full: Mapping[str, object], scale: _Scale) -> str:
             "proven": f"verified on {utc(proven)}",
         }[kind]
     )
-    return f'<svg class="pin" x="{scale.at(at):.2f}%" y="10"><title>{text(description)}</title>{_PINS[kind]}</svg>'
+    return f'<svg class="pin" x="{scale.at(at):.2f}%" y="10"><title>{escape(description)}</title>{_PINS[kind]}</svg>'
 
 
 _PINS = {
@@ -150,7 +150,7 @@ def _legend(words: Sequence[tuple[str, str]]) -> Iterator[str]:
     for kind, word in words:
         shape = f'<g transform="translate(7 7)">{_PINS[kind]}</g>' if kind in _PINS else ""
         shape = shape or f'<rect class="{kind}" y="1" width="14" height="12"/>'
-        yield f'<li><svg width="14" height="14" aria-hidden="true">{shape}</svg>{text(word)}</li>'
+        yield f'<li><svg width="14" height="14" aria-hidden="true">{shape}</svg>{escape(word)}</li>'
 
 
 def list_of_fulls(cluster: Fields, now: float) -> str:
@@ -159,9 +159,10 @@ def list_of_fulls(cluster: Fields, now: float) -> str:
     if not found:
         return ""
     rows = "".join(
-        f"<tr><td><b>{text(full.get('name'))}</b><small>{text(full.get('method'))} of {text(full.get('source'))}, "
-        f"MySQL {text(full.get('server_version'))}</small></td><td>{_last_verified(full, now)}</td>"
-        f"<td>{_range(full)}</td><td class=number>{text(format_size(full.get('size')))}</td></tr>"
+        f"<tr><td><b>{escape(full.get('name'))}</b>"
+        f"<small>{escape(full.get('method'))} of {escape(full.get('source'))}, "
+        f"MySQL {escape(full.get('server_version'))}</small></td><td>{_last_verified(full, now)}</td>"
+        f"<td>{_range(full)}</td><td class=number>{escape(format_size(full.get('size')))}</td></tr>"
         for full in found
     )
     return (
@@ -173,13 +174,13 @@ def list_of_fulls(cluster: Fields, now: float) -> str:
 
 def _range(full: Mapping[str, object]) -> str:
     if full.get("problem"):
-        return f"{sign('person')} none: {text(full['problem'])}"
-    return f"<time>{text(utc(full.get('start')))}</time> to <time>{text(utc(full.get('end')))}</time>"
+        return f"{icon('person')} none: {escape(full['problem'])}"
+    return f"<time>{escape(utc(full.get('start')))}</time> to <time>{escape(utc(full.get('end')))}</time>"
 
 
 def _last_verified(full: Mapping[str, object], now: float) -> str:
     proven, verdict = real(full.get("proven_at")), full.get("verdict")
     if proven is not None:
         elapsed = format_duration(age(proven, now), coarse=True)
-        return f"{sign('well')} {text(elapsed)} ago<small>{text(utc(proven))}</small>"
-    return f"{sign('person')} failed: {text(verdict)}" if verdict else "never"
+        return f"{icon('well')} {escape(elapsed)} ago<small>{escape(utc(proven))}</small>"
+    return f"{icon('person')} failed: {escape(verdict)}" if verdict else "never"
