@@ -377,7 +377,7 @@ def work(params, check_mode, warn):
             pause_after=params["pause_after"],
             under_way=begun,
             restored=_restored(params, restored) if restored else None,
-            foretold=PredictedDonor.of(restored["foretold"]) if restored and restored["foretold"] else None,
+            predicted_donor=PredictedDonor.of(restored["foretold"]) if restored and restored["foretold"] else None,
         ),
         DesiredState(
             members,

@@ -152,8 +152,8 @@ def work(params, check_mode, warn):
     sidecar = Sidecar(**{field.name: params[field.name] for field in dataclasses.fields(Sidecar)})
     target = Target(params["cluster"], glue.members(params), glue.login(params), params["connect_timeout"])
     if params["state"] == "absent":
-        was_there = absent(sidecar, target, warn, check_only=check_mode)
-        return glue.Outcome(was_there, {}, f"{sidecar.directory}\n" if was_there else "")
+        existed = absent(sidecar, target, warn, check_only=check_mode)
+        return glue.Outcome(existed, {}, f"{sidecar.directory}\n" if existed else "")
     found = present(sidecar, target, params["program"], check_only=check_mode)
     why = found["bootstrapped"]
     return glue.Outcome(bool(why), found, after=why and f"bootstrapped, because {why}\n")

@@ -215,8 +215,8 @@ class WholeTable:
             for name, replica in self._replicas.items()
             if not self._is_finished(replica)
         }
-        patience = self._limits.rechecking.catch_up + 2 * self._statement
-        for name, same in in_parallel(tasks, within=patience).items():
+        timeout = self._limits.rechecking.catch_up + 2 * self._statement
+        for name, same in in_parallel(tasks, within=timeout).items():
             replica = self._replicas[name]
             if isinstance(same, HaError):
                 replica.problem = self._failed(name, same)

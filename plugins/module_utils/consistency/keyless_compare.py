@@ -286,7 +286,10 @@ class Multiset:
         differences = []
         for identity, each in found.items():
             values = shown.get(identity, {})
-            on_primary, on_replica = {**values, "rows": each.there or "0"}, {**values, "rows": each.here or "0"}
+            on_primary, on_replica = (
+                {**values, "rows": each.on_primary or "0"},
+                {**values, "rows": each.on_replica or "0"},
+            )
             differences.append(Difference({"digest": identity[:32]}, COUNT, (), on_primary, on_replica))
         return tuple(differences)
 
@@ -296,8 +299,12 @@ class Multiset:
         Each server is queried once, plus once with LIMIT 1 for each row that has many copies.
         """
         values: dict[str, dict[str, Any]] = {}
-        primary_counts = {identity: int(each.there) for identity, each in found.items() if each.there}
-        replica_counts = {identity: int(each.here) for identity, each in found.items() if each.here and not each.there}
+        primary_counts = {identity: int(each.on_primary) for identity, each in found.items() if each.on_primary}
+        replica_counts = {
+            identity: int(each.on_replica)
+            for identity, each in found.items()
+            if each.on_replica and not each.on_primary
+        }
         for side, selected in ((self._primary, primary_counts), (self._replica, replica_counts)):
             few = {identity: times for identity, times in selected.items() if times <= _MANY_COPIES}
             # Allow for one more copy of each row having been inserted.

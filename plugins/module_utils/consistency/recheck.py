@@ -157,15 +157,15 @@ class Recheck:
         sql, values = self._table.rows_at(keys)
         return self._table.read(session.query(sql, values, within=self._limits.statement))
 
-    def _catch_up(self, patience: float, statement: float) -> None:
+    def _catch_up(self, timeout: float, statement: float) -> None:
         gtids = executed(self._primary, within=statement)
-        if not wait_executed(self._replica, gtids, timeout=patience, statement=statement):
-            raise Lagging(f"{self._replica.name} did not catch up within {patience:g} s")
+        if not wait_executed(self._replica, gtids, timeout=timeout, statement=statement):
+            raise Lagging(f"{self._replica.name} did not catch up within {timeout:g} s")
 
     def _confirm_after_primary_catches_up(self, different: dict[Key, Mismatch]) -> dict[Key, Mismatch]:
         """Return the rows that still differ after the primary has executed all that the replica had."""
-        patience = _AHEAD_RETRY_TIMEOUT if self.ahead else self._limits.catch_up
-        if is_ahead(self._primary, self._replica, self._limits, patience):
+        timeout = _AHEAD_RETRY_TIMEOUT if self.ahead else self._limits.catch_up
+        if is_ahead(self._primary, self._replica, self._limits, timeout):
             self.ahead += len(different)
             return {}
         keys = list(different)
@@ -176,7 +176,7 @@ class Recheck:
         for key, seen in different.items():
             if on_primary.get(key) == on_replica.get(key):
                 continue
-            if on_primary.get(key) == seen.there:
+            if on_primary.get(key) == seen.on_primary:
                 left[key] = seen
             else:
                 self.restless += 1
@@ -266,7 +266,7 @@ class Recheck:
             self.differences.append(self._difference(key, different[key], on_primary.get(key), on_replica.get(key)))
 
     def _difference(self, key: Key, seen: Mismatch, on_primary: Any, on_replica: Any) -> Difference:
-        kind = MISSING if seen.here is None else EXTRA if seen.there is None else VALUE
+        kind = MISSING if seen.on_replica is None else EXTRA if seen.on_primary is None else VALUE
         shown = on_primary or on_replica
         name = self._table.key_text(shown) if shown else _format_key(self._table, key)
         columns = self._table.differing(on_primary, on_replica) if on_primary and on_replica else ()
@@ -280,8 +280,8 @@ class Recheck:
         )
 
 
-def is_ahead(primary: Session, replica: Session, limits: Limits, patience: float) -> bool:
-    """Wait up to ``patience`` seconds for the primary to execute the replica's GTIDs; return True if it does not.
+def is_ahead(primary: Session, replica: Session, limits: Limits, timeout: float) -> bool:
+    """Wait up to ``timeout`` seconds for the primary to execute the replica's GTIDs; return True if it does not.
 
     The replica's rows may then be newer than those visible on the primary.
 
@@ -289,7 +289,7 @@ def is_ahead(primary: Session, replica: Session, limits: Limits, patience: float
     """
     replica_gtids = GtidSet.parse(executed(replica, within=limits.statement))
     expected = replica_gtids - limits.errant.get(replica.name, EMPTY)
-    return not wait_executed(primary, str(expected), timeout=patience, statement=limits.statement)
+    return not wait_executed(primary, str(expected), timeout=timeout, statement=limits.statement)
 
 
 def _format_key(table: Table, key: Key) -> dict[str, Optional[str]]:

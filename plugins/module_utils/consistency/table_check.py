@@ -363,8 +363,8 @@ def _without_snapshot(listed: TableInfo, replica: str, mode: str) -> TableResult
     return _uncompared_result(listed.named, replica, mode, findings.SKIPPED, "no_snapshot", why, step)
 
 
-def _lagging_result(named: TableName, replica: str, mode: str, patience: float) -> TableResult:
-    why = f"the replica did not catch up within {patience:g} s"
+def _lagging_result(named: TableName, replica: str, mode: str, timeout: float) -> TableResult:
+    why = f"the replica did not catch up within {timeout:g} s"
     return _uncompared_result(
         named,
         replica,

@@ -25,12 +25,12 @@ class Thresholds:
     """Throttling thresholds; 0 disables one.
 
     A server is busy above ``threads_running`` (not counting the check's own thread) or above ``latency`` seconds. After
-    ``patience`` seconds of waiting the next chunk is read anyway, so that the run finishes.
+    ``max_wait`` seconds of waiting the next chunk is read anyway, so that the run finishes.
     """
 
     threads_running: int = 0
     latency: float = 0.0
-    patience: float = 60.0
+    max_wait: float = 60.0
 
 
 @dataclasses.dataclass(frozen=True)
@@ -100,7 +100,7 @@ class Throttle:
         if not (self._bounds.threads_running or self._bounds.latency):
             return
         began = self._clock()
-        ends = min(began + self._bounds.patience, self._until)
+        ends = min(began + self._bounds.max_wait, self._until)
         logged = ""
         for number in range(1_000_000):
             why = busy([self._load(name) for name in self._names], self._bounds)

@@ -475,31 +475,31 @@ def check_primary_down(start: Start, before: Observation, after: Observation) ->
 
     Return None if nothing was received: the receivers only appear connected, because a hung host closes no connections.
     """
-    heard = verdicts.progressed(before, after, start.old_primary_uuid)
+    still_receiving = verdicts.progressed(before, after, start.old_primary_uuid)
     if start.cut:
-        return _not_partitioned(start, heard) if len(heard) >= start.term.k else None
+        return _not_partitioned(start, still_receiving) if len(still_receiving) >= start.term.k else None
     primary_state = after.by_uuid(start.old_primary_uuid)
-    if not heard and primary_state is None:
+    if not still_receiving and primary_state is None:
         return None
     return make_refusal(
         make_reason(
             "primary_alive_elsewhere",
             f"{start.old_primary} is unreachable from this host, but alive according to"
-            f" {', '.join(heard) or 'a second check'}",
+            f" {', '.join(still_receiving) or 'a second check'}",
             "Check the network between the control host and the primary. Nothing was changed.",
-            heard_by=heard,
+            heard_by=still_receiving,
         )
     )
 
 
-def _not_partitioned(start: Start, heard: Sequence[str]) -> Refusal:
+def _not_partitioned(start: Start, still_receiving: Sequence[str]) -> Refusal:
     return make_refusal(
         make_reason(
             "replication_not_cut",
-            f"{start.old_primary} is not partitioned: it replicates to {', '.join(heard)} and waits for"
+            f"{start.old_primary} is not partitioned: it replicates to {', '.join(still_receiving)} and waits for"
             f" {start.term.k}, so it can acknowledge commits",
             "Nothing was changed. If writes on the primary still hang, check its disk and its locks.",
-            heard_by=list(heard),
+            heard_by=list(still_receiving),
             k=start.term.k,
         )
     )

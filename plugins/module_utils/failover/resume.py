@@ -57,7 +57,7 @@ def carry_over_last_state(run: Run, start: Start) -> None:
 def _carry_over(run: Run, record: Mapping[str, Any]) -> None:
     """Adopt an earlier run's record of the old primary's semi-sync state, and journal it: this run may die too."""
     run.carried = CarriedSemiSyncState(
-        proofs.testimony_from_result(record["testimony"]),
+        proofs.semi_sync_report_from_result(record["testimony"]),
         GtidSet.parse(record["received"]),
         record["revision"],
         record["old_primary_uuid"],

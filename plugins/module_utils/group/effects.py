@@ -154,9 +154,9 @@ class Effects:
     def _probe_login(self, step: steps.ProbeLogin) -> None:
         """Test the recovery password, for the accounts that may log in from this host."""
         session = self._pool.session(step.on)
-        from_here = {"%", *metadata.hosts_of(session, self._pool.login.user, within=self._within)}
+        local_hosts = {"%", *metadata.hosts_of(session, self._pool.login.user, within=self._within)}
         for user in step.users:
-            if not from_here.issuperset(metadata.hosts_of(session, user, within=self._within)):
+            if not local_hosts.issuperset(metadata.hosts_of(session, user, within=self._within)):
                 continue
             with contextlib.suppress(ConnectFailed):
                 if not self._recovery_password_works(step.on, user):

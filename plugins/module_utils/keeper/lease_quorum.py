@@ -71,13 +71,13 @@ class Answer:
 
 @dataclasses.dataclass(frozen=True)
 class LocalSemiSync:
-    """This server's own semi-sync state (``said``), and the local clock before it was queried.
+    """This server's own semi-sync state (``heartbeat``), and the local clock before it was queried.
 
     ``sending``: the server_uuids of the replicas that it is sending an event to.
     """
 
     asked_at: float
-    said: Heartbeat
+    heartbeat: Heartbeat
     sending: frozenset[str] = frozenset()
 
 
@@ -115,7 +115,7 @@ def track_relay_growth(before: Optional[Answer], answer: Answer) -> Answer:
 
 def confirmed_at(answer: Answer, own: LocalSemiSync) -> Optional[float]:
     """Return the time for which the answer proves replication from this server; ``None`` if it proves nothing."""
-    if answer.receiver != ON or answer.source_uuid != own.said.server_uuid or not answer.acknowledges:
+    if answer.receiver != ON or answer.source_uuid != own.heartbeat.server_uuid or not answer.acknowledges:
         return None
     if answer.server_uuid in own.sending:
         return answer.asked_at
@@ -134,9 +134,9 @@ def confirmation(row: Membership, own: Optional[LocalSemiSync], answers: Sequenc
     :param own: this server must also report that it waits for k acknowledgements at that time. While no heartbeat
         returns, nothing else would show that semi-sync was turned off.
     """
-    if own is None or own.said.server_uuid != row.server_uuid:
+    if own is None or own.heartbeat.server_uuid != row.server_uuid:
         return None
-    if row.k and not (own.said.source_active and own.said.wait_count >= row.k):
+    if row.k and not (own.heartbeat.source_active and own.heartbeat.wait_count >= row.k):
         return None
     moments = []
     for answer in answers:

@@ -129,7 +129,7 @@ class QuorumState(SharedState):
 
     def put_own(self, own: LocalSemiSync) -> None:
         with self._condition:
-            self._own = dataclasses.replace(own, said=dataclasses.replace(own.said, sequence=self._sequence))
+            self._own = dataclasses.replace(own, heartbeat=dataclasses.replace(own.heartbeat, sequence=self._sequence))
 
     def own(self) -> Optional[LocalSemiSync]:
         with self._condition:
@@ -209,9 +209,9 @@ def _in_lower_case(row: TermRow) -> TermRow:
 def read_own(session: Session, term: int, clock: Clock, *, within: float = 1.0) -> LocalSemiSync:
     """Return the local server's semi-sync state, and the replicas that it is sending an event to."""
     asked_at = clock()
-    said = out_of_band_heartbeat.read_current(session, term, within=within)
+    heartbeat = out_of_band_heartbeat.read_current(session, term, within=within)
     sending = frozenset(str(row["replica"]) for row in session.query(SENDING, within=within))
-    return LocalSemiSync(asked_at, said, sending)
+    return LocalSemiSync(asked_at, heartbeat, sending)
 
 
 class ReplicaPoller(threading.Thread):
@@ -272,7 +272,7 @@ class ReplicaPoller(threading.Thread):
         own = self.quorum.own()
         # Send only state that was read after this replica's clock was; see ``server/out_of_band_heartbeat.py``.
         if own is not None and self._replica_clock is not None and own.asked_at >= self._replica_clock[1]:
-            self._last_sent = OutOfBandHeartbeat(own.said, self._replica_clock[0])
+            self._last_sent = OutOfBandHeartbeat(own.heartbeat, self._replica_clock[0])
             out_of_band_heartbeat.publish_heartbeat(session, self._last_sent, within=self._within)
         question = get_dialect(session, within=self._within).semi_sync_variable(REPLICA_QUERY)
         asked_at = self._clock()

@@ -269,8 +269,8 @@ def _obstacles(watched: ClusterState, term: TermRow, primary: str, lower_k: str)
         )
         return
     if len(answering) < required:
-        here = {mark.answer.server_uuid for mark in answering.values() if isinstance(mark.answer, Sample)}
-        absent = ", ".join(m.name for m in term.acknowledgers if m.server_uuid not in here)
+        reachable_uuids = {mark.answer.server_uuid for mark in answering.values() if isinstance(mark.answer, Sample)}
+        absent = ", ".join(m.name for m in term.acknowledgers if m.server_uuid not in reachable_uuids)
         yield f"{len(answering)} of {term.n} semi-sync replicas are reachable, {required} required (missing: {absent})"
         return
     left = len(answering) - len(unhealthy) - 1

@@ -132,8 +132,8 @@ class MemberState:
 
     * ``answer``: the newest poll result. ``sample``: the newest successful one.
     * ``silent_from``: when the first of the consecutive failed polls was sent. ``misses``: how many there are.
-    * ``quiet_from``: the latest time at which its progress can have stopped. ``heard_after``: when the last poll that
-      still saw the previous progress was sent.
+    * ``quiet_from``: the latest time at which its progress can have stopped. ``progressed_after``: when the last poll
+      that still saw the previous progress was sent.
     * ``bare_from``, ``arrived_after``: the same two for transactions only, without replication heartbeats.
     * ``beat_from``: like ``quiet_from``, for this member's copy of the primary's heartbeat row.
     * ``was_uuid``: the previous server_uuid at this address, if it has changed.
@@ -145,7 +145,7 @@ class MemberState:
     silent_from: float = 0.0
     misses: int = 0
     quiet_from: float = 0.0
-    heard_after: float = -math.inf
+    progressed_after: float = -math.inf
     bare_from: float = 0.0
     arrived_after: float = -math.inf
     beat_from: float = 0.0
@@ -265,12 +265,12 @@ def _update_member(was: Optional[MemberState], answer: Answer, began: Optional[f
     fresh = was is None or before is None or was.misses > 0 or late
     if fresh or was is None or before is None:
         quiet_from = bare_from = beat_from = answer.answered_at if began is None else max(began, answer.answered_at)
-        heard_after = arrived_after = -math.inf
+        progressed_after = arrived_after = -math.inf
     else:
-        quiet_from, heard_after, beat_from = was.quiet_from, was.heard_after, was.beat_from
+        quiet_from, progressed_after, beat_from = was.quiet_from, was.progressed_after, was.beat_from
         bare_from, arrived_after = was.bare_from, was.arrived_after
         if answer.progress != before.progress:
-            quiet_from, heard_after = answer.answered_at, before.asked_at
+            quiet_from, progressed_after = answer.answered_at, before.asked_at
         if answer.arrived != before.arrived:
             bare_from, arrived_after = answer.answered_at, before.asked_at
         if answer.beat != before.beat:
@@ -280,7 +280,7 @@ def _update_member(was: Optional[MemberState], answer: Answer, began: Optional[f
         answer=answer,
         sample=answer,
         quiet_from=quiet_from,
-        heard_after=heard_after,
+        progressed_after=progressed_after,
         bare_from=bare_from,
         arrived_after=arrived_after,
         beat_from=beat_from,
@@ -512,9 +512,9 @@ def _judge_unreachable(
         )
     if watched.late:
         return verdict(UNKNOWN, _LATE, poll_again=timing.confirm)
-    heard = [n for n, m in acks.items() if _receives(m, term, timing) and m.heard_after >= mark.silent_from]
-    evidence["heard_by"] = heard
-    connected = heard or (mark.closes and _attached(acks, term))
+    receiving = [n for n, m in acks.items() if _receives(m, term, timing) and m.progressed_after >= mark.silent_from]
+    evidence["heard_by"] = receiving
+    connected = receiving or (mark.closes and _attached(acks, term))
     closing = _shutdown_duration(acks, timing, term, mark, silence) if connected and len(acks) >= required else None
     if closing is not None:
         evidence["no_commit_for_s"] = round(closing, 3)
@@ -524,8 +524,8 @@ def _judge_unreachable(
         if left > 0:
             return verdict(UNKNOWN, only, poll_again=min(max(left, timing.fallen), timing.tick))
         return verdict(DEAD, f"{only}: mysqld is shutting down", suspected=DEAD)
-    if heard:
-        return verdict(CONTROLLER_CUT, f"{', '.join(heard)} still received from it")
+    if receiving:
+        return verdict(CONTROLLER_CUT, f"{', '.join(receiving)} still received from it")
     shortest = min(
         (seconds for n, seconds in quiet.items() if not _has_other_source(acks[n], term)),
         default=silence.asked_at - mark.silent_from,

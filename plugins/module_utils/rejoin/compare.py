@@ -284,18 +284,18 @@ class _Comparer:
     def _catch_up(self) -> None:
         """Wait until the rejoining server has applied the primary's current ``gtid_executed``."""
         gtids = executed(self._primary, within=self._statement_timeout())
-        patience = min(self._limits.catch_up, self._time_left())
-        if not wait_executed(self._returning, gtids, timeout=patience, statement=self._limits.statement):
-            raise _Aborted(f"{self._returning.name} did not catch up within {patience:g} s")
+        timeout = min(self._limits.catch_up, self._time_left())
+        if not wait_executed(self._returning, gtids, timeout=timeout, statement=self._limits.statement):
+            raise _Aborted(f"{self._returning.name} did not catch up within {timeout:g} s")
 
     def _rounds(self, read: Callable[[Session], Answer], settling: MismatchTracker[str]) -> None:
         """Repeat until each difference is confirmed or gone. The module docstring explains the read order."""
         for pause in ROW_PAUSES:
             if pause:
                 self._pause(pause)
-            there = read(self._primary)
+            on_primary = read(self._primary)
             self._catch_up()
-            settling.see(there, read(self._returning))
+            settling.see(on_primary, read(self._returning))
             if settling.settled:
                 return
 
@@ -381,19 +381,19 @@ class _Comparer:
         def read(session: Session) -> Answer:
             columns = self._query(session, COLUMNS, named)
             found = layout_of(columns, self._query(session, UNIQUE_KEYS, named))
-            seen["there" if session is self._primary else "here"] = found
+            seen["primary" if session is self._primary else "returning"] = found
             return {"layout": repr(found)}
 
         settling: MismatchTracker[str] = MismatchTracker(ROW_CONFIRMED_BY)
         self._rounds(read, settling)
-        there, here = seen["there"], seen["here"]
-        what, columns = layout_difference(there, here)
+        on_primary, on_returning = seen["primary"], seen["returning"]
+        what, columns = layout_difference(on_primary, on_returning)
         if what and settling.different:
             self._record_difference(Difference(named.schema, named.table, what, columns=columns))
         elif what:
             self._skip(f"{named.schema}.{named.table}: its definition keeps changing")
-        elif there is not None:
-            return _Table(named, there)
+        elif on_primary is not None:
+            return _Table(named, on_primary)
         # Neither server has the table: an archived transaction created it and was rolled back.
         return None
 
@@ -441,15 +441,15 @@ class _Comparer:
             self._report_rows(table, lookups, settling.different)
 
     def _report_rows(self, table: _Table, lookups: Sequence[Lookup], different: Mapping[str, Mismatch]) -> None:
-        there, here = self._details(table, lookups)
+        on_primary, on_returning = self._details(table, lookups)
         for identity, each in different.items():
             if not table.layout.key:
                 what = "count"
-            elif each.there is None or each.here is None:
-                what = "only_on_returning" if each.there is None else "only_on_primary"
+            elif each.on_primary is None or each.on_replica is None:
+                what = "only_on_returning" if each.on_primary is None else "only_on_primary"
             else:
                 what = "row"
-            theirs, ours = there.get(identity, {}), here.get(identity, {})
+            theirs, ours = on_primary.get(identity, {}), on_returning.get(identity, {})
             indexes = [
                 index for index in range(len(table.layout.columns)) if theirs.get(f"d{index}") != ours.get(f"d{index}")
             ]
@@ -474,13 +474,13 @@ class _Comparer:
             table.named.schema, table.named.table, table.layout, lookups, reveal=self._reveal
         )
         try:
-            there, here = (
+            on_primary, on_returning = (
                 {str(row["identity"]): row for row in self._query(session, sql, values)}
                 for session in (self._primary, self._returning)
             )
         except (StatementFailed, _Aborted):
             return {}, {}
-        return there, here
+        return on_primary, on_returning
 
     # Statements
 
@@ -506,8 +506,8 @@ class _Comparer:
         self._rounds(read, settling)
         for each in settling.different.values():
             kind = "definition"
-            if each.there is None or each.here is None:
-                kind = "only_on_returning" if each.there is None else "only_on_primary"
+            if each.on_primary is None or each.on_replica is None:
+                kind = "only_on_returning" if each.on_primary is None else "only_on_primary"
             self._record_difference(Difference(named.schema, named.table, kind))
         if settling.restless:
             self._skip(f"{named.schema}.{named.table}: its definition keeps changing")

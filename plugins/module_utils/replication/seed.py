@@ -51,7 +51,7 @@ class Request:
     * ``replicate``: make the recipient replicate from the primary afterwards.
     * ``free``: free bytes on its data volume, if known.
     * ``restored``: the address of a restored backup to clone instead of a member. It does not count as a member.
-    * ``foretold``: the predicted state of that donor, for check mode before it exists.
+    * ``predicted_donor``: the predicted state of that donor, for check mode before it exists.
     * ``pause_after``: seconds after which to return while the copy continues; 0 waits for its end.
     * ``under_way``: the value of such an early return, to continue from.
     """
@@ -65,7 +65,7 @@ class Request:
     pause_after: float = 0.0
     under_way: Optional[PreparedClone] = None
     restored: Optional[Member] = None
-    foretold: Optional[PredictedDonor] = None
+    predicted_donor: Optional[PredictedDonor] = None
 
 
 @dataclasses.dataclass(frozen=True)
@@ -197,7 +197,7 @@ class _Seeding:
         self, observation: Observation, facts: dict[str, CloneFacts]
     ) -> tuple[Observation, dict[str, CloneFacts]]:
         """Add the predicted state of a restored backup that is not running yet."""
-        restored, predicted = self._request.restored, self._request.foretold
+        restored, predicted = self._request.restored, self._request.predicted_donor
         own = facts.get(self._request.recipient)
         if restored is None or predicted is None or own is None or restored.name in observation.states:
             return observation, facts

@@ -27,8 +27,8 @@ Answer = Mapping[str, str]
 class Mismatch(NamedTuple):
     """An unresolved mismatch: the content on the primary, on the replica, and the count of consecutive rounds."""
 
-    there: Optional[str]
-    here: Optional[str]
+    on_primary: Optional[str]
+    on_replica: Optional[str]
     times: int
 
 
@@ -49,7 +49,7 @@ class MismatchTracker(Generic[K]):
             primary_content, replica_content = on_primary.get(identity), on_replica.get(identity)
             if primary_content != replica_content:
                 earlier = (self.open or {}).get(identity)
-                times = earlier.times + 1 if earlier and earlier.there == primary_content else 1
+                times = earlier.times + 1 if earlier and earlier.on_primary == primary_content else 1
                 left[identity] = Mismatch(primary_content, replica_content, times)
         self.open = left
 

@@ -239,8 +239,8 @@ def _not_moved(datadir: str, current: Mapping[str, str], proposed: Mapping[str, 
     system = re.split("[:;]", proposed.get("innodb_data_file_path", "ibdata1"))[0]
     for option, markers in {"innodb_data_home_dir": (system,), **_INNODB_DIRECTORY_MARKERS}.items():
         was, then = (os.path.normpath(os.path.join(datadir, each.get(option, ""))) for each in (current, proposed))
-        there = [any(os.path.exists(os.path.join(place, marker)) for marker in markers) for place in (was, then)]
-        if there == [True, False]:
+        has_files = [any(os.path.exists(os.path.join(place, marker)) for marker in markers) for place in (was, then)]
+        if has_files == [True, False]:
             yield option, Change(was, then)
 
 

@@ -89,19 +89,19 @@ class Proof:
             "k": self.k,
             "required": self.required,
             "frozen": list(self.frozen),
-            "testimony": testimony_as_result(self.testimony),
+            "testimony": semi_sync_report_as_result(self.testimony),
             "evidence": [dataclasses.asdict(fact) for fact in self.facts],
             "missing": [dataclasses.asdict(item) for item in self.missing],
         }
 
 
-def testimony_as_result(testimony: SemiSyncReport) -> dict[str, Any]:
-    """Serialize the last reported semi-sync state; ``testimony_from_result`` is the inverse."""
+def semi_sync_report_as_result(testimony: SemiSyncReport) -> dict[str, Any]:
+    """Serialize the last reported semi-sync state; ``semi_sync_report_from_result`` is the inverse."""
     return dataclasses.asdict(testimony)
 
 
-def testimony_from_result(values: Mapping[str, Any]) -> SemiSyncReport:
-    """Parse the value that ``testimony_as_result`` wrote to a failover journal."""
+def semi_sync_report_from_result(values: Mapping[str, Any]) -> SemiSyncReport:
+    """Parse the value that ``semi_sync_report_as_result`` wrote to a failover journal."""
     beat = values["heartbeat"]
     return SemiSyncReport(
         **dict(values, reasons=tuple(values["reasons"]), heartbeat=Heartbeat(**beat) if beat else None)

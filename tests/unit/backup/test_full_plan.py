@@ -68,7 +68,7 @@ class World:
             )
         self.sources = {name: SourceFacts(FACTS) for name in self.states}
         self.silent: dict[str, NoAnswer] = {}
-        self.here = BackupHost(PROGRAMS[method], free=1 << 40, source=uuid(3))
+        self.backup_host = BackupHost(PROGRAMS[method], free=1 << 40, source=uuid(3))
 
     def state(self, name: str, **changes: Any) -> World:
         self.states[name] = dataclasses.replace(self.states[name], **changes)
@@ -92,12 +92,14 @@ class World:
         return self
 
     def host(self, **changes: Any) -> World:
-        self.here = dataclasses.replace(self.here, **changes)
+        self.backup_host = dataclasses.replace(self.backup_host, **changes)
         return self
 
     def decide(self) -> BackupPlan | Refusal:
         members = tuple(Member(f"db{n}", f"10.0.0.{n}") for n in (1, 2, 3))
-        return decide(self.options, Observation(members, {**self.states, **self.silent}), self.sources, self.here)
+        return decide(
+            self.options, Observation(members, {**self.states, **self.silent}), self.sources, self.backup_host
+        )
 
     def taken(self) -> BackupPlan:
         found = self.decide()

@@ -42,7 +42,7 @@ def gtids(last: int, of: str = PRIMARY) -> GtidSet:
     return GtidSet.parse(f"{of}:1-{last}")
 
 
-FORETOLD = PredictedDonor("8.4.6", gtids(80), 1 << 30, SETTINGS)
+PREDICTED_DONOR = PredictedDonor("8.4.6", gtids(80), 1 << 30, SETTINGS)
 OWN = CloneFacts(
     variables=dict.fromkeys(MATCHING_VARIABLES, "same") | {"max_allowed_packet": str(64 << 20)},
     plugins=frozenset({"clone", "InnoDB"}),
@@ -57,18 +57,21 @@ def primary(**changes: Any) -> ServerState:
 
 
 def decided(
-    foretold: PredictedDonor | None = FORETOLD, own: CloneFacts = OWN, first: ServerState | None = None, **state: Any
+    predicted_donor: PredictedDonor | None = PREDICTED_DONOR,
+    own: CloneFacts = OWN,
+    first: ServerState | None = None,
+    **state: Any,
 ) -> Verdict:
     new = ServerState("db4", NEW, 4, "8.4.6", EMPTY, read_only=True, super_read_only=True)
     silent = NoAnswer(BACKUP.name, "refused", "nothing listens there")
     answers = {
         "db1": first or primary(),
         "db4": dataclasses.replace(new, **state),
-        BACKUP.name: foretold.as_state(BACKUP.name) if foretold else silent,
+        BACKUP.name: predicted_donor.as_state(BACKUP.name) if predicted_donor else silent,
     }
     facts = {"db1": CloneFacts(), "db4": own}
-    if foretold:
-        facts[BACKUP.name] = foretold.as_facts(own)
+    if predicted_donor:
+        facts[BACKUP.name] = predicted_donor.as_facts(own)
     return decide(WANTED, Observation(MEMBERS, answers), facts)
 
 
@@ -81,7 +84,7 @@ def codes(verdict: Verdict) -> tuple[str, ...]:
 def test_restored_backup_is_a_donor_without_a_replication_source() -> None:
     found = decided()
     assert isinstance(found, Ready) and found.donor == BACKUP.name and found.data == 1 << 30
-    assert PredictedDonor.of(FORETOLD.as_dict()) == FORETOLD
+    assert PredictedDonor.of(PREDICTED_DONOR.as_dict()) == PREDICTED_DONOR
 
 
 AGAINST: dict[str, tuple[str, dict[str, Any]]] = {
@@ -104,7 +107,7 @@ AGAINST: dict[str, tuple[str, dict[str, Any]]] = {
 def test_refusal_is_predicted_before_the_restore(what: str) -> None:
     code, given = AGAINST[what]
     changes = {name: value for name, value in given.items() if name != "first"}
-    assert codes(decided(dataclasses.replace(FORETOLD, **changes), first=given.get("first"))) == (code,)
+    assert codes(decided(dataclasses.replace(PREDICTED_DONOR, **changes), first=given.get("first"))) == (code,)
 
 
 def test_restored_donor_must_exist_only_if_a_clone_is_needed() -> None:

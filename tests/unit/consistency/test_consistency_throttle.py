@@ -90,17 +90,17 @@ def test_own_thread_is_not_counted() -> None:
 
 
 @given(st.floats(0.1, 300), st.floats(0, 2), st.floats(0.01, 300))
-def test_wait_always_ends(patience: float, takes: float, until: float) -> None:
+def test_wait_always_ends(max_wait: float, takes: float, until: float) -> None:
     fake = Fake(lambda now: 50, takes)
-    pace = fake.pace(Thresholds(10, 0.001, patience), until=until)
+    pace = fake.pace(Thresholds(10, 0.001, max_wait), until=until)
     pace.wait()
     assert pace.overrun == 1
-    assert fake.now <= min(patience, until) + 1.6 + 2 * 2 * takes
+    assert fake.now <= min(max_wait, until) + 1.6 + 2 * 2 * takes
 
 
 def test_mutant_throttle_ignores_deadline() -> None:
     fake = Fake(lambda now: 50)
-    fake.pace(Thresholds(10, patience=60.0)).wait()
+    fake.pace(Thresholds(10, max_wait=60.0)).wait()
     assert fake.now > 59
 
 

@@ -99,7 +99,7 @@ def test_membership_record_is_read_once_and_semi_sync_state_every_time(quorum: Q
     assert [sql for sql, _values in server.said].count(schema.SELECT_TERM) == 1
     own = quorum.own()
     assert own and own.sending == {OTHER}
-    assert (own.said.server_uuid, own.said.term, own.said.sequence) == (ME, 7, 44)
+    assert (own.heartbeat.server_uuid, own.heartbeat.term, own.heartbeat.sequence) == (ME, 7, 44)
     quorum.order(serving=True, asking=True, revision=10)
     server.revision = 10
     reader.read(True)

@@ -185,12 +185,12 @@ def test_restored_backup_is_predicted_only_in_check_mode(monkeypatch: pytest.Mon
     seen: list[tuple[Any, ...]] = []
     monkeypatch.setattr(seed.clone_plan, "decide", lambda *given: seen.append(given) or stage.decide())
     backup = Member("the backup", "h9", 3306)
-    foretold = PredictedDonor("8.4.6", GtidSet.parse("00000001-0000-0000-0000-000000000000:1-9"), 7)
+    predicted_donor = PredictedDonor("8.4.6", GtidSet.parse("00000001-0000-0000-0000-000000000000:1-9"), 7)
     for check in (True, False):
-        stage.run(check_only=check, restored=backup, foretold=foretold)
+        stage.run(check_only=check, restored=backup, predicted_donor=predicted_donor)
     (planned, foreseen, facts), *done = seen
     assert planned.restored and planned.donor == backup.name
-    assert foreseen.states[backup.name].executed == foretold.executed and facts[backup.name].data == 7
+    assert foreseen.states[backup.name].executed == predicted_donor.executed and facts[backup.name].data == 7
     assert done and all(backup.name not in observation.states for _wanted, observation, _facts in done)
 
 

@@ -24,7 +24,7 @@ def test_difference_is_confirmed_when_primary_row_is_unchanged() -> None:
     for number in range(CONFIRMED_BY):
         assert not settling.settled and not settling.different
         settling.see({"a": "1"}, {"a": str(number + 2)})
-    assert settling.settled and settling.different["a"].there == "1"
+    assert settling.settled and settling.different["a"].on_primary == "1"
 
 
 def test_constantly_changing_row_is_not_a_difference() -> None:
@@ -34,11 +34,11 @@ def test_constantly_changing_row_is_not_a_difference() -> None:
     assert not settling.settled and not settling.different and len(settling.restless) == 1
 
 
-@pytest.mark.parametrize("there", [{}, {"a": "1"}])
-def test_row_on_only_one_server_differs(there: dict[str, str]) -> None:
+@pytest.mark.parametrize("on_primary", [{}, {"a": "1"}])
+def test_row_on_only_one_server_differs(on_primary: dict[str, str]) -> None:
     settling = MismatchTracker()
     for _number in range(CONFIRMED_BY):
-        settling.see(there, {} if there else {"a": "1"})
+        settling.see(on_primary, {} if on_primary else {"a": "1"})
     assert set(settling.different) == {"a"}
 
 
@@ -48,11 +48,11 @@ ANSWERS = st.dictionaries(st.sampled_from("abc"), st.sampled_from("012"), max_si
 @given(st.lists(st.tuples(ANSWERS, ANSWERS), min_size=1, max_size=8))
 def test_open_rows_never_matched_and_different_rows_were_stable(rounds: list[tuple[Any, Any]]) -> None:
     settling = MismatchTracker()
-    for there, here in rounds:
-        settling.see(there, here)
+    for on_primary, on_replica in rounds:
+        settling.see(on_primary, on_replica)
     assert settling.open is not None
     for identity in {*rounds[0][0], *rounds[0][1]}:
-        never_same = all(there.get(identity) != here.get(identity) for there, here in rounds)
+        never_same = all(on_primary.get(identity) != on_replica.get(identity) for on_primary, on_replica in rounds)
         assert (identity in settling.open) == never_same
     for identity in settling.different:
-        assert len({there.get(identity) for there, _here in rounds[-CONFIRMED_BY:]}) == 1
+        assert len({on_primary.get(identity) for on_primary, _on_replica in rounds[-CONFIRMED_BY:]}) == 1

@@ -290,8 +290,8 @@ def test_the_result_can_be_written_as_json(ill: bool) -> None:
 @pytest.mark.parametrize("ill", [False, True])
 def test_semi_sync_state_round_trips_through_the_journal(ill: bool) -> None:
     given = (case().but(2, heartbeats=()) if ill else case()).testimony
-    written = json.loads(json.dumps(proofs.testimony_as_result(given)))
-    assert proofs.testimony_from_result(written) == given
+    written = json.loads(json.dumps(proofs.semi_sync_report_as_result(given)))
+    assert proofs.semi_sync_report_from_result(written) == given
 
 
 FILTERED = {**GOOD_SETTINGS, "@filter.channel:.replicate_ignore_db": "big"}

@@ -234,7 +234,7 @@ def test_crash_during_a_large_transaction_is_proven_by_out_of_band_heartbeat() -
     assert (judged.holds, judged.way) == (True, "word")
     assert judged.heartbeat and judged.heartbeat.written_at == NOW - 0.4
     assert judged.gap_replica == pytest.approx(0.4)
-    assert proof.testimony_from_result(proof.testimony_as_result(judged)) == judged
+    assert proof.semi_sync_report_from_result(proof.semi_sync_report_as_result(judged)) == judged
 
 
 @pytest.mark.parametrize(("ago", "holds"), [(FRESH_WITHIN - 0.01, True), (FRESH_WITHIN + 0.01, False)])

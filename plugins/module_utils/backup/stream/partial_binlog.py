@@ -113,9 +113,9 @@ class PartialBinlog:
         # A file that was started without a key continues without one, and is encrypted once it is complete.
         self._key = key = None if os.path.exists(self.path) else key
         self.path += ENC if key else ""
-        there = os.path.exists(self.path) and os.path.getsize(self.path) > 0
-        self.contents = read(self._pieces()) if there else Contents()
-        valid_size = self.contents.size if there and self.contents.previous is not None else 0
+        has_data = os.path.exists(self.path) and os.path.getsize(self.path) > 0
+        self.contents = read(self._pieces()) if has_data else Contents()
+        valid_size = self.contents.size if has_data and self.contents.previous is not None else 0
         self._body = _Encrypted(self.path, valid_size, key) if key else _Plain(self.path, valid_size)
         if not valid_size:
             self.contents = Contents()
@@ -151,13 +151,13 @@ class PartialBinlog:
         :raises OSError: for example, the disk is full.
         """
         if self._overlap is not None:
-            local, there = self._overlap
+            local, source_hash = self._overlap
             known = self.size - self._at
-            there.update(data[:known])
+            source_hash.update(data[:known])
             self._at += len(data[:known])
             if self._at < self.size:
                 return
-            if there.hexdigest() != local:
+            if source_hash.hexdigest() != local:
                 raise HaError(
                     "stream_diverged",
                     f"{self.file} of the source differs from the file that was received",

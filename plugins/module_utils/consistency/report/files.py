@@ -24,8 +24,7 @@ from typing import Any, Mapping, Optional
 from ... import durable_file
 from ...coerce import real, utc
 from ...errors import HaError, defect
-from . import formatting as report_words
-from . import metrics
+from . import formatting, metrics
 from . import page as report_page
 
 KEEP = 50
@@ -139,7 +138,7 @@ def write_failure(error: HaError, now: float, place: ReportDestination) -> None:
 
 def _passed_now(report: Mapping[str, Any]) -> Optional[float]:
     """Return this run's start time if it passed."""
-    return real(report.get("started_at")) if report_words.passed(report) else None
+    return real(report.get("started_at")) if formatting.passed(report) else None
 
 
 def _passed_before(place: ReportDestination) -> tuple[Optional[float], Optional[HaError]]:

@@ -105,7 +105,9 @@ def _has_parent(key: ForeignKey, ours: str) -> str:
 
     def is_in(table: str) -> str:
         pairs = zip(key.columns, key.parent_columns)
-        return " AND ".join(f"{table}.{quoted(there)} = {ours}.{quoted(here)}" for here, there in pairs)
+        return " AND ".join(
+            f"{table}.{quoted(parent_column)} = {ours}.{quoted(column)}" for column, parent_column in pairs
+        )
 
     none = " OR ".join(f"{ours}.{quoted(name)} IS NULL" for name in key.columns)
     return (

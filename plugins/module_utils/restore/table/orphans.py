@@ -62,5 +62,7 @@ def _qualified_column(restored: Facts, column: str) -> str:
 
 def _missing(restored: Facts, other: TableName, pairs: Sequence[tuple[str, str]]) -> str:
     """Return an SQL condition: the other table has no matching row. ``pairs``: (restored column, other column)."""
-    same = " AND ".join(f"other.{quoted(there)} = {_qualified_column(restored, here)}" for here, there in pairs)
+    same = " AND ".join(
+        f"other.{quoted(other_column)} = {_qualified_column(restored, column)}" for column, other_column in pairs
+    )
     return f"NOT EXISTS (SELECT 1 FROM {table_sql(other)} AS other WHERE {same})"
