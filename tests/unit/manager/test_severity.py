@@ -93,6 +93,14 @@ def test_action_text(found: dict[str, Any], doing: str) -> None:
     assert severity.assess("ledger", found, NOW).doing == doing
 
 
+def test_warning_on_a_healthy_cluster_does_not_read_as_just_healthy() -> None:
+    headlines = [
+        severity.headline_with_duration(severity.assess(name, STATES[name], NOW), STATES[name], NOW)
+        for name in ("healthy", "would_act")
+    ]
+    assert headlines == ["OK: healthy for 3 d", "WARNING: healthy for 3 d, but needs attention"]
+
+
 def test_hold_reason_is_not_repeated() -> None:
     found = cluster(verdict="unknown", action="waiting", reasons=["db1 is late."], held_by=["db1 is late.", "Wait."])
     assert severity.holds(found) == ("Wait.",)

@@ -370,7 +370,8 @@ def _covered(entry: Fields) -> str:
         return text(None)
     width = round(min(max(covered, 0), 1) * 70)
     return (
-        f'<svg class="bar" viewBox="0 0 70 8" aria-hidden="true"><rect width="{width}" height="8"/></svg>'
+        f'<svg class="bar" viewBox="0 0 70 8" preserveAspectRatio="none" aria-hidden="true">'
+        f'<rect width="{width}" height="8"/></svg>'
         f"<small>{text(report_words.percent(covered))}</small>"
     )
 

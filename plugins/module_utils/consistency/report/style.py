@@ -61,7 +61,7 @@ tr.first td{border-top:1px solid var(--line)}
 .pair{display:inline-block;margin:0 .9rem .1rem 0}.pair>span:first-child{color:var(--soft);margin-right:.35em}
 .bar{display:inline-block;width:70px;height:8px;border-radius:4px;border:1px solid var(--faint);overflow:hidden;
 vertical-align:.05em;margin-right:.45em}
-.bar rect{fill:var(--bar)}td.covered,td.tally{white-space:nowrap}
+.bar rect{fill:var(--bar)}.phase{color:var(--bar-strong)}td.covered,td.tally{white-space:nowrap}
 pre{background:var(--paper);border:1px solid var(--line);border-radius:6px;padding:.7rem .8rem;white-space:pre-wrap;
 overflow-wrap:anywhere;margin:.4rem 0 0}
 details>summary{font-size:.86rem;margin-top:.5rem}

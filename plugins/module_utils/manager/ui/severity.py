@@ -422,13 +422,14 @@ def since(assessment: Assessment, cluster: Fields) -> Any:
 def headline_with_duration(assessment: Assessment, cluster: Fields, now: float) -> str:
     """Return the headline with severity and duration: ``CRITICAL: write outage for 95 s: primary dead``."""
     lasted = age(since(assessment, cluster), now)
+    suffix = "" if lasted is None else f" for {format_duration(lasted, coarse=True)}"
     if assessment.impact:
-        impact = (
-            assessment.impact if lasted is None else f"{assessment.impact} for {format_duration(lasted, coarse=True)}"
-        )
+        impact = assessment.impact + suffix
         return with_severity(assessment.level, f"{impact}: {dataclasses.replace(assessment, impact='').headline}")
-    state = assessment.state if lasted is None else f"{assessment.state} for {format_duration(lasted, coarse=True)}"
-    return with_severity(assessment.level, f"{state}, {assessment.doing}" if assessment.doing else state)
+    # The verdict is healthy, and the warning has another cause, such as an unacknowledged recovery.
+    unexplained = assessment.level == NOTICE and assessment.state == "healthy"
+    state, doing = assessment.state + suffix, assessment.doing or ("but needs attention" if unexplained else "")
+    return with_severity(assessment.level, f"{state}, {doing}" if doing else state)
 
 
 def _commands(name: str, cluster: Fields, open_recovery: Fields) -> tuple[str, ...]:

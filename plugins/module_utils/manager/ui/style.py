@@ -15,7 +15,7 @@ h2{font-size:1.05rem;margin:2rem 0 .7rem}
 h3{font-size:.95rem;margin:1.1rem 0 .4rem;display:flex;align-items:center;gap:.45rem}
 h4{font-size:.78rem;margin:.1rem 0 .15rem;font-weight:600;color:var(--soft)}
 .empty{color:var(--soft);padding:.6rem 0}
-time,.since{white-space:nowrap}
+time{white-space:nowrap}.since{display:block}
 nav+header{margin-bottom:1rem}
 nav{font-size:.9rem;margin-bottom:.6rem}
 .sign.person,.totals .person b,.card.person>header b{color:var(--bad)}
@@ -71,7 +71,7 @@ border-left:2px solid var(--faint)}
 .replicas::before{content:"";position:absolute;left:0;top:calc(50% - 1px);width:.9rem;border-top:2px solid var(--faint)}
 .wire{position:relative;align-self:stretch;display:flex;align-items:center;justify-content:center;padding-left:.9rem}
 .wire i{position:absolute;left:.9rem;right:0;top:calc(50% - 1px);border-top:2px solid var(--faint)}
-.wire small{position:relative;background:var(--card);padding:0 .25rem;font-size:.74rem;
+.wire small{position:relative;background:var(--card);margin:0 .3rem;padding:0 .2rem;font-size:.74rem;
 line-height:1.15;text-align:center}
 .wire.on i{border-top-color:var(--well)}
 .wire.trying i{border-top-style:dashed;border-top-color:var(--notice)}.wire.trying small{color:var(--notice)}
