@@ -26,6 +26,7 @@ GROUND = frozenset({"gtid", "errors", "refusal", "coerce", "units"})
 _READING = frozenset({"ground", "server", "topology"})
 _SERVICE = frozenset({"config_file", "durable_file", "fault_points"})
 _SEMI_SYNC = _READING | {"binlog", "clone", "replication"}
+_REPORTING = frozenset({"prometheus", "html_frame", "html_style"})
 
 # Which rooms a room may use besides itself. A room that is not here is a finding: decide where it belongs.
 ROOMS: dict[str, frozenset[str]] = {
@@ -47,19 +48,15 @@ ROOMS: dict[str, frozenset[str]] = {
     "failover": _SEMI_SYNC | {"durable_file", "fault_points", "journal"},
     "rejoin": _SEMI_SYNC | _SERVICE | {"rows"},
     "keeper": _READING | {"config_file", "http_service", "prometheus"},
-    "consistency": _SEMI_SYNC | {"rows", "config_file", "durable_file", "prometheus", "html_frame", "html_style"},
+    "consistency": _SEMI_SYNC | _REPORTING | {"rows", "config_file", "durable_file"},
     # Who calls it has the copy compared: a backup that vouches for itself proves nothing.
     "backup": _SEMI_SYNC | _SERVICE | {"rows", "http_service"},
-    "restore": _SEMI_SYNC | _SERVICE | {"rows", "http_service", "backup", "consistency"},
-    "verification": _SEMI_SYNC
-    | _SERVICE
-    | {"rows", "http_service", "backup", "restore", "consistency", "html_frame", "html_style"},
+    "restore": _SEMI_SYNC | _REPORTING | _SERVICE | {"rows", "http_service", "backup", "consistency"},
+    "verification": _SEMI_SYNC | _REPORTING | _SERVICE | {"rows", "http_service", "backup", "restore", "consistency"},
     # InnoDB Cluster. It and the rooms of semi-sync do not know each other; the manager knows both.
     "group": _READING | {"clone", "journal"} | _SERVICE,
     "router": frozenset({"ground", "server"}) | _SERVICE,
-    "manager": _SEMI_SYNC
-    | _SERVICE
-    | {"http_service", "prometheus", "journal", "failover", "group", "html_frame", "html_style"},
+    "manager": _SEMI_SYNC | _REPORTING | _SERVICE | {"http_service", "journal", "failover", "group"},
 }
 DECIDERS = frozenset(
     {"plan", "policy", "verdict", "election", "lease", "fence_plan", "lease_quorum", "durability", "proof", "diagnose"}
