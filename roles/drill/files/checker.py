@@ -1,20 +1,20 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The drill's checker: holds what the writer was told against what every server has.
+"""The drill's checker: compares the outcomes that the writer logged with the rows on every server.
 
 Input: `--config FILE`, a JSON object (mode 0600; times in seconds unless the key says otherwise):
 
-    writer_log              path of the writer's JSON lines, ended or not
+    writer_log              path of the writer's JSON lines, complete or not
     servers                 [{"name", "address", "port"=3306, "role"}, ...]   role: "primary" (exactly one: the
-                            server that survived) or "replica" (also an old primary that was brought back)
+                            surviving server) or "replica" (including a rejoined old primary)
     output                  path of the JSON document that is written
     user, password          an account with SELECT on lossless_drill.*
-    old_primary_uuid=null, new_primary_uuid=null   null: there was none, or nobody knows
-    fault_at=null           wall-clock time at which the fault was made
-    promoted_at=null        wall-clock time at which the promotion was done
-    clock_tolerance_ms=0    how far the clocks of this host and of the one that took `promoted_at` may be apart
-    replica_timeout=30      time for replicas to have applied what the primary has
+    old_primary_uuid=null, new_primary_uuid=null   null: none, or unknown
+    fault_at=null           wall-clock time of the fault injection
+    promoted_at=null        wall-clock time of the promotion
+    clock_tolerance_ms=0    maximum clock skew between this host and the host that recorded `promoted_at`
+    replica_timeout=30      how long to wait for a replica to apply the primary's transactions
     bin_ms=100              width of the bins of the write rate
-    list_limit=100          how many ids a list holds at most (counts are always complete)
+    list_limit=100          maximum number of ids in a list (counts are always complete)
     connect_timeout=0.3, handshake_timeout=1, read_timeout=60, tls, tls_ca, tls_verify_identity   see drill_mysql.py
 
 Output: one JSON document. `monotonic` and `wall` are seconds of the writer's host; a *list* is {"count", "ids"}.
@@ -30,15 +30,15 @@ Output: one JSON document. `monotonic` and `wall` are seconds of the writer's ho
     servers [{name, role, server_uuid, version, error, caught_up, rows, lost, present_unknown, absent_unknown,
               phantom, alien, altered, not_on_primary (lists), balances {accounts, mismatches (list)}}]
 
-lost: acknowledged and absent. phantom: logged as failed and present. alien: present and never logged. altered:
-present with another account or amount than its id calls for. not_on_primary: present here, absent on the primary.
-absent_unknown and present_unknown: the two ways in which an unknown outcome may rightly end.
+lost: acknowledged but absent. phantom: logged as failed but present. alien: present but never logged. altered:
+present with an account or amount that does not match its id. not_on_primary: present here, absent on the primary.
+absent_unknown and present_unknown: the two valid results of an unknown outcome. deposed: the demoted old primary.
 
-write_outage_ms: from the last acknowledgement by the old primary before, to the first acknowledgement by the new
-primary; null when either is missing.
+write_outage_ms: from the old primary's last acknowledgement before the new primary's first one, to that first one;
+null if either is missing.
 
-Exit status: 0 when it did its job, whatever it found; 1 when it could not (the log or the primary cannot be read,
-nothing can be written); 2 for a bad configuration. A replica that cannot be read is an `error` in the output.
+Exit status: 0 if the check ran, whatever it found; 1 if it could not run (the log or the primary is unreadable, or the
+output cannot be written); 2 for an invalid configuration. An unreadable replica is reported as `error` in the output.
 """
 
 from __future__ import annotations
@@ -53,14 +53,14 @@ from typing import Any
 import pymysql
 from drill_common import (
     EXIT_BAD_CONFIG,
-    EXIT_COULD_NOT,
     EXIT_DONE,
+    EXIT_FAILED,
     ConfigError,
     capped,
     config_path,
     entry_of,
     load_config,
-    moment,
+    parse_timestamp,
     positive,
     read_json_lines,
     reject_unknown,
@@ -92,7 +92,7 @@ SNAPSHOT = "START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY"
 
 
 class CheckError(Exception):
-    """The check itself cannot be done; nothing is known about the drill."""
+    """The check could not run, so the result of the drill is unknown."""
 
 
 # --- the writer's log -----------------------------------------------------------------------------------------
@@ -100,7 +100,7 @@ class CheckError(Exception):
 
 @dataclass(frozen=True)
 class Outcome:
-    """One line of the log. Times in seconds; monotonic but for `ended_wall`."""
+    """One outcome line of the log. Times are in seconds, and monotonic except for `ended_wall`."""
 
     identifier: int
     outcome: str
@@ -112,7 +112,7 @@ class Outcome:
     unread: float = 0.0
 
     def moment(self) -> dict[str, Any]:
-        """How the output names one acknowledgement."""
+        """Return this acknowledgement as it appears in the output."""
         return {
             "id": self.identifier,
             "server_uuid": self.server_uuid,
@@ -123,7 +123,7 @@ class Outcome:
 
 @dataclass
 class WriterLog:
-    """The whole log, outcomes in the order of their end."""
+    """The parsed log, with outcomes sorted by end time."""
 
     run: int
     accounts: int
@@ -139,8 +139,8 @@ class WriterLog:
 
 
 def read_log(lines: Iterable[dict[str, Any]]) -> WriterLog:
-    """Gather the log's lines. Raises CheckError when it has no start line; malformed lines are only counted."""
-    lines = iter(lines)  # what comes before the start line is kept, and the rest is read on from there
+    """Parse the log's lines and count the malformed ones. Raises CheckError if there is no start line."""
+    lines = iter(lines)  # keep the lines before the start line, then continue reading after it
     log: WriterLog | None = None
     early: list[dict[str, Any]] = []
     for line in lines:
@@ -149,17 +149,17 @@ def read_log(lines: Iterable[dict[str, Any]]) -> WriterLog:
             break
         early.append(line)
     if log is None:
-        raise CheckError("the writer's log has no start line: the writer never began to write")
+        raise CheckError("the writer's log has no start line: the writer never started writing")
     for line in [*early, *lines]:
-        _gather(log, line)
+        _add_line(log, line)
     log.outcomes.sort(key=lambda outcome: outcome.ended)
     return log
 
 
-def _gather(log: WriterLog, line: dict[str, Any]) -> None:
+def _add_line(log: WriterLog, line: dict[str, Any]) -> None:
     kind = line.get("type")
     if kind == "outcome":
-        outcome = _outcome(line)
+        outcome = _parse_outcome(line)
         if outcome is None:
             log.malformed += 1
         else:
@@ -172,8 +172,8 @@ def _gather(log: WriterLog, line: dict[str, Any]) -> None:
         log.malformed += 1
 
 
-def _outcome(line: dict[str, Any]) -> Outcome | None:
-    """None for a line that lacks something: it is counted as malformed, not repaired."""
+def _parse_outcome(line: dict[str, Any]) -> Outcome | None:
+    """Parse an outcome line. Return None for an incomplete line: it is counted as malformed, not repaired."""
     try:
         outcome = Outcome(
             identifier=int(line["id"]),
@@ -191,10 +191,10 @@ def _outcome(line: dict[str, Any]) -> Outcome | None:
 
 
 def expected_outcomes(outcomes: Iterable[Outcome]) -> tuple[dict[int, str], list[int]]:
-    """({id: outcome}, ids acknowledged more than once).
+    """Return ({id: outcome}, ids acknowledged more than once).
 
-    No id should be logged twice. If one is, an acknowledgement outweighs the rest, for it is a promise, and an
-    unknown outweighs a failure, for it promises less.
+    No id should be logged twice. If one is, "acknowledged" takes precedence because it is a guarantee, and "unknown"
+    takes precedence over "failed" because it claims less.
     """
     weight = {FAILED: 0, UNKNOWN: 1, ACKNOWLEDGED: 2}
     expected: dict[int, str] = {}
@@ -206,11 +206,11 @@ def expected_outcomes(outcomes: Iterable[Outcome]) -> tuple[dict[int, str], list
     return expected, sorted(identifier for identifier, times in acknowledged.items() if times > 1)
 
 
-# --- what the log alone tells: pure ---------------------------------------------------------------------------
+# --- analysis of the log alone: pure --------------------------------------------------------------------------
 
 
 def by_server(acknowledgements: list[Outcome]) -> dict[str, Any]:
-    """Count, first and last acknowledgement of every server."""
+    """Return the count, the first and the last acknowledgement of each server."""
     servers: dict[str, Any] = {}
     for outcome in acknowledgements:
         entry = servers.setdefault(str(outcome.server_uuid), {"count": 0, "first": outcome.moment()})
@@ -220,9 +220,9 @@ def by_server(acknowledgements: list[Outcome]) -> dict[str, Any]:
 
 
 def outage(acknowledgements: list[Outcome], old_uuid: str | None, new_uuid: str | None) -> dict[str, Any]:
-    """The write outage as the docstring of this program defines it, and the largest gap between any two answers.
+    """Return the write outage (see the module docstring) and the largest gap between two acknowledgements.
 
-    When the old primary's uuid is not known, every server but the new primary counts as old.
+    If the old primary's UUID is unknown, every server except the new primary counts as the old primary.
     """
     first_after = next((a for a in acknowledgements if new_uuid is not None and a.server_uuid == new_uuid), None)
     last_before = None
@@ -250,7 +250,7 @@ def _milliseconds(first: Outcome | None, second: Outcome | None) -> float | None
     return round((second.ended - first.ended) * 1000, 1) if first and second else None
 
 
-def deposed(
+def late_acknowledgements(
     acknowledgements: list[Outcome],
     old_uuid: str | None,
     new_uuid: str | None,
@@ -258,12 +258,12 @@ def deposed(
     tolerance_ms: float,
     limit: int,
 ) -> dict[str, Any]:
-    """Acknowledgements that a deposed primary must not have given.
+    """Return the commits that the old primary acknowledged after its demotion.
 
-    `started_after_new_primary` compares two moments of one clock: COMMIT was sent to the old primary after the new
-    one had acknowledged. `acknowledged_after_promotion` compares this host's wall clock with the one that took
-    `promoted_at`, and counts when the OK came, not when a busy writer read it. Each is null when it could not be
-    observed.
+    `started_after_new_primary` uses a single clock: COMMIT was sent to the old primary after the new primary's first
+    acknowledgement. `acknowledged_after_promotion` compares this host's wall clock with the clock that recorded
+    `promoted_at`, and uses the time at which the OK arrived, not the time at which a busy writer read it. Each is null
+    if it could not be observed.
     """
     old = [a for a in acknowledgements if old_uuid is not None and a.server_uuid == old_uuid]
     first_new = next((a for a in acknowledgements if new_uuid is not None and a.server_uuid == new_uuid), None)
@@ -281,10 +281,10 @@ def deposed(
 
 
 def write_rate(log: WriterLog, bin_ms: float) -> dict[str, Any]:
-    """Outcomes per bin, counted where they ended; bin 0 begins with the log's start line."""
+    """Count the outcomes per bin, by end time. Bin 0 begins at the log's start line."""
 
     def bin_of(ended: float) -> int:
-        # Rounded to microseconds: a difference of floats must not put 100 ms into the bin before.
+        # Round to microseconds, so that floating-point error cannot put 100 ms into the previous bin.
         return max(0, int(round((ended - log.origin_monotonic) * 1000, 3) // bin_ms))
 
     bins = bin_of(max((outcome.ended for outcome in log.outcomes), default=log.origin_monotonic)) + 1
@@ -299,7 +299,7 @@ def write_rate(log: WriterLog, bin_ms: float) -> dict[str, Any]:
 
 @dataclass
 class Comparison:
-    """What a server's rows are, held against the log. Lists of ids, in key order."""
+    """The result of comparing a server's rows with the log. The lists contain ids in key order."""
 
     rows: int = 0
     lost: list[int] = field(default_factory=list)
@@ -315,7 +315,7 @@ class Comparison:
 
 
 def compare(expected: dict[int, str], rows: Iterable[tuple[int, int, Decimal]], accounts: int) -> Comparison:
-    """Hold (id, account, amount) rows against {id: outcome}; reads the rows once, in any order."""
+    """Compare (id, account, amount) rows with {id: outcome}. The rows are read once, in any order."""
     result = Comparison()
     for identifier, account, amount in rows:
         result.rows += 1
@@ -340,7 +340,7 @@ def compare(expected: dict[int, str], rows: Iterable[tuple[int, int, Decimal]], 
 
 
 def compare_balances(sums: dict[int, Decimal], balances: dict[int, Decimal], limit: int) -> dict[str, Any]:
-    """The business check: every account's balance is the sum of its ledger rows; an account without rows has 0."""
+    """Check that each account's balance is the sum of its ledger rows (0 for an account without rows)."""
     wrong = [
         {"account": account, "balance": _money(balances.get(account)), "ledger": _money(sums.get(account, Decimal(0)))}
         for account in sorted(sums.keys() | balances.keys())
@@ -350,7 +350,7 @@ def compare_balances(sums: dict[int, Decimal], balances: dict[int, Decimal], lim
 
 
 def _money(amount: Decimal | None) -> str | None:
-    """Decimal as text: a float would round the very thing that is checked."""
+    """Return a decimal as a string, because a float would round the value being checked."""
     return None if amount is None else str(amount)
 
 
@@ -359,7 +359,7 @@ def _money(amount: Decimal | None) -> str | None:
 
 @dataclass(frozen=True)
 class Server:
-    """One server to read, and what the drill holds it for."""
+    """A server to read, and its expected role."""
 
     name: str
     address: str
@@ -368,8 +368,8 @@ class Server:
 
 
 @dataclass(frozen=True)
-class Reading:
-    """What one server was found to hold, or why it could not be read."""
+class ServerContents:
+    """The data read from one server, or the error that prevented reading it."""
 
     server: Server
     server_uuid: str | None = None
@@ -381,7 +381,7 @@ class Reading:
     error: dict[str, Any] | None = None
 
     def document(self, primary: Comparison | None, limit: int) -> dict[str, Any]:
-        """The output's entry for this server; lists are null where nothing could be read."""
+        """Return this server's output entry. The lists are null if the server could not be read."""
         found = self.comparison
         lists = {name: capped(getattr(found, name), limit) if found else None for name in Comparison.LISTS}
         extra = capped(sorted(found.present - primary.present), limit) if found and primary else None
@@ -401,8 +401,8 @@ class Reading:
 
 def read_server(
     server: Server, access: Access, log: WriterLog, expected: dict[int, str], wait_for: str, replica_timeout: float
-) -> Reading:
-    """Read one server in one snapshot, after it applied the GTID set `wait_for`. Never raises a database error."""
+) -> ServerContents:
+    """Read a server in one snapshot after it has applied the GTID set `wait_for`. Never raises a database error."""
     session = None
     try:
         session = open_session(server.address, server.port, access, autocommit=True)
@@ -410,19 +410,19 @@ def read_server(
             caught_up = _wait_for(cursor, wait_for, replica_timeout)
             cursor.execute("SELECT @@global.server_uuid, @@global.version, @@global.gtid_executed")
             uuid, version, executed = cursor.fetchone()
-            cursor.execute("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ")  # others ignore SNAPSHOT
+            cursor.execute("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ")  # SNAPSHOT needs this level
             cursor.execute(SNAPSHOT)
         comparison = compare(expected, _stream(session, LEDGER, log.run), log.accounts)
         balances = dict(_stream(session, BALANCES, log.run))
-        return Reading(server, uuid, version, executed, caught_up, comparison, balances)
+        return ServerContents(server, uuid, version, executed, caught_up, comparison, balances)
     except (pymysql.err.Error, OSError) as error:
-        return Reading(server, error=error_document(error, access))
+        return ServerContents(server, error=error_document(error, access))
     finally:
         discard(session)
 
 
 def _wait_for(cursor: Any, gtid_set: str, timeout: float) -> bool | None:
-    """True when the set is applied within `timeout` seconds; None when there is nothing to wait for."""
+    """Return whether the GTID set is applied within `timeout` seconds, or None if the set is empty."""
     if not gtid_set:
         return None
     cursor.execute("SELECT WAIT_FOR_EXECUTED_GTID_SET(%s, %s)", (gtid_set, timeout))
@@ -430,7 +430,7 @@ def _wait_for(cursor: Any, gtid_set: str, timeout: float) -> bool | None:
 
 
 def _stream(session: Any, query: str, run: int) -> Iterator[Any]:
-    """The rows of one run, fetched as they are consumed: only their ids are kept in this host's memory."""
+    """Stream the rows of one run, so that only their ids are kept in memory."""
     with session.cursor(SSCursor) as cursor:
         cursor.execute(query, run_bounds(run))
         yield from cursor.fetchall_unbuffered()
@@ -438,42 +438,42 @@ def _stream(session: Any, query: str, run: int) -> Iterator[Any]:
 
 def read_servers(
     servers: list[Server], access: Access, log: WriterLog, expected: dict[int, str], replica_timeout: float
-) -> list[Reading]:
-    """The primary first, then the replicas once each has what the primary had. Raises CheckError without a primary."""
+) -> list[ServerContents]:
+    """Read the primary, then each replica once it has caught up. Raises CheckError if the primary is unreadable."""
     primary = next(server for server in servers if server.role == "primary")
     first = read_server(primary, access, log, expected, "", replica_timeout)
     if first.error is not None:
-        raise CheckError(f"the primary {primary.name} cannot be read: {first.error['text']}")
-    readings = [first]
+        raise CheckError(f"cannot read the primary {primary.name}: {first.error['text']}")
+    all_contents = [first]
     for server in servers:
         if server is not primary:
-            readings.append(read_server(server, access, log, expected, first.gtid_executed, replica_timeout))
-    return readings
+            all_contents.append(read_server(server, access, log, expected, first.gtid_executed, replica_timeout))
+    return all_contents
 
 
 # --- the program ----------------------------------------------------------------------------------------------
 
 
 def servers_from(config: dict[str, Any]) -> list[Server]:
-    """The servers of a configuration. Raises ConfigError unless exactly one is the primary."""
+    """Return the configured servers. Raises ConfigError unless exactly one is the primary."""
     servers = []
     for entry in config["servers"]:
         required(entry, "name", "address", "role")
         if entry["role"] not in ("primary", "replica"):
-            raise ConfigError(f"server {entry['name']}: role has to be primary or replica")
+            raise ConfigError(f"server {entry['name']}: role must be primary or replica")
         servers.append(Server(str(entry["name"]), str(entry["address"]), int(entry.get("port", 3306)), entry["role"]))
     if sum(server.role == "primary" for server in servers) != 1:
-        raise ConfigError("exactly one server has to be the primary")
+        raise ConfigError("exactly one server must be the primary")
     return servers
 
 
-def judge_log(
+def analyze_log(
     log: WriterLog, config: dict[str, Any], expected: dict[int, str], duplicates: list[int], limit: int
 ) -> dict[str, Any]:
-    """The part of the output that needs no server."""
+    """Return the part of the output that is derived from the log alone."""
     acknowledgements = log.acknowledgements()
     old_uuid, new_uuid = config.get("old_primary_uuid") or None, config.get("new_primary_uuid") or None
-    fault_at = moment(config.get("fault_at"))
+    fault_at = parse_timestamp(config.get("fault_at"))
     counts = Counter(outcome.outcome for outcome in log.outcomes)
     return {
         "run": log.run,
@@ -489,11 +489,11 @@ def judge_log(
         else sum(a.ended_wall > fault_at for a in acknowledgements),
         "duplicate_acknowledgements": capped(duplicates, limit),
         "outage": outage(acknowledgements, old_uuid, new_uuid),
-        "deposed": deposed(
+        "deposed": late_acknowledgements(
             acknowledgements,
             old_uuid,
             new_uuid,
-            moment(config.get("promoted_at")),
+            parse_timestamp(config.get("promoted_at")),
             float(config.get("clock_tolerance_ms", 0)),
             limit,
         ),
@@ -503,31 +503,31 @@ def judge_log(
 
 
 def check(config: dict[str, Any]) -> dict[str, Any]:
-    """The whole output. Raises ConfigError, CheckError, or OSError when the log cannot be read."""
+    """Run the check and return its output. Raises ConfigError, CheckError, or OSError if the log is unreadable."""
     reject_unknown(config, KNOWN_KEYS)
     required(config, "writer_log", "servers", "output")
     access, servers = access_from(config, read_timeout=60.0), servers_from(config)
-    limit, patience = int(positive(config, "list_limit", 100)), positive(config, "replica_timeout", 30)
+    limit, replica_timeout = int(positive(config, "list_limit", 100)), positive(config, "replica_timeout", 30)
     log = read_log(read_json_lines(str(config["writer_log"])))
     expected, duplicates = expected_outcomes(log.outcomes)
-    readings = read_servers(servers, access, log, expected, patience)
-    primary = readings[0].comparison
+    all_contents = read_servers(servers, access, log, expected, replica_timeout)
+    primary = all_contents[0].comparison
     return {
-        **judge_log(log, config, expected, duplicates, limit),
-        "servers": [reading.document(primary, limit) for reading in readings],
+        **analyze_log(log, config, expected, duplicates, limit),
+        "servers": [contents.document(primary, limit) for contents in all_contents],
     }
 
 
 def main() -> int:
     try:
-        config = load_config(config_path("Hold the writer's log against what the servers have."))
+        config = load_config(config_path("Compare the writer's log with the rows on the servers."))
         write_json(str(config.get("output")), check(config))
     except ConfigError as error:
         print(f"checker: {error}", file=sys.stderr)
         return EXIT_BAD_CONFIG
     except (CheckError, OSError) as error:
         print(f"checker: {error}", file=sys.stderr)
-        return EXIT_COULD_NOT
+        return EXIT_FAILED
     return EXIT_DONE
 
 

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""How the drill's programs reach a MySQL server: one way to connect, one way to tell of an error.
+"""MySQL connections and error reporting for the drill programs.
 
-PyMySQL opens the session, but the socket is made here: only so can a connection to a host that vanished be given
-up by the kernel (TCP_USER_TIMEOUT), and be *asked* every second whether its peer still knows it (keep-alive), which
-is what tells a waiting client that its address has moved: the new holder answers the probe with a reset.
+PyMySQL opens the session, but the socket is created here in order to set two options. TCP_USER_TIMEOUT lets the kernel
+drop a connection to a host that has vanished. TCP keepalive probes the peer every second, which is how a waiting client
+learns that the VIP has moved: the new holder answers the probe with a reset.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ CONNECTION_KEYS = (
 
 @dataclass(frozen=True)
 class Access:
-    """Everything needed to open a session but the address. Times in seconds."""
+    """Everything needed to open a session except the address. Times in seconds."""
 
     user: str
     password: str
@@ -47,11 +47,11 @@ class Access:
     read_timeout: float
 
     def __repr__(self) -> str:
-        return f"Access(user={self.user!r})"  # the generated one would print the password
+        return f"Access(user={self.user!r})"  # the generated repr would print the password
 
 
 def access_from(config: dict[str, Any], read_timeout: float = 5.0) -> Access:
-    """The access that a configuration describes. Raises ConfigError, or OSError when the CA cannot be read."""
+    """Return the connection settings of a configuration. Raises ConfigError, or OSError if the CA is unreadable."""
     required(config, "user", "password")
     return Access(
         user=str(config["user"]),
@@ -64,15 +64,18 @@ def access_from(config: dict[str, Any], read_timeout: float = 5.0) -> Access:
 
 
 def _tls_context(config: dict[str, Any]) -> ssl.SSLContext | None:
-    """None without TLS; with a CA the chain is verified, and the name too if asked for; without one only encrypted."""
+    """Return the TLS context, or None without TLS.
+
+    With a CA, the chain is verified, and the host name too if requested. Without a CA, the connection is only
+    encrypted.
+    """
     authority = config.get("tls_ca")
     if not authority and not config.get("tls"):
         return None
     context = ssl.create_default_context(cafile=authority or None)
-    # Python 3.13 demands extensions that the certificates mysqld makes for itself do not have; the chain is still
-    # verified.
+    # Python 3.13 requires extensions that mysqld's auto-generated certificates lack. The chain is still verified.
     context.verify_flags &= ~getattr(ssl, "VERIFY_X509_STRICT", 0)
-    # Through a virtual address the server's name is seldom the one dialled: the name is checked only on request.
+    # A VIP is rarely a name in the server's certificate, so the host name is checked only on request.
     context.check_hostname = bool(authority and config.get("tls_verify_identity"))
     context.verify_mode = ssl.CERT_REQUIRED if authority else ssl.CERT_NONE
     return context
@@ -83,11 +86,11 @@ SESSION = (
     " transaction_isolation = 'REPEATABLE-READ', sql_mode = 'STRICT_TRANS_TABLES', time_zone = '+00:00',"
     " sql_select_limit = 18446744073709551615, sql_big_selects = 1, sql_safe_updates = 0, max_execution_time = 0"
 )
-"""What the drill's statements rest on, whatever the server's owner has set for all sessions."""
+"""The session settings that the drill's statements rely on, regardless of the server's global values."""
 
 
 def open_session(address: str, port: int, access: Access, autocommit: bool = False) -> Connection[Any]:
-    """Connect and authenticate. Raises pymysql.err.Error or OSError; leaves no socket behind when it does."""
+    """Connect and authenticate. On failure, close the socket and raise pymysql.err.Error or OSError."""
     session = pymysql.connect(
         host=address,
         port=port,
@@ -95,7 +98,7 @@ def open_session(address: str, port: int, access: Access, autocommit: bool = Fal
         password=access.password,
         charset="utf8mb4",
         ssl=access.tls,
-        # PyMySQL believes the greeting, which says ON whatever the session is going to inherit.
+        # PyMySQL trusts the server greeting, which reports autocommit ON whatever the session will inherit.
         autocommit=None,
         init_command=SESSION.format(int(autocommit)),
         read_timeout=access.handshake_timeout,
@@ -103,21 +106,21 @@ def open_session(address: str, port: int, access: Access, autocommit: bool = Fal
         defer_connect=True,
     )
     session.connect(_socket(address, port, access))
-    # A server that accepts and then says nothing (frozen, or its address gone) must cost the short time-out; a
-    # commit that waits for its acknowledgement may take the long one. PyMySQL has one setting for both.
+    # The short timeout applies to a server that accepts the connection and then does not respond (hung, or the VIP has
+    # moved). The long one applies to a commit that waits for its acknowledgement. PyMySQL has one setting for both.
     session._read_timeout = access.read_timeout  # type: ignore[attr-defined]
     return session
 
 
 class HostList:
-    """Connects as a driver with a host list does: to the first endpoint that accepts. Shared by all threads.
+    """Connects to the first endpoint that accepts, like a driver with a host list. Shared by all threads.
 
-    It does not ask for a server's role. An endpoint that leads to a replica shows as failed transactions.
+    It does not check the server's role. An endpoint that leads to a replica results in failed transactions.
     """
 
-    def __init__(self, endpoints: Sequence[Endpoint], opens: Callable[[str, int, Access], Any] = open_session) -> None:
+    def __init__(self, endpoints: Sequence[Endpoint], opener: Callable[[str, int, Access], Any] = open_session) -> None:
         self._endpoints = tuple(endpoints)
-        self._opens = opens
+        self._opener = opener
         self._last_good = 0
 
     def connect(self, access: Access) -> Any:
@@ -130,13 +133,13 @@ class HostList:
         return self._connect_to(last, access)
 
     def _connect_to(self, index: int, access: Access) -> Any:
-        session = self._opens(*self._endpoints[index], access)
+        session = self._opener(*self._endpoints[index], access)
         self._last_good = index
         return session
 
 
 def _socket(address: str, port: int, access: Access) -> socket.socket:
-    """A TCP connection that is given up after the read time-out, however its peer went away. Raises OSError."""
+    """Open a TCP connection that is dropped after the read timeout, however the peer disappears. Raises OSError."""
     connection = socket.create_connection((address, port), access.connect_timeout)
     connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
@@ -157,9 +160,9 @@ _LONGEST_TICK = 0.01
 
 
 def unread_for(session: Any) -> float:
-    """Seconds that the last answer has been on this host at least, by the kernel, which no busy process delays.
+    """Return a lower bound, in seconds, on how long ago the last response arrived on this host.
 
-    0 where the kernel does not say.
+    The kernel measures it, so a busy process does not distort it. Return 0 if the kernel does not report it.
     """
     try:
         info = session._sock.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, _LAST_DATA_RECEIVED.size)
@@ -169,23 +172,23 @@ def unread_for(session: Any) -> float:
 
 
 def discard(session: Connection[Any] | None) -> None:
-    """Close a session that is not to be used again, in whatever state it is."""
+    """Close a session that will not be reused, whatever its state."""
     if session is None or not session.open:
         return
-    # It is thrown away because it is broken: that closing it fails adds nothing.
+    # The session is already broken, so an error while closing it adds no information.
     with contextlib.suppress(pymysql.err.Error, OSError):
         session.close()
 
 
 def error_number(error: BaseException) -> int | None:
-    """The server's or PyMySQL's error number; None for errors that have none (sockets, TLS)."""
+    """Return the server's or PyMySQL's error number, or None for errors without one (sockets, TLS)."""
     if isinstance(error, pymysql.err.Error) and error.args and isinstance(error.args[0], int):
         return error.args[0] or None
     return None
 
 
 def error_document(error: BaseException, access: Access) -> dict[str, Any]:
-    """{"number": int or null, "text": str}, the text cut to 200 characters and without the password."""
+    """Return {"number": int or null, "text": str}, with the password masked and at most 200 characters of text."""
     parts = error.args[1:] if error_number(error) else error.args
     text = " ".join(str(part) for part in parts) or type(error).__name__
     if access.password:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A fault on this host, made on purpose, and its way back.
+"""Injects a fault on this host, or heals it.
 
 Usage: ``fault.py --config FILE``, as root on the database host. Input, a JSON object:
 
@@ -10,14 +10,14 @@ Usage: ``fault.py --config FILE``, as root on the database host. Input, a JSON o
 
 Output: one JSON object, {"fault", "action", "at", "pid"}; ``at`` in wall-clock seconds, taken just before the fault.
 
-    mysqld_kill             SIGKILL; systemd starts it again by its own rules
-    mysqld_kill_no_restart  SIGKILL, and systemd is told not to start it again until it is healed
-    mysqld_hang             SIGSTOP: connections stay open and nothing answers. Its way back is SIGKILL and a start:
-                            a deposed primary that woke up with commits still waiting could not be fenced by SQL
-    semi_sync_off           the primary stops waiting for acknowledgements: nothing is proven any more
+    mysqld_kill             SIGKILL; systemd restarts mysqld according to its restart policy
+    mysqld_kill_no_restart  SIGKILL, with systemd's automatic restart disabled until the fault is healed
+    mysqld_hang             SIGSTOP: connections stay open but get no response. Healed by SIGKILL and a start, because
+                            a demoted primary that resumed with commits still waiting could not be fenced by SQL
+    semi_sync_off           the primary stops waiting for acknowledgements, so zero loss can no longer be proven
     mysqld_stop             a clean stop through systemd, with the guarded stop path
 
-Each fault is looked at after it was made. Exit status: 0 done; 1 it had no effect or could not be done; 2 bad input.
+Each fault is verified after injection. Exit status: 0 done; 1 it had no effect or failed; 2 invalid input.
 """
 
 from __future__ import annotations
@@ -38,24 +38,24 @@ DEADLINE = 120.0
 
 
 class FaultFailed(Exception):
-    """The fault, or its way back, had no effect."""
+    """Injecting or healing the fault had no effect."""
 
 
 def systemctl(*arguments: str) -> str:
-    """Run systemctl; its output without the line end."""
-    done = subprocess.run(["systemctl", *arguments], capture_output=True, text=True, check=False, timeout=DEADLINE)
-    if done.returncode:
-        raise FaultFailed(f"systemctl {' '.join(arguments)}: {done.stderr.strip() or done.returncode}")
-    return done.stdout.strip()
+    """Run systemctl and return its stripped output."""
+    result = subprocess.run(["systemctl", *arguments], capture_output=True, text=True, check=False, timeout=DEADLINE)
+    if result.returncode:
+        raise FaultFailed(f"systemctl {' '.join(arguments)}: {result.stderr.strip() or result.returncode}")
+    return result.stdout.strip()
 
 
 def main_pid(unit: str) -> int:
-    """The process id of mysqld, 0 when it does not run."""
+    """Return mysqld's process id, or 0 if it is not running."""
     return int(systemctl("show", "--property=MainPID", "--value", unit) or 0)
 
 
 def alive(pid: int) -> bool:
-    """Whether this process exists and is no zombie."""
+    """Return whether the process exists and is not a zombie."""
     try:
         stat = Path(f"/proc/{pid}/stat").read_text(encoding="ascii", errors="replace")
     except (FileNotFoundError, ProcessLookupError):
@@ -71,19 +71,19 @@ def stopped(pid: int) -> bool:
 def until(condition: Callable[[], bool], what: str) -> None:
     """Wait for a condition.
 
-    :raises FaultFailed: when it does not come true within the deadline.
+    :raises FaultFailed: if it is not met within the deadline.
     """
     ends = time.monotonic() + DEADLINE
     while not condition():
         if time.monotonic() > ends:
-            raise FaultFailed(f"{what}: not within {DEADLINE:g} s")
+            raise FaultFailed(f"timed out after {DEADLINE:g} s waiting for {what}")
         time.sleep(0.02)
 
 
 def running_pid(unit: str) -> int:
     pid = main_pid(unit)
     if not pid:
-        raise FaultFailed(f"{unit} does not run")
+        raise FaultFailed(f"{unit} is not running")
     return pid
 
 
@@ -127,7 +127,7 @@ def end_hang(unit: str) -> dict[str, float]:
 
 
 def semi_sync(socket: str, on: bool) -> dict[str, float]:
-    """Switch the source side. Healing leaves it to the replication role to arm it again, which also proves it."""
+    """Disable source-side semi-sync. Healing changes nothing: the replication role re-enables and verifies it."""
     import pymysql
 
     try:
@@ -135,13 +135,13 @@ def semi_sync(socket: str, on: bool) -> dict[str, float]:
     except pymysql.err.OperationalError as error:
         if error.args[0] not in (1045, 1698):
             raise
-        # The server's root has a password of its own.
+        # The root account has a password on this server.
         connection = pymysql.connect(unix_socket=socket, user="lossless_local", connect_timeout=5, read_timeout=5)
     try:
         with connection.cursor() as cursor:
             at = time.time()
             if not on:
-                # The old plugins keep their names.
+                # The legacy plugins use the old variable names.
                 cursor.execute(
                     "SHOW GLOBAL VARIABLES WHERE Variable_name RLIKE '^rpl_semi_sync_(source|master)_enabled$'"
                 )
@@ -164,10 +164,10 @@ def stop(unit: str) -> dict[str, float]:
     return {"at": at, "pid": pid}
 
 
-Work = Callable[[dict[str, Any]], dict[str, float]]
+Action = Callable[[dict[str, Any]], dict[str, float]]
 
-# The fault and its way back.
-FAULTS: dict[str, tuple[Work, Work]] = {
+# Fault name -> (inject, heal).
+FAULTS: dict[str, tuple[Action, Action]] = {
     "mysqld_kill": (lambda c: kill(c["unit"], True), lambda c: start_again(c["unit"])),
     "mysqld_kill_no_restart": (lambda c: kill(c["unit"], False), lambda c: start_again(c["unit"])),
     "mysqld_hang": (lambda c: hang(c["unit"]), lambda c: end_hang(c["unit"])),
@@ -177,21 +177,21 @@ FAULTS: dict[str, tuple[Work, Work]] = {
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description="A fault on this host, made on purpose, and its way back.")
+    parser = argparse.ArgumentParser(description="Inject a fault on this host, or heal it.")
     parser.add_argument("--config", required=True)
     try:
         config = json.loads(Path(parser.parse_args().config).read_text(encoding="utf-8"))
         inject, heal = FAULTS[config["fault"]]
-        work = {"inject": inject, "heal": heal}[config["action"]]
+        action = {"inject": inject, "heal": heal}[config["action"]]
     except (OSError, ValueError, KeyError) as error:
-        print(f"bad configuration: {error!r}", file=sys.stderr)
+        print(f"invalid configuration: {error!r}", file=sys.stderr)
         return 2
     try:
-        done = work(config)
+        result = action(config)
     except (FaultFailed, OSError) as error:
         print(str(error), file=sys.stderr)
         return 1
-    print(json.dumps({"fault": config["fault"], "action": config["action"], **done}))
+    print(json.dumps({"fault": config["fault"], "action": config["action"], **result}))
     return 0
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What applications do beside small transactions: large ones, and changes of their tables."""
+"""Additional load for the writer: large transactions and DDL."""
 
 from __future__ import annotations
 
@@ -20,11 +20,11 @@ SCHEMA = """CREATE TABLE IF NOT EXISTS lossless_drill.document (
     PRIMARY KEY (id, part)
   ) ENGINE=InnoDB"""
 INSERT = "INSERT INTO lossless_drill.document (id, part, body) VALUES (%s, %s, %s)"
-FORGET = "TRUNCATE lossless_drill.document"
-"""What earlier runs wrote would fill the disks of all servers in time."""
+TRUNCATE = "TRUNCATE lossless_drill.document"
+"""Without this, the rows of earlier runs would eventually fill the disks of all servers."""
 PART = 1 << 20
 READ_TIMEOUT = 120.0
-"""In seconds: so long an application waits for the answer to a large commit."""
+"""Seconds that a client waits for the response to a large commit."""
 
 CHANGES = (
     "CREATE TABLE IF NOT EXISTS lossless_drill.changing (id INT NOT NULL PRIMARY KEY)",
@@ -36,23 +36,23 @@ CHANGES = (
 
 @dataclass(frozen=True)
 class Large:
-    """One kind of large transaction: its size, and the seconds between two of them. None: there is one."""
+    """One kind of large transaction: its size, and the interval in seconds (None: run it once)."""
 
     megabytes: int
     every: float | None
 
     def write(self, cursor: Any, identifier: int) -> None:
-        """Its rows, of random bytes: compressing makes nothing smaller. Raises."""
+        """Insert the transaction's rows. They are random bytes, so they do not compress. Raises database errors."""
         for part in range(self.megabytes):
             cursor.execute(INSERT, (identifier, part, pymysql.Binary(os.urandom(PART))))
 
 
 def large_from(config: dict[str, Any]) -> tuple[Large, ...]:
-    """The key ``large`` of a writer's configuration. Raises ConfigError."""
+    """Parse the ``large`` key of a writer's configuration. Raises ConfigError."""
     found = []
     for each in config.get("large") or ():
         if not isinstance(each, dict):
-            raise ConfigError('large is a list of objects like {"megabytes": 4, "every": 5}')
+            raise ConfigError('large must be a list of objects such as {"megabytes": 4, "every": 5}')
         reject_unknown(each, ("megabytes", "every"))
         every = None if each.get("every") is None else positive(each, "every", 1)
         found.append(Large(int(positive(each, "megabytes", 4)), every))
@@ -60,7 +60,7 @@ def large_from(config: dict[str, Any]) -> tuple[Large, ...]:
 
 
 def change_tables(every: float, stop: threading.Event, connect: Callable[[], Any]) -> None:
-    """Change a table now and then until told to stop. One that fails is left out."""
+    """Run a DDL statement every `every` seconds until `stop` is set. A statement that fails is skipped."""
     for statement in itertools.cycle(CHANGES):
         if stop.wait(every):
             return

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The drill's client of one manager: whether it will act, what it did about the fault, and whether it is ready again.
+"""The drill's client for one manager: checks whether it will act, how it handled the fault, and if it is ready again.
 
 Usage: ``manager_client.py inspect|outcome|finish REQUEST``, as root on the manager's host. It uses the manager's HTTP
 API on its Unix socket, its configuration file and its failover journals. REQUEST is a JSON object without secrets:
@@ -11,11 +11,11 @@ API on its Unix socket, its configuration file and its failover journals. REQUES
     healthy                 inspect: whether the manager must also report the cluster as healthy
     baseline                outcome, finish: what `inspect` returned just before the fault
     attempts                outcome: after how many refused or failed attempts the last one is the result
-    recovery, n             finish: the id of the recovery that was judged; the acknowledgers at the end
+    recovery, n             finish: the id of the evaluated recovery; the number of semi-sync replicas at the end
 
 Output: one JSON object, with `host` and `notes` [text].
 
-    inspect   watches (it runs, and has this cluster), acts, holds [why not], since (its clock), primary_uuid, term,
+    inspect   watches (it monitors this cluster), acts, holds [why not], since (its clock), primary_uuid, term,
               earlier_event (an unacknowledged recovery from before the drill is open, or its cooldown lasts)
     outcome   recovery (id), outcome, at, result (the failover's report from the journal, or the reasons); all null when
               this manager made no attempt
@@ -45,7 +45,7 @@ LONGEST_RECOVERY = 3600.0
 
 
 class ManagerError(Exception):
-    """The manager answered with an error, or does not see the cluster as the drill does."""
+    """The manager returned an error, or its view of the cluster differs from the drill's."""
 
 
 class Manager:
@@ -59,7 +59,7 @@ class Manager:
         return self._request("GET", f"/api/clusters/{self._cluster}")
 
     def recoveries(self) -> list[Document]:
-        """Newest first."""
+        """Return the cluster's recoveries, newest first."""
         return list(self._request("GET", f"/api/recoveries?cluster={self._cluster}&limit=1000")["recoveries"])
 
     def acknowledge(self, recovery: str) -> None:
@@ -83,7 +83,7 @@ class Manager:
 
 
 def is_open(entry: Document | None) -> bool:
-    """Whether an entry of the history waits for an operator's acknowledgement."""
+    """Return whether a history entry is waiting for an operator's acknowledgement."""
     return (
         entry is not None
         and entry["trigger"] == "automatic"
@@ -93,7 +93,7 @@ def is_open(entry: Document | None) -> bool:
 
 
 def baseline_of(status: Document, dry_run: bool) -> Document:
-    """What the manager would do about a fault now, and the point from which its history belongs to the drill."""
+    """Return whether the manager would act on a fault now, and the time from which its history belongs to the drill."""
     holds = [*status["failover"]["held_by"], *(["dry run"] if dry_run else [])]
     return {
         "watches": True,
@@ -107,7 +107,7 @@ def baseline_of(status: Document, dry_run: bool) -> Document:
 
 
 def caused_by_drill(entries: list[Document], baseline: Document) -> list[Document]:
-    """The automatic recoveries since the baseline that were to replace the baseline's primary in its term."""
+    """Return the automatic recoveries since the baseline that targeted the baseline's primary and term."""
     return [
         entry
         for entry in entries
@@ -117,8 +117,8 @@ def caused_by_drill(entries: list[Document], baseline: Document) -> list[Documen
     ]
 
 
-def decisive(attempts: list[Document]) -> Document | None:
-    """The attempt that is this manager's result: its promotion, else its newest refusal or failure."""
+def final_attempt(attempts: list[Document]) -> Document | None:
+    """Return the attempt that counts as this manager's result: its promotion, else its newest refusal or failure."""
     promoted = [entry for entry in attempts if entry["outcome"] == "promoted"]
     return next(iter(promoted or _unsuccessful(attempts)), None)
 
@@ -127,16 +127,16 @@ def _unsuccessful(attempts: list[Document]) -> list[Document]:
     return [entry for entry in attempts if entry["outcome"] in ("refused", "failed")]
 
 
-def settled(attempts: list[Document], term_ended: bool, limit: int) -> bool:
-    """Whether this manager's part is over: it promoted, another run did, or `limit` attempts came to nothing."""
+def is_finished(attempts: list[Document], term_ended: bool, limit: int) -> bool:
+    """Return whether this manager is done: it promoted, another run did, or `limit` attempts were unsuccessful."""
     outcomes = {entry["outcome"] for entry in attempts}
     return "running" not in outcomes and ("promoted" in outcomes or term_ended or len(_unsuccessful(attempts)) >= limit)
 
 
-def to_acknowledge(entries: list[Document], baseline: Document, judged: str | None) -> list[str]:
-    """The drill's own entries that need no operator: refusals, dry runs, and the proven promotion that was judged.
+def to_acknowledge(entries: list[Document], baseline: Document, evaluated: str | None) -> list[str]:
+    """Return the drill's own entries that need no operator: refusals, dry runs and the evaluated proven promotion.
 
-    None while an earlier event is open. The manager's status and cooldown follow its newest recovery, so
+    The list is empty while an earlier event is open. The manager's status and cooldown follow its newest recovery, so
     acknowledging that one would hide the earlier event.
     """
     if baseline["earlier_event"]:
@@ -145,15 +145,15 @@ def to_acknowledge(entries: list[Document], baseline: Document, judged: str | No
         entry["id"]
         for entry in caused_by_drill(entries, baseline)
         if is_open(entry)
-        and (entry["outcome"] in ("refused", "would_act") or (entry["id"], entry["zero_loss"]) == (judged, "proven"))
+        and (entry["outcome"] in ("refused", "would_act") or (entry["id"], entry["zero_loss"]) == (evaluated, "proven"))
     ]
 
 
 def not_ready(status: Document, request: Document) -> list[str]:
-    """Why the manager could not handle the next failure as well as before the drill."""
+    """Return the reasons why the manager could not handle the next failure as well as before the drill."""
     reasons = []
     if (status["primary_uuid"], status["n"]) != (request["primary_uuid"], request["n"]):
-        reasons.append(f"it sees the primary {status['primary']} with {status['n']} acknowledgers")
+        reasons.append(f"it sees the primary {status['primary']} with {status['n']} semi-sync replicas")
     if status["verdict"] != "healthy" or status["action"] != "none":
         reasons.append("; ".join([f"verdict {status['verdict']}, action {status['action']}", *status["reasons"]]))
     new_holds = [hold for hold in status["failover"]["held_by"] if hold not in request["baseline"]["holds"]]
@@ -174,7 +174,10 @@ def wait_for(condition: Callable[[], bool], timeout: float) -> bool:
 
 
 def result_of(entry: Document) -> Document:
-    """The failover's result: of a promotion the report with its proof, from the journal. Raises without one."""
+    """Return the failover's result. For a promotion, read the report and its proof from the failover journal.
+
+    Raises ManagerError if the journal has no report.
+    """
     if entry["outcome"] != "promoted":
         return {
             "refused": entry["outcome"] == "refused",
@@ -185,12 +188,12 @@ def result_of(entry: Document) -> Document:
     with open(entry["journal"], encoding="utf-8") as file:
         reports = [record["report"] for record in map(json.loads, file) if record.get("how") == "promoted"]
     if not reports:
-        raise ManagerError(f"the journal {entry['journal']} has no report of the promotion")
+        raise ManagerError(f"the failover journal {entry['journal']} has no report of the promotion")
     return {**reports[-1], "refused": False}
 
 
 def inspect(manager: Manager, config: Document, request: Document) -> Document:
-    """Whether the manager will act. Raises ManagerError when it does not see the same primary in time."""
+    """Report whether the manager will act. Raises ManagerError if it does not see the same primary in time."""
     cluster = next((entry for entry in config["clusters"] if entry["name"] == request["cluster"]), None)
     if cluster is None:
         return {"watches": False, "acts": False, "notes": []}
@@ -222,13 +225,13 @@ def outcome(manager: Manager, _config: Document, request: Document) -> Document:
     def attempts() -> list[Document]:
         return caused_by_drill(manager.recoveries(), baseline)
 
-    def over() -> bool:
+    def finished() -> bool:
         term_ended = manager.status()["term"] not in (None, baseline["term"])
-        return settled(attempts(), term_ended, request["attempts"])
+        return is_finished(attempts(), term_ended, request["attempts"])
 
-    if not wait_for(over, request["timeout"] if baseline["acts"] else 0):
+    if not wait_for(finished, request["timeout"] if baseline["acts"] else 0):
         wait_for(lambda: all(entry["outcome"] != "running" for entry in attempts()), LONGEST_RECOVERY)
-    entry = decisive(attempts())
+    entry = final_attempt(attempts())
     if entry is None:
         return {"recovery": None, "outcome": None, "at": None, "result": None, "notes": []}
     result = result_of(entry)

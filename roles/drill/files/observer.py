@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The drill's observer: several times a second, who is reachable and writable, and who holds the VIP or write port.
+"""The drill's observer: samples which servers are reachable and writable, and which hold the VIP or write port.
 
-It runs on the application host, apart from the writer, and needs CAP_NET_RAW for the addresses.
+It runs on the application host, separately from the writer, and needs CAP_NET_RAW to probe VIPs.
 
 Input: `--config FILE`, a JSON object (mode 0600; times in seconds unless the key says otherwise):
 
@@ -12,8 +12,8 @@ Input: `--config FILE`, a JSON object (mode 0600; times in seconds unless the ke
     output                  path of the JSON lines that are written; must not exist yet
     user, password          an account that may connect; it needs no privilege
     interval_ms=100         time between two samples
-    deadline_ms=80          time in which an answer counts for its sample; less than the interval
-    duration=null           end after this time; null: at SIGTERM
+    deadline_ms=80          how long a sample waits for responses; less than the interval
+    duration=null           stop after this time; null: on SIGTERM
     connect_timeout=0.3, handshake_timeout=1, read_timeout=1, tls, tls_ca, tls_verify_identity   see drill_mysql.py
 
 Output: JSON lines; `monotonic` is CLOCK_MONOTONIC of this host, `wall` is Unix time, in seconds.
@@ -26,14 +26,14 @@ Output: JSON lines; `monotonic` is CLOCK_MONOTONIC of this host, `wall` is Unix 
      "write_port": {"open": [names, sorted], "errors": {name: text}}}      only where a host has a write port
     {"type": "summary", "samples", "skipped", "monotonic", "wall"}
 
-`reachable`: answered within the deadline. `writable`: applications can write there: reachable, not read_only
-(super_read_only says ON while it still waits), and not in offline mode, which lets in administrators alone. A fenced
-primary is kept so, rather than read-only, while commits wait on it: to become read-only it would have to release them.
-Everything but `reachable` is null when unknown. `macs` holds every answer within the deadline, so two owners are seen
-as two. `open` names every host that accepted a TCP connection on its write port within the deadline.
-`skipped` are ticks that this host was too busy to sample.
+`reachable`: responded within the deadline. `writable`: applications can write there, i.e. the server is reachable, not
+read_only (super_read_only reports ON while it is still waiting), and not in offline mode, which admits only
+administrators. A fenced primary with waiting commits is kept in offline mode rather than read-only, because it would
+have to release them to become read-only. Every field except `reachable` is null when unknown. `macs` lists every
+response within the deadline, so two holders appear as two. `open` lists every host that accepted a TCP connection on
+its write port within the deadline. `skipped` counts the ticks that this host was too busy to sample.
 
-Exit status: 0 after SIGTERM or `duration`; 1 when it could not write or not open its sockets; 2 for a bad
+Exit status: 0 after SIGTERM or `duration`; 1 if it could not write its output or open its sockets; 2 for an invalid
 configuration.
 """
 
@@ -59,8 +59,8 @@ from typing import Any, Callable, TextIO, Union
 import pymysql
 from drill_common import (
     EXIT_BAD_CONFIG,
-    EXIT_COULD_NOT,
     EXIT_DONE,
+    EXIT_FAILED,
     ConfigError,
     config_path,
     json_line,
@@ -98,13 +98,13 @@ SIOCGIFADDR, SIOCGIFHWADDR, SO_ATTACH_FILTER = 0x8915, 0x8927, 26
 
 
 def arp_request(mac: bytes, source: ipaddress.IPv4Address, target: ipaddress.IPv4Address) -> bytes:
-    """An Ethernet frame that asks everybody on the link who has `target`."""
+    """Build the Ethernet frame of a broadcast ARP request for `target`."""
     ethernet = BROADCAST + mac + struct.pack("!H", ETHERTYPE_ARP)
     return ethernet + struct.pack("!HHBBH", 1, 0x0800, 6, 4, 1) + mac + source.packed + bytes(6) + target.packed
 
 
 def arp_owner(frame: bytes) -> tuple[Address, str] | None:
-    """(address, MAC) of an ARP reply; None for every other frame."""
+    """Return (address, MAC) of an ARP reply, or None for any other frame."""
     if len(frame) < 42 or frame[12:14] != struct.pack("!H", ETHERTYPE_ARP):
         return None
     if struct.unpack("!HHBBH", frame[14:22]) != (1, 0x0800, 6, 4, 2):
@@ -113,12 +113,12 @@ def arp_owner(frame: bytes) -> tuple[Address, str] | None:
 
 
 def solicited_node(target: ipaddress.IPv6Address) -> ipaddress.IPv6Address:
-    """The multicast address that every holder of `target` listens to."""
+    """Return the solicited-node multicast address of `target`."""
     return ipaddress.IPv6Address(ipaddress.IPv6Address("ff02::1:ff00:0").packed[:13] + target.packed[13:])
 
 
 def icmpv6_checksum(source: bytes, destination: bytes, message: bytes) -> int:
-    """RFC 8200, section 8.1: over the pseudo header and the message, whose own checksum field is zero."""
+    """Compute the checksum (RFC 8200, section 8.1) of the pseudo header and a message whose checksum field is zero."""
     data = source + destination + struct.pack("!IxxxB", len(message), ICMPV6) + message
     total: int = sum(struct.unpack(f"!{len(data) // 2}H", data))
     while total >> 16:
@@ -127,7 +127,7 @@ def icmpv6_checksum(source: bytes, destination: bytes, message: bytes) -> int:
 
 
 def neighbour_solicitation(mac: bytes, source: ipaddress.IPv6Address, target: ipaddress.IPv6Address) -> bytes:
-    """An Ethernet frame that asks the holders of `target` for their link-layer address. Its length is even."""
+    """Build the Ethernet frame of a neighbour solicitation for `target`. Its length is even."""
     group = solicited_node(target)
     options = b"" if source.is_unspecified else struct.pack("!BB", SOURCE_LINK_LAYER, 1) + mac
     message = struct.pack("!BBHI", SOLICITATION, 0, 0, 0) + target.packed + options
@@ -139,11 +139,11 @@ def neighbour_solicitation(mac: bytes, source: ipaddress.IPv6Address, target: ip
 
 
 def advertised_owner(frame: bytes) -> tuple[Address, str] | None:
-    """(address, MAC) of a neighbour advertisement; the MAC is the option's, or else the frame's own."""
+    """Return (address, MAC) of a neighbour advertisement. The MAC comes from the option, or else from the frame."""
     body = ETHERNET_HEADER + IPV6_HEADER
     if len(frame) < body + 24 or frame[12:14] != struct.pack("!H", ETHERTYPE_IPV6):
         return None
-    # A hop limit other than 255 came through a router: no neighbour speaks there (RFC 4861, section 7.1.2).
+    # A hop limit other than 255 means that the frame passed a router (RFC 4861, section 7.1.2).
     if (frame[20], frame[21], frame[body]) != (ICMPV6, 255, ADVERTISEMENT):
         return None
     target = ipaddress.IPv6Address(frame[body + 8 : body + 24])
@@ -151,7 +151,7 @@ def advertised_owner(frame: bytes) -> tuple[Address, str] | None:
 
 
 def _link_layer_option(options: bytes) -> bytes | None:
-    """The target link-layer address among the options of an advertisement."""
+    """Return the target link-layer address from the options of an advertisement."""
     while len(options) >= 8 and options[1]:
         if options[0] == TARGET_LINK_LAYER:
             return options[2:8]
@@ -159,11 +159,11 @@ def _link_layer_option(options: bytes) -> bytes | None:
     return None
 
 
-# --- who answers for an address -------------------------------------------------------------------------------
+# --- VIP holders ----------------------------------------------------------------------------------------------
 
 
 class Link:
-    """Raw sockets on one interface that ask for addresses and collect everybody's answer. Needs CAP_NET_RAW."""
+    """Raw sockets on one interface that probe VIPs and collect all responses. Needs CAP_NET_RAW."""
 
     def __init__(self, interface: str, addresses: list[Address]) -> None:
         self._requests: list[tuple[Address, socket.socket, bytes]] = []
@@ -183,8 +183,8 @@ class Link:
                 self._requests.append((address, neighbours, frame))
 
     def ask(self) -> dict[str, dict[str, Any]]:
-        """Send one request for each address; {address: {"macs": empty, "error"}}, to be filled by `collect`."""
-        self._drain({})  # answers to the sample before, and other people's talk
+        """Send one request per address. Return {address: {"macs": empty, "error"}} for `collect` to fill in."""
+        self._drain({})  # discard responses to the previous sample, and unrelated traffic
         answers: dict[str, dict[str, Any]] = {}
         for address, link, frame in self._requests:
             error = None
@@ -208,7 +208,7 @@ class Link:
                     frame = link.recv(2048)
                 except BlockingIOError:
                     break
-                except OSError as failure:  # the interface is down: say so in the sample and go on
+                except OSError as failure:  # the interface is down: record it in the sample and continue
                     for answer in answers.values():
                         answer["error"] = answer["error"] or str(failure)
                     break
@@ -225,9 +225,9 @@ def _packet_socket(interface: str, ethertype: int) -> socket.socket:
 
 
 def _only_advertisements(link: socket.socket) -> None:
-    """Let the kernel drop all IPv6 frames but neighbour advertisements: the writer's traffic passes here too."""
+    """Make the kernel drop all IPv6 frames except neighbour advertisements: the writer's traffic passes here too."""
     body = ETHERNET_HEADER + IPV6_HEADER
-    load_byte, jump_if_equal, give_back = 0x30, 0x15, 0x06
+    load_byte, jump_if_equal, return_value = 0x30, 0x15, 0x06
     program = b"".join(
         struct.pack("HBBI", *instruction)
         for instruction in (
@@ -235,8 +235,8 @@ def _only_advertisements(link: socket.socket) -> None:
             (jump_if_equal, 0, 3, ICMPV6),
             (load_byte, 0, 0, body),
             (jump_if_equal, 0, 1, ADVERTISEMENT),
-            (give_back, 0, 0, 0xFFFF),
-            (give_back, 0, 0, 0),
+            (return_value, 0, 0, 0xFFFF),
+            (return_value, 0, 0, 0),
         )
     )
     instructions = ctypes.create_string_buffer(program, len(program))
@@ -255,7 +255,7 @@ def _hardware_address(interface: str) -> bytes:
 
 
 def _ipv4_source(interface: str) -> ipaddress.IPv4Address:
-    """The interface's own address; 0.0.0.0 (an ARP probe, RFC 5227) when it has none."""
+    """Return the interface's IPv4 address, or 0.0.0.0 (an ARP probe, RFC 5227) if it has none."""
     try:
         return ipaddress.IPv4Address(_interface_query(interface, SIOCGIFADDR)[20:24])
     except OSError:
@@ -263,7 +263,7 @@ def _ipv4_source(interface: str) -> ipaddress.IPv4Address:
 
 
 def _ipv6_source(interface: str) -> ipaddress.IPv6Address:
-    """The interface's link-local address; :: when it has none, or the kernel no IPv6 of its own."""
+    """Return the interface's link-local address, or :: if it has none or the kernel has no IPv6."""
     try:
         with open("/proc/net/if_inet6", encoding="ascii") as file:
             for line in file:
@@ -303,7 +303,7 @@ class WritePorts:
             self._pending[name] = (connection, connection.connect_ex(target))
 
     def answers(self) -> dict[str, Any]:
-        """End the connections; {"write_port": ...} for the sample, or nothing where no host has a write port."""
+        """Close the connections. Return {"write_port": ...} for the sample, or {} if no host has a write port."""
         errors = {name: _connect_error(*pending) for name, pending in self._pending.items()}
         for connection, _begun in self._pending.values():
             connection.close()
@@ -316,22 +316,22 @@ class WritePorts:
 
 
 def _connect_error(connection: socket.socket, begun: int) -> str:
-    """Why a non-blocking connect, which returned the errno `begun`, has not succeeded; empty when it has."""
+    """Return why a non-blocking connect that returned the errno `begun` has not succeeded, or "" if it has."""
     failure = connection.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR) if begun == errno.EINPROGRESS else begun
     if failure:
         return os.strerror(failure)
     try:
         connection.getpeername()
     except OSError:
-        return "no answer within the deadline"
+        return "no response within the deadline"
     return ""
 
 
-# --- what a database host says --------------------------------------------------------------------------------
+# --- database host probes -------------------------------------------------------------------------------------
 
 
-def silent(error: dict[str, Any]) -> dict[str, Any]:
-    """The sample of a host that did not answer in time."""
+def unreachable_sample(error: dict[str, Any]) -> dict[str, Any]:
+    """Return the sample of a host that did not respond in time."""
     return {
         "reachable": False,
         "writable": None,
@@ -344,8 +344,8 @@ def silent(error: dict[str, Any]) -> dict[str, Any]:
     }
 
 
-def heard(row: tuple[Any, ...], latency: float) -> dict[str, Any]:
-    """The sample of a host that answered PROBE with `row`, `latency` seconds after it was asked."""
+def reachable_sample(row: tuple[Any, ...], latency: float) -> dict[str, Any]:
+    """Return the sample of a host that answered PROBE with `row` after `latency` seconds."""
     read_only, super_read_only, offline = (bool(int(value)) for value in row[1:4])
     return {
         "reachable": True,
@@ -360,7 +360,7 @@ def heard(row: tuple[Any, ...], latency: float) -> dict[str, Any]:
 
 
 class HostProbe:
-    """One thread and one connection for one host, so that a host that hangs delays nobody else's sample."""
+    """One thread and one connection per host, so that a hung host does not delay the samples of the others."""
 
     def __init__(
         self,
@@ -374,8 +374,11 @@ class HostProbe:
         self._describe = describe
         self._stop = stop
         self._condition = threading.Condition()
-        self._wanted: int | None = None
-        self._answer: tuple[int, dict[str, Any]] = (-1, silent({"number": None, "text": "not connected yet"}))
+        self._requested_tick: int | None = None
+        self._answer: tuple[int, dict[str, Any]] = (
+            -1,
+            unreachable_sample({"number": None, "text": "not connected yet"}),
+        )
         self._last_error: dict[str, Any] = {"number": None, "text": "not connected yet"}
         self._thread = threading.Thread(target=self._run, name=f"probe-{name}", daemon=True)
 
@@ -383,15 +386,15 @@ class HostProbe:
         self._thread.start()
 
     def ask(self, tick: int) -> None:
-        """Ask for the sample of `tick`; a request that the thread has not taken up yet is replaced."""
+        """Request the sample for `tick`, replacing any request that the thread has not started yet."""
         with self._condition:
-            self._wanted = tick
+            self._requested_tick = tick
             self._condition.notify_all()
 
     def answer(self, tick: int) -> dict[str, Any]:
-        """What the host said for this tick, as far as it did."""
+        """Return the host's response for this tick, or an unreachable sample if there is none."""
         with self._condition:
-            return self._answer[1] if self._answer[0] == tick else silent(self._last_error)
+            return self._answer[1] if self._answer[0] == tick else unreachable_sample(self._last_error)
 
     def _run(self) -> None:
         session: Any | None = None
@@ -408,7 +411,7 @@ class HostProbe:
         discard(session)
 
     def _serve(self, session: Any) -> None:
-        """Answer requests until told to stop. Raises when the session is no good any more."""
+        """Serve requests until `stop` is set. Raises when the session becomes unusable."""
         while not self._stop.is_set():
             tick = self._next_request()
             if tick is None:
@@ -416,17 +419,17 @@ class HostProbe:
             asked = time.monotonic()
             with session.cursor() as cursor:
                 cursor.execute(PROBE)
-                sample = heard(cursor.fetchone(), time.monotonic() - asked)
+                sample = reachable_sample(cursor.fetchone(), time.monotonic() - asked)
             with self._condition:
                 self._answer = (tick, sample)
-                self._last_error = {"number": None, "text": "no answer within the deadline"}
+                self._last_error = {"number": None, "text": "no response within the deadline"}
 
     def _next_request(self) -> int | None:
         with self._condition:
-            if self._wanted is None:
-                self._condition.wait(0.5)  # wakes now and then only to look at `stop`
-            wanted, self._wanted = self._wanted, None
-            return wanted
+            if self._requested_tick is None:
+                self._condition.wait(0.5)  # wakes periodically only to check `stop`
+            tick, self._requested_tick = self._requested_tick, None
+            return tick
 
     def _failed(self, error: dict[str, Any]) -> None:
         with self._condition:
@@ -438,7 +441,7 @@ class HostProbe:
 
 @dataclass(frozen=True)
 class Settings:
-    """The configuration, checked. Times in seconds."""
+    """The validated configuration. Times in seconds."""
 
     hosts: list[tuple[str, str, int]]
     write_ports: list[tuple[str, str, int]]
@@ -452,7 +455,7 @@ class Settings:
 
 
 def settings_from(config: dict[str, Any]) -> Settings:
-    """Check a configuration. Raises ConfigError, or OSError when the CA cannot be read."""
+    """Validate a configuration. Raises ConfigError, or OSError if the CA is unreadable."""
     reject_unknown(config, KNOWN_KEYS)
     required(config, "hosts", "output")
     hosts, write_ports = [], []
@@ -471,7 +474,7 @@ def settings_from(config: dict[str, Any]) -> Settings:
         required(config, "interface")
     interval, deadline = positive(config, "interval_ms", 100) / 1000, positive(config, "deadline_ms", 80) / 1000
     if deadline >= interval:
-        raise ConfigError("deadline_ms has to be less than interval_ms")
+        raise ConfigError("deadline_ms must be less than interval_ms")
     return Settings(
         hosts=hosts,
         write_ports=write_ports,
@@ -488,7 +491,7 @@ def settings_from(config: dict[str, Any]) -> Settings:
 def take_sample(
     tick: int, probes: list[HostProbe], link: Link, ports: WritePorts, deadline: float, stop: threading.Event
 ) -> dict[str, Any]:
-    """Ask everybody, wait until `deadline` seconds from now, and write down who answered."""
+    """Probe all hosts, VIPs and write ports, wait `deadline` seconds, and return the responses as a sample."""
     monotonic, wall = time.monotonic(), time.time()
     for probe in probes:
         probe.ask(tick)
@@ -515,7 +518,7 @@ def _macs(answer: dict[str, Any]) -> set[str]:
 
 
 def observe(settings: Settings, file: TextIO, stop: threading.Event, probes: list[HostProbe], link: Link) -> None:
-    """One sample for each interval until `stop` or the duration's end. Raises OSError when it cannot write."""
+    """Write one sample per interval until `stop` is set or the duration ends. Raises OSError if it cannot write."""
     ports = WritePorts(settings.write_ports)
     origin = time.monotonic()
     samples = skipped = tick = 0
@@ -535,7 +538,7 @@ def observe(settings: Settings, file: TextIO, stop: threading.Event, probes: lis
     while not stop.is_set():
         sample = take_sample(tick, probes, link, ports, settings.deadline, stop)
         if stop.is_set():
-            break  # cut short: silence in it would mean nothing
+            break  # the sample was interrupted, so a missing response means nothing
         file.write(json_line(sample))
         file.flush()
         samples += 1
@@ -585,7 +588,7 @@ def main() -> int:
             observe(settings, file, stop, probes, link)
     except OSError as error:
         print(f"observer: {error}", file=sys.stderr)
-        return EXIT_COULD_NOT
+        return EXIT_FAILED
     return EXIT_DONE
 
 

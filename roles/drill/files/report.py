@@ -1,19 +1,19 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The drill's report: puts together what was seen, has it judged (report_findings.py), writes it down.
+"""The drill's report: collects the observations, evaluates them (report_findings.py) and writes the result.
 
 Input: `--config FILE`, a JSON object:
 
     input                   path of the drill's document (below)
     output_directory        where report.json and report.html are written; must exist
-    minimum_acknowledgements=1000   fewer prove nothing
-    minimum_samples=50      of the observer; fewer prove nothing
-    largest_hole_ms=1000    longest time without a sample that still counts as having watched
-    writable_overlap_ms=0   time for which two reachable servers may be writable; anything but 0 needs a reason
+    minimum_acknowledgements=1000   with fewer, the drill proves nothing
+    minimum_samples=50      observer samples; with fewer, the drill proves nothing
+    largest_hole_ms=1000    longest gap between two samples that still counts as continuous observation
+    writable_overlap_ms=0   how long two reachable servers may be writable; any value but 0 needs a reason
 
-The drill's document, a JSON object; a key that is absent is an observation that was not made:
+The drill's document is a JSON object. An absent key means that the observation was not made:
 
     scenario, description, server_version   text
-    expectation             "failover" (also for a planned switchover), "refuse" or "unproven" (a person overrode)
+    expectation             "failover" (also for a planned switchover), "refuse" or "unproven" (operator override)
     fault                   {"description", "at"}             at: wall-clock seconds
     topology                {"before", "after", "final"}      free-form
     failover                {"zero_loss", "proof" {n, k, frozen, required, testimony {holds, ...},
@@ -25,15 +25,18 @@ The drill's document, a JSON object; a key that is absent is an observation that
     checker                 the checker's output, or "checker_file", its path
     observer_file           path of the observer's JSON lines
     rejoin                  {"how", "errant" (GTID set, "" for none), "archive" {"path", "manifest" {"found", ...}}}
-                             found: GTID set that the archive's own manifest names
-    address_lease_ms        the stated bound for two holders of one VIP, or of the write port
+                             found: the GTID set listed in the rejoin archive's manifest
+    address_lease_ms        the stated limit on how long two hosts may hold one VIP, or the write port
     endpoint                {"kind" ("vip", "haproxy", "write_ports", "custom"), "addresses" ["host:port"]}
     performed_by            {"kind" ("manager", "playbook"), "host", "recovery" (the id in the manager's history)}
-    managers                [{"host", "ready", "reasons"}]: at the end; where there are any, all have to be ready
-    notes                   [text]: what a reader should know, such as a manager that was paused
+    managers                [{"host", "ready", "reasons"}]: at the end; if there are any, all must be ready
+    notes                   [text]: notes for the reader, such as a manager that was paused
 
-Output: report.json (and report.html, made from it alone). Times end in _ms; those of `timeline` and `observation`
-count from the writer's start.
+In the proof, `frozen` lists the replicas whose receiver was stopped, and `testimony` is the old primary's last reported
+semi-sync state.
+
+Output: report.json, and report.html, which is generated from it alone. Time fields end in _ms; those of `timeline` and
+`observation` are relative to the writer's start.
 
     verdict "pass"|"fail"|"inconclusive", reasons [text], scenario, description, expectation, mode, server_version,
     acknowledged, unknown, failed, lost, write_outage_ms, old_primary, new_primary,
@@ -43,14 +46,14 @@ count from the writer's start.
     archive {path, manifest, how}, topology {before, after, final}, timeline {...},
     observation {samples, hosts, addresses, two_writable}, endpoint, performed_by, notes
 
-The write port is judged like a VIP: it is the address "write port", held by the hosts on which it is open.
+The write port is checked like a VIP: it is the address "write port", held by the hosts on which it is open.
 
-The verdict is `pass` when every invariant and every condition holds. One that was not observed fails: a check that
-saw nothing proves nothing. Where nothing is wrong and the machine was too busy to see all of it, the verdict is
-`inconclusive`, with that cause first. One exception: where a person overrode and the result honestly says `unproven`,
-a lost transaction does not fail the drill, for nothing else was promised.
+The verdict is `pass` if every invariant and every condition holds. A check that was not observed fails, because it
+proves nothing. If nothing is wrong but the machine was too busy to observe everything, the verdict is `inconclusive`,
+with that cause listed first. One exception: after an operator override whose result correctly reports `unproven`, a
+lost transaction does not fail the drill, because no guarantee was given.
 
-Exit status: 0 when the report was written, whatever its verdict; 1 when it could not be; 2 for a bad configuration.
+Exit status: 0 if the report was written, whatever its verdict; 1 if it could not be; 2 for an invalid configuration.
 """
 
 from __future__ import annotations
@@ -62,12 +65,12 @@ from typing import Any, Callable
 
 from drill_common import (
     EXIT_BAD_CONFIG,
-    EXIT_COULD_NOT,
     EXIT_DONE,
+    EXIT_FAILED,
     ConfigError,
     config_path,
     load_config,
-    moment,
+    parse_timestamp,
     positive,
     read_json_lines,
     reject_unknown,
@@ -84,10 +87,10 @@ from report_findings import (
     Sample,
     count_of,
     dig,
+    format_reasons,
     gtid_text,
     managers_ready,
     reasons_to_fail,
-    sentences,
     verdict,
     zero_loss,
 )
@@ -103,11 +106,11 @@ KNOWN_KEYS = (
 )
 
 
-# --- putting it together --------------------------------------------------------------------------------------
+# --- assembling the report ------------------------------------------------------------------------------------
 
 
 def assemble(drill: Drill) -> dict[str, Any]:
-    """The report as report.json holds it."""
+    """Return the content of report.json."""
     invariants = [evaluate(drill) for evaluate in INVARIANTS]
     conditions = [evaluate(drill) for evaluate in CONDITIONS]
     if drill.document.get("managers"):
@@ -138,7 +141,7 @@ def assemble(drill: Drill) -> dict[str, Any]:
         "phases": result.get("phases") or [],
         "invariants": [finding.document() for finding in invariants],
         "conditions": [finding.document() for finding in conditions],
-        "refusal": {"refused": bool(result.get("refused")), "reasons": sentences(result.get("reasons"))},
+        "refusal": {"refused": bool(result.get("refused")), "reasons": format_reasons(result.get("reasons"))},
         "archive": {**(drill.rejoin.get("archive") or {}), "how": drill.rejoin.get("how")},
         "topology": {key: dig(drill.document, "topology", key) for key in ("before", "after", "final")},
         "unknown_outcomes": {key: count_of(drill.primary, f"{key}_unknown") for key in ("present", "absent")},
@@ -148,18 +151,18 @@ def assemble(drill: Drill) -> dict[str, Any]:
 
 
 def _origin(drill: Drill) -> float | None:
-    """Wall-clock time that the page's milliseconds count from."""
+    """Return the wall-clock time that the page's millisecond offsets are relative to."""
     origin = dig(drill.checker, "rate", "origin_wall")
     return origin if origin is not None else (drill.samples[0].wall if drill.samples else None)
 
 
 def timeline(drill: Drill) -> dict[str, Any]:
-    """Bins of the write rate, and marks, in milliseconds since the writer's start; null marks were not seen."""
+    """Return the write rate bins and the markers, in ms since the writer's start. A null marker was not observed."""
     origin = _origin(drill)
     rate, gap = drill.checker.get("rate") or {}, drill.checker.get("outage") or {}
 
     def since_start(wall: Any) -> float | None:
-        at = moment(wall)
+        at = parse_timestamp(wall)
         return None if at is None or origin is None else round((at - origin) * 1000, 1)
 
     return {
@@ -176,7 +179,7 @@ def timeline(drill: Drill) -> dict[str, Any]:
 
 
 def observation(drill: Drill) -> dict[str, Any]:
-    """Who was what, as stretches [from_ms, to_ms, state] for each host, each address and all hosts together."""
+    """Return the states as intervals [from_ms, to_ms, state] for each host, each address and all hosts together."""
     origin = _origin(drill)
     if origin is None or not drill.samples:
         return {"samples": 0, "hosts": {}, "addresses": {}, "two_writable": []}
@@ -184,14 +187,14 @@ def observation(drill: Drill) -> dict[str, Any]:
     addresses = sorted({name for sample in drill.samples for name in sample.addresses})
     return {
         "samples": len(drill.samples),
-        "hosts": {name: stretches(drill.samples, origin, _state_of_host(name)) for name in hosts},
-        "addresses": {name: stretches(drill.samples, origin, _holder_of(name)) for name in addresses},
-        "two_writable": stretches(drill.samples, origin, _two_writable),
+        "hosts": {name: state_intervals(drill.samples, origin, _state_of_host(name)) for name in hosts},
+        "addresses": {name: state_intervals(drill.samples, origin, _holder_of(name)) for name in addresses},
+        "two_writable": state_intervals(drill.samples, origin, _two_writable),
     }
 
 
 def _two_writable(sample: Sample) -> str:
-    """The names of the hosts that were writable together; nothing when there was one at most."""
+    """Return the names of the hosts that were writable at the same time, or "" if at most one was."""
     names = sample.writable()
     return "+".join(names) if len(names) > 1 else ""
 
@@ -205,7 +208,7 @@ def _holder_of(address: str) -> Callable[[Sample], str]:
 
 
 def state_of(host: dict[str, Any]) -> str:
-    """One word for a host in one sample."""
+    """Return the state of a host in one sample."""
     if not host.get("reachable"):
         return "unreachable"
     if host.get("offline_mode"):
@@ -213,8 +216,8 @@ def state_of(host: dict[str, Any]) -> str:
     return "writable" if host.get("writable") else "read-only"
 
 
-def stretches(samples: Iterable[Sample], origin: float, state: Callable[[Sample], str]) -> list[list[Any]]:
-    """Run-length encoding of a state over time; a stretch ends where the next begins."""
+def state_intervals(samples: Iterable[Sample], origin: float, state: Callable[[Sample], str]) -> list[list[Any]]:
+    """Run-length encode a state over time. Each interval ends where the next begins."""
     found: list[list[Any]] = []
     for sample in samples:
         at, now = round((sample.wall - origin) * 1000), state(sample)
@@ -229,7 +232,7 @@ def stretches(samples: Iterable[Sample], origin: float, state: Callable[[Sample]
 
 
 def read_samples(lines: Iterable[dict[str, Any]]) -> tuple[Sample, ...]:
-    """The observer's samples. A line that is not a whole sample is left out: it shows as a hole, which is judged."""
+    """Parse the observer's samples. An incomplete line is skipped; the resulting gap is evaluated later."""
     samples = []
     for line in lines:
         if line.get("type") != "sample":
@@ -249,7 +252,7 @@ def read_samples(lines: Iterable[dict[str, Any]]) -> tuple[Sample, ...]:
 
 
 def _holders(line: dict[str, Any]) -> dict[str, tuple[str, ...]]:
-    """The holders in one sample: of each VIP by MAC, of the write port by host name."""
+    """Return the holders in one sample: MAC addresses for each VIP, host names for the write port."""
     holders = {address: tuple(answer["macs"]) for address, answer in line["addresses"].items()}
     if "write_port" in line:
         holders[WRITE_PORT] = tuple(line["write_port"]["open"])
@@ -257,7 +260,7 @@ def _holders(line: dict[str, Any]) -> dict[str, tuple[str, ...]]:
 
 
 def read_drill(config: dict[str, Any]) -> Drill:
-    """Everything a configuration names. Raises ConfigError for a file that is named and cannot be read."""
+    """Read all files that the configuration names. Raises ConfigError if one is unreadable."""
     reject_unknown(config, KNOWN_KEYS)
     required(config, "input", "output_directory")
     document = load_config(str(config["input"]))
@@ -291,7 +294,7 @@ def main() -> int:
         return EXIT_BAD_CONFIG
     except OSError as error:
         print(f"report: {error}", file=sys.stderr)
-        return EXIT_COULD_NOT
+        return EXIT_FAILED
     print(f"{report['verdict']}: {report['scenario']}")
     return EXIT_DONE
 

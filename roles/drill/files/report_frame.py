@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What the pages of all drills have in common: a self-contained HTML page, its style, and its upper half.
+"""Parts shared by the pages of all drills: a self-contained HTML document, its style and its header elements.
 
-A page loads nothing, runs nothing (its hover texts are SVG titles), follows the reader's light or dark setting and
-prints on white. Colours are Okabe and Ito's, and nothing is told by colour alone. Every value is escaped by `text`
-where it enters a page; where nothing else is said, functions take HTML.
+A page loads no resources and runs no scripts (its tooltips are SVG titles), follows the reader's light or dark setting
+and prints on white. The colours are the Okabe-Ito palette, and no information is conveyed by colour alone. Every value
+is escaped by `text` where it enters a page. Unless stated otherwise, functions take HTML.
 """
 
 from __future__ import annotations
@@ -14,8 +14,8 @@ from collections.abc import Iterable
 from typing import Any
 
 MARKS = {
-    True: ("holds", "&#10003;", "holds"),
-    False: ("broken", "&#10007;", "broken"),
+    True: ("holds", "&#10003;", "passed"),
+    False: ("broken", "&#10007;", "failed"),
     None: ("unseen", "?", "not observed"),
 }
 
@@ -102,12 +102,12 @@ footer{margin-top:3rem;padding-top:1rem;border-top:1px solid var(--line);font-si
 
 
 def text(value: Any) -> str:
-    """A value as it may stand between tags; an en dash for what is not known."""
+    """Escape a value for HTML. An unknown value becomes an en dash."""
     return "&ndash;" if value is None or value == "" else html.escape(str(value), quote=True)
 
 
 def number(value: Any) -> str:
-    """A number with thin spaces between its thousands; anything else as `text`."""
+    """Format a number with thin spaces as thousands separators. Any other value is passed to `text`."""
     if isinstance(value, bool) or not isinstance(value, (int, float)):
         return text(value)
     digits = f"{value:,.0f}" if value == int(value) or abs(value) >= 100 else f"{value:,.1f}"
@@ -115,7 +115,7 @@ def number(value: Any) -> str:
 
 
 def duration(milliseconds: float | None) -> str:
-    """Milliseconds as a person says them."""
+    """Format milliseconds as a readable duration."""
     if milliseconds is None:
         return "&ndash;"
     if milliseconds < 1000:
@@ -124,12 +124,12 @@ def duration(milliseconds: float | None) -> str:
 
 
 def day(moment: float) -> str:
-    """Seconds since the epoch as a date and a time of day."""
+    """Format seconds since the epoch as a UTC date and time."""
     return time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime(moment))
 
 
 def document(title: str, body: str, style: str = "") -> str:
-    """The whole page. `style`: rules of this page alone."""
+    """Return the complete page. `style` contains additional CSS rules for this page."""
     return (
         '<!DOCTYPE html>\n<html lang="en"><head><meta charset="utf-8">'
         '<meta name="viewport" content="width=device-width, initial-scale=1">'
@@ -138,20 +138,20 @@ def document(title: str, body: str, style: str = "") -> str:
     )
 
 
-def verdict(passed: bool, said: str) -> str:
-    """The box at the top of the page."""
-    word = "pass" if passed else "fail"
-    return f'<div class="verdict {word}"><b>{word.upper()}</b><span>{said}</span></div>'
+def verdict(passed: bool, detail: str) -> str:
+    """Return the verdict box at the top of the page."""
+    label = "pass" if passed else "fail"
+    return f'<div class="verdict {label}"><b>{label.upper()}</b><span>{detail}</span></div>'
 
 
-def reasons(items: Iterable[str], title: str = "Why it fails") -> str:
-    """Nothing when there are none."""
+def reasons(items: Iterable[str], title: str = "Why it failed") -> str:
+    """Return the section that lists the reasons, or "" if there are none."""
     listed = "".join(f"<li>{item}</li>" for item in items)
     return f'<section class="reasons"><h3>{title}</h3><ul>{listed}</ul></section>' if listed else ""
 
 
 def figures(entries: Iterable[tuple[str, str, str]]) -> str:
-    """The large numbers, each with its title and a note."""
+    """Return the headline figures, each with its title and a note."""
     cells = "".join(
         f"<div><dt>{title}</dt><dd>{value}<small>{note}</small></dd></div>" for title, value, note in entries
     )
@@ -159,12 +159,14 @@ def figures(entries: Iterable[tuple[str, str, str]]) -> str:
 
 
 def mark(holds: bool | None, worded: bool = True) -> str:
-    """The cell that says whether something holds; None: nobody saw it."""
-    style, sign, word = MARKS[holds]
-    return f'<td class="mark {style}"><i>{sign}</i>{word if worded else ""}</td>'
+    """Return the cell that shows a check's result (None: not observed). `worded` adds a label to the symbol."""
+    style, sign, label = MARKS[holds]
+    return f'<td class="mark {style}"><i>{sign}</i>{label if worded else ""}</td>'
 
 
 def checks(found: Iterable[tuple[bool | None, Any, Any]]) -> str:
-    """A table of what was checked: whether it holds, its title, and what was seen, as plain values."""
-    rows = "".join(f"<tr>{mark(holds)}<td>{text(title)}</td><td>{text(said)}</td></tr>" for holds, title, said in found)
+    """Return a table of checks from plain (result, title, evidence) values."""
+    rows = "".join(
+        f"<tr>{mark(holds)}<td>{text(title)}</td><td>{text(detail)}</td></tr>" for holds, title, detail in found
+    )
     return f'<table class="checks"><tbody>{rows}</tbody></table>'

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The drill's page: report.json in, one self-contained HTML page out.
+"""Renders report.json as one self-contained HTML page.
 
-`render` is pure; what the pages of all drills have in common is in report_frame.py.
+`render` is pure. The parts shared by the pages of all drills are in report_frame.py.
 """
 
 from __future__ import annotations
@@ -22,40 +22,40 @@ MARGIN_BEFORE_MS, MARGIN_AFTER_MS = 3000, 4000
 """How much the detailed timeline shows around the fault and the first acknowledgement after it."""
 
 ANCHORS = ("fault_ms", "failover_started_ms", "last_before_ms")
-"""With which of its moments the timeline's interesting part begins, the first that is known."""
+"""The markers at which the detailed timeline can begin. The first one that is known is used."""
 
 OVERVIEW_BINS = 280
 SHORT_EVIDENCE = 12
 
 PLANNED = (
-    "A planned change: the old primary was alive and read-only, so what it had executed is all that was ever "
-    "acknowledged, and nobody had to be frozen."
+    "Planned switchover: the old primary was alive and read-only, so its executed GTID set contains every "
+    "acknowledged transaction and no receiver had to be stopped."
 )
 
 ENDPOINTS = {"vip": "VIP", "haproxy": "HAProxy", "write_ports": "write ports"}
 
 TITLES = {
     "no_acknowledged_transaction_lost": "No acknowledged transaction is missing on the surviving primary",
-    "deposed_primary_never_acknowledges": "A deposed primary never acknowledges another commit",
+    "deposed_primary_never_acknowledges": "A demoted primary never acknowledges another commit",
     "at_most_one_reachable_writable": "At most one reachable server is writable",
-    "errant_found_archived_named": "What only the old primary has is found, archived and named",
-    "one_holder_of_the_address": "Two hosts never hold the VIP or the write port beyond the bound",
-    "nothing_promoted_unproven": "Nothing is promoted without proof, or without a person who says so",
+    "errant_found_archived_named": "The old primary's errant transactions are found, archived and listed",
+    "one_holder_of_the_address": "Two hosts never hold the VIP or the write port for longer than the limit",
+    "nothing_promoted_unproven": "No server is promoted without a zero-loss proof or an operator override",
     "result_as_expected": "The failover did what this drill expects",
-    "zero_loss_as_expected": "The claim about loss is the expected one, and the rows bear it out",
+    "zero_loss_as_expected": "The zero-loss claim is the expected one, and the rows confirm it",
     "enough_acknowledgements": "Enough transactions were acknowledged",
-    "writer_log_whole": "The writer's log is whole",
+    "writer_log_whole": "The writer's log is complete",
     "acknowledged_once": "No transaction was acknowledged twice",
-    "writes_resumed": "The application wrote again on the new primary",
-    "replicas_complete": "Every replica has what the primary has",
-    "rows_explained": "Every row was written by the writer, as it is",
+    "writes_resumed": "Writes resumed on the new primary",
+    "replicas_complete": "Every replica has all of the primary's transactions",
+    "rows_explained": "Every row matches what the writer wrote",
     "balances_agree": "Every balance is the sum of its ledger rows",
     "managers_ready": "Every manager is ready for the next failover",
 }
 
 
 def render(report: dict[str, Any]) -> str:
-    """The whole page for a report as report.json holds it."""
+    """Render the content of report.json as a page."""
     body = "".join(
         (
             _header(report),
@@ -73,26 +73,26 @@ def render(report: dict[str, Any]) -> str:
     return document(f"{text(report.get('verdict'))}: {text(report.get('scenario'))}", body)
 
 
-# --- the upper part -------------------------------------------------------------------------------------------
+# --- the header -----------------------------------------------------------------------------------------------
 
 
 def _header(report: dict[str, Any]) -> str:
     began = (report.get("timeline") or {}).get("origin_wall")
     when = time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(began)) if began else None
     checks = [*(report.get("invariants") or []), *(report.get("conditions") or [])]
-    held = sum(check.get("holds") is True for check in checks)
+    passed = sum(check.get("holds") is True for check in checks)
     about = f"<p>{text(report['description'])}</p>" if report.get("description") else ""
     return (
         "<header><div>"
         f'<div class="kicker">Failover drill, MySQL {text(report.get("server_version"))}, {text(when)}</div>'
         f"<h1>{text(report.get('scenario'))}</h1>{about}"
         f'<p class="soft">Expected: {_expectation(report.get("expectation"))}</p>{_setup(report)}</div>'
-        f"{verdict(report.get('verdict') == 'pass', f'{held} of {len(checks)} checks hold')}</header>"
+        f"{verdict(report.get('verdict') == 'pass', f'{passed} of {len(checks)} checks passed')}</header>"
     )
 
 
 def _setup(report: dict[str, Any]) -> str:
-    """The endpoint that was written through, who performed the failover, and the drill's notes."""
+    """Render the endpoint used for writes, what performed the failover, and the drill's notes."""
     endpoint, actor = report.get("endpoint") or {}, report.get("performed_by") or {}
     lines = []
     if endpoint:
@@ -106,12 +106,12 @@ def _setup(report: dict[str, Any]) -> str:
 
 
 def _expectation(expectation: Any) -> str:
-    said = {
-        "failover": "a promotion that is proven to lose nothing",
-        "refuse": "a refusal, for a promotion could not be proven to lose nothing",
-        "unproven": "a promotion ordered by a person, reported as unproven",
+    wording = {
+        "failover": "a promotion with proven zero loss",
+        "refuse": "a refusal, because zero loss cannot be proven",
+        "unproven": "a promotion forced by an operator, reported as unproven",
     }
-    return text(said.get(expectation, expectation))
+    return text(wording.get(expectation, expectation))
 
 
 def _reasons(report: dict[str, Any]) -> str:
@@ -119,30 +119,30 @@ def _reasons(report: dict[str, Any]) -> str:
 
 
 def _reason(reason: str) -> str:
-    """A reason with its check's title in place of the name."""
+    """Render a reason, with its check's title instead of the check's name."""
     name, colon, rest = reason.partition(": ")
     return f"<b>{text(TITLES[name])}.</b> {text(rest)}" if colon and name in TITLES else text(reason)
 
 
 def _numbers(report: dict[str, Any]) -> str:
-    fates = report.get("unknown_outcomes") or {}
+    outcomes = report.get("unknown_outcomes") or {}
     proof = report.get("proof") or {}
     frozen = proof.get("frozen")
     frozen = len(frozen) if isinstance(frozen, (list, dict)) else frozen
     if report.get("mode") == "planned":
-        weighed = "by the old primary's own word"
+        basis = "from the old primary's own GTID set"
     elif frozen is None:
-        weighed = "no proof"
+        basis = "no proof"
     else:
-        weighed = f"{text(frozen)} frozen of {text(proof.get('required'))} required"
+        basis = f"{text(frozen)} receivers stopped, {text(proof.get('required'))} required"
     entries = (
         ("Acknowledged transactions lost", number(report.get("lost")), f"of {number(report.get('acknowledged'))}"),
-        ("Write outage", duration(report.get("write_outage_ms")), "last answer of the old to first of the new primary"),
-        ("Zero loss", text(report.get("zero_loss")), weighed),
+        ("Write outage", duration(report.get("write_outage_ms")), "last commit on the old primary to first on the new"),
+        ("Zero loss", text(report.get("zero_loss")), basis),
         (
             "Outcome unknown to the client",
             number(report.get("unknown")),
-            f"{number(fates.get('present'))} are there, {number(fates.get('absent'))} are not",
+            f"{number(outcomes.get('present'))} present, {number(outcomes.get('absent'))} absent",
         ),
         (
             "Primary",
@@ -158,7 +158,7 @@ def _numbers(report: dict[str, Any]) -> str:
 
 @dataclass(frozen=True)
 class Scale:
-    """Milliseconds to the SVG's horizontal units."""
+    """Converts milliseconds to the SVG's horizontal units."""
 
     begin: float
     end: float
@@ -182,27 +182,30 @@ def _timeline(report: dict[str, Any]) -> str:
         parts += [
             "<h3>The whole run</h3>",
             f'<div class="chart">{_overview(line, total, window)}</div>',
-            f"<h3>Around the {'change' if line.get('fault_ms') is None else 'fault'}</h3>",
+            f"<h3>Around the {'switchover' if line.get('fault_ms') is None else 'fault'}</h3>",
         ]
     parts += [f'<div class="chart">{_detail(report, line, window)}</div>', _legend()]
     return f"<section>{''.join(parts)}</section>"
 
 
-def _window(line: dict[str, Any], total: float, phases: list[dict[str, Any]], seen: dict[str, Any]) -> Scale:
-    """What the detailed chart shows: the fault until writes are back, and every time at which something was held or
-    writable twice, with a margin; everything when nothing happened. A planned change begins with itself."""
+def _window(line: dict[str, Any], total: float, phases: list[dict[str, Any]], observation: dict[str, Any]) -> Scale:
+    """Return the time range of the detailed chart.
+
+    It covers the fault (or the start of a switchover) until writes resume, and every interval with two holders or two
+    writable servers, plus a margin. If nothing happened, it covers the whole run.
+    """
     fault = next((line[key] for key in ANCHORS if line.get(key) is not None), None)
     if fault is None:
         return Scale(0, total)
-    doubled = [stretch for stretch in seen.get("two_writable") or [] if stretch[2]]
-    for stretches in (seen.get("addresses") or {}).values():
-        doubled += [stretch for stretch in stretches if "+" in str(stretch[2])]
-    ends = [fault, line.get("first_after_ms"), line.get("promoted_ms"), *(stretch[1] for stretch in doubled)]
+    overlaps = [interval for interval in observation.get("two_writable") or [] if interval[2]]
+    for intervals in (observation.get("addresses") or {}).values():
+        overlaps += [interval for interval in intervals if "+" in str(interval[2])]
+    ends = [fault, line.get("first_after_ms"), line.get("promoted_ms"), *(interval[1] for interval in overlaps)]
     started = line.get("failover_started_ms")
     if started is not None:
         ends += [started + (phase.get("start_ms") or 0) + (phase.get("duration_ms") or 0) for phase in phases]
     end = max(moment for moment in ends if moment is not None)
-    begin = max(0.0, min([fault, *(stretch[0] for stretch in doubled)]) - MARGIN_BEFORE_MS)
+    begin = max(0.0, min([fault, *(interval[0] for interval in overlaps)]) - MARGIN_BEFORE_MS)
     return Scale(begin, max(min(total, end + MARGIN_AFTER_MS), begin + 1000))
 
 
@@ -228,7 +231,7 @@ def _overview(line: dict[str, Any], total: float, window: Scale) -> str:
 
 
 def _detail(report: dict[str, Any], line: dict[str, Any], scale: Scale) -> str:
-    """Phases, write rate, and below it every host and every address, all over one axis."""
+    """Draw the phases, the write rate, and a lane for each host and address, on one time axis."""
     phases, phases_height = _phase_bands(report.get("phases") or [], line, scale)
     top = 46 + phases_height
     base = top + 170
@@ -257,7 +260,7 @@ def _vertical(x: float, top: float, bottom: float, kind: str) -> str:
 
 
 def _bars(line: dict[str, Any], scale: Scale, top: float, base: float) -> str:
-    """Stacked bars: acknowledged below, then unknown, then failed; one title for each bin."""
+    """Draw stacked bars (acknowledged at the bottom, then unknown, then failed), with one tooltip per bin."""
     bin_ms, kinds = line["bin_ms"], (("acknowledged", "ack"), ("unknown", "unk"), ("failed", "rej"))
     first, last = int(scale.begin // bin_ms), int(-(-scale.end // bin_ms))
     columns = [
@@ -300,7 +303,7 @@ def _vertical_scale(peak: int, bin_ms: float, top: float, base: float) -> str:
 
 
 def _axis(scale: Scale, base: float) -> str:
-    """A horizontal axis in seconds since the writer's start."""
+    """Draw a horizontal axis in seconds since the writer's start."""
     step = next(
         (
             size
@@ -323,7 +326,7 @@ def _axis(scale: Scale, base: float) -> str:
 
 
 def _outage_span(line: dict[str, Any], scale: Scale) -> tuple[float, float] | None:
-    """Where the time without an acknowledgement lies in the chart; None when it is not known or not shown."""
+    """Return the position of the write outage in the chart, or None if it is unknown or out of range."""
     begin, end = line.get("last_before_ms"), line.get("first_after_ms")
     if begin is None or end is None or not (scale.shows(begin) or scale.shows(end)):
         return None
@@ -366,7 +369,7 @@ def _marks(line: dict[str, Any], scale: Scale, top: float, bottom: float) -> str
 
 
 def _phase_bands(phases: list[dict[str, Any]], line: dict[str, Any], scale: Scale) -> tuple[str, float]:
-    """(bands, their height): one row for each phase, where the failover's start is known."""
+    """Return (bands, their height), with one row per phase. Empty if the failover's start time is unknown."""
     started = line.get("failover_started_ms")
     if started is None or not phases:
         return "", 0
@@ -388,25 +391,25 @@ def _phase_bands(phases: list[dict[str, Any]], line: dict[str, Any], scale: Scal
     return "".join(drawn), len(phases) * row + 22
 
 
-def _lanes(seen: dict[str, Any], scale: Scale, top: float) -> tuple[str, float]:
-    """(lanes, bottom): a strip for each host and each address, coloured by what was seen."""
-    rows = [(name, line, _host_style) for name, line in (seen.get("hosts") or {}).items()]
-    rows += [(name, line, _holder_style) for name, line in (seen.get("addresses") or {}).items()]
+def _lanes(observation: dict[str, Any], scale: Scale, top: float) -> tuple[str, float]:
+    """Return (lanes, bottom), with one lane per host and address, coloured by the observed state."""
+    rows = [(name, line, _host_style) for name, line in (observation.get("hosts") or {}).items()]
+    rows += [(name, line, _holder_style) for name, line in (observation.get("addresses") or {}).items()]
     drawn, y = [], top
-    for name, stretches, style in rows:
+    for name, intervals, style in rows:
         drawn.append(
             f'<text class="strong" x="{LEFT - 8}" y="{y + 12}" text-anchor="end">{text(_short_middle(name, 16))}</text>'
         )
-        for begin, end, state in stretches:
+        for begin, end, state in intervals:
             if end < scale.begin or begin > scale.end:
                 continue
             x, x2 = scale.at(begin), scale.at(end)
-            drawn.append(_stretch(x, x2, y, style(state), str(state), style is _holder_style))
+            drawn.append(_interval(x, x2, y, style(state), str(state), style is _holder_style))
         y += 22
     return "".join(drawn), y
 
 
-def _stretch(x: float, x2: float, y: float, style: str, state: str, labelled: bool) -> str:
+def _interval(x: float, x2: float, y: float, style: str, state: str, labelled: bool) -> str:
     label = ""
     if labelled and x2 - x > 130 and state != "nobody":
         label = (
@@ -432,7 +435,7 @@ def _short(value: str, length: int) -> str:
 
 
 def _short_middle(value: str, length: int) -> str:
-    """For addresses, whose end tells them apart."""
+    """Shorten a value in the middle, because addresses differ at the end."""
     half = length // 2
     return value if len(value) <= length else value[: length - half - 1] + "\u2026" + value[-half:]
 
@@ -441,9 +444,9 @@ LEGEND = (
     ("Transactions", (("ack", "acknowledged"), ("unk", "outcome unknown"), ("rej", "failed"))),
     (
         "Hosts",
-        (("writable", "writable"), ("readonly", "read-only"), ("offline", "offline mode"), ("absent", "no answer")),
+        (("writable", "writable"), ("readonly", "read-only"), ("offline", "offline mode"), ("absent", "unreachable")),
     ),
-    ("VIP, write port", (("readonly", "one holder"), ("two", "two holders"), ("absent", "nobody answers"))),
+    ("VIP, write port", (("readonly", "one holder"), ("two", "two holders"), ("absent", "no holder"))),
 )
 
 
@@ -459,7 +462,7 @@ def _legend() -> str:
 
 
 def _table(head: Iterable[str], rows: Iterable[Iterable[str]], style: str = "") -> str:
-    """A table. Cells are HTML already: a whole `<td` or `<th`, or what goes into one."""
+    """Render a table. Each cell is already HTML: a complete `<td` or `<th` element, or its content."""
     titles = "".join(_cell(title, "th") for title in head)
     body = "".join("<tr>" + "".join(_cell(cell, "td") for cell in row) + "</tr>" for row in rows)
     top = f"<thead><tr>{titles}</tr></thead>" if titles else ""
@@ -488,7 +491,7 @@ def _phases(report: dict[str, Any]) -> str:
 
 def _findings(report: dict[str, Any]) -> str:
     parts = []
-    for key, title in (("invariants", "Invariants"), ("conditions", "Conditions of the verdict")):
+    for key, title in (("invariants", "Invariants"), ("conditions", "Other pass conditions")):
         rows = [
             (
                 mark(finding.get("holds")),
@@ -505,25 +508,24 @@ def _proof(report: dict[str, Any]) -> str:
     proof, refusal = report.get("proof") or {}, report.get("refusal") or {}
     parts = []
     if refusal.get("refused"):
-        said = "".join(f"<li>{text(reason)}</li>" for reason in refusal.get("reasons") or [])
-        parts.append(
-            f"<h2>The refusal</h2><p>Nothing was promoted. The failover gave these reasons:</p><ul>{said}</ul>"
-        )
+        wording = "".join(f"<li>{text(reason)}</li>" for reason in refusal.get("reasons") or [])
+        parts.append(f"<h2>Refusal</h2><p>Nothing was promoted. The failover gave these reasons:</p><ul>{wording}</ul>")
     if proof.get("n") is None and not proof.get("evidence"):
         return "".join(parts)
-    title = "What could be shown" if refusal.get("refused") else "The proof"
+    title = "Evidence collected" if refusal.get("refused") else "Zero-loss proof"
     planned = report.get("mode") == "planned"
     parts.append(f"<h2>{title}</h2><p>{PLANNED if planned else _arithmetic(proof)}</p>")
     if not planned:
-        parts.append(_testimony(proof.get("testimony")))
+        parts.append(_semi_sync_state(proof.get("testimony")))
     parts.append(_evidence(proof.get("evidence") or []))
     return f"<section>{''.join(parts)}</section>"
 
 
 def _arithmetic(proof: dict[str, Any]) -> str:
     return (
-        f"Of n = {text(proof.get('n'))} servers that can acknowledge, a commit waits for k = {text(proof.get('k'))}. "
-        f"So n &minus; k + 1 = {text(proof.get('required'))} had to be frozen. Frozen: {_listed(proof.get('frozen'))}."
+        f"A commit waits for k = {text(proof.get('k'))} of n = {text(proof.get('n'))} semi-sync replicas, "
+        f"so n &minus; k + 1 = {text(proof.get('required'))} receivers had to be stopped. "
+        f"Stopped: {_listed(proof.get('frozen'))}."
     )
 
 
@@ -533,12 +535,12 @@ def _listed(frozen: Any) -> str:
     return text(frozen)
 
 
-def _testimony(testimony: Any) -> str:
+def _semi_sync_state(testimony: Any) -> str:
     if testimony in (None, "", {}):
-        return "<p>There is no testimony of the old primary.</p>"
+        return "<p>The old primary's last reported semi-sync state (testimony) is not available.</p>"
     holds = testimony.get("holds") if isinstance(testimony, dict) else None
-    said = "" if holds is None else f" It {'holds' if holds else 'does not hold'}."
-    return f"<p>Testimony of the old primary: the last it said of its semi-sync state.{said}</p>{_structure(testimony)}"
+    wording = "" if holds is None else f" It {'supports' if holds else 'does not support'} the proof."
+    return f"<p>The old primary's last reported semi-sync state (testimony).{wording}</p>{_structure(testimony)}"
 
 
 def _evidence(evidence: list[Any]) -> str:
@@ -555,7 +557,7 @@ def _evidence(evidence: list[Any]) -> str:
         )
     if not rows:
         return "<p>No evidence was cited.</p>"
-    table = _table(("Claim", "Server", "It said", "At"), rows, "evidence")
+    table = _table(("Claim", "Server", "Reported value", "Time"), rows, "evidence")
     return table if len(rows) <= SHORT_EVIDENCE else f"<details><summary>{len(rows)} facts</summary>{table}</details>"
 
 
@@ -564,7 +566,7 @@ def _compact(value: Any) -> str:
 
 
 def _clock(moment: Any) -> Any:
-    """Epoch seconds as a time of day in UTC with milliseconds; anything else as it is."""
+    """Format epoch seconds as a UTC time of day with milliseconds. Return any other value unchanged."""
     if isinstance(moment, bool) or not isinstance(moment, (int, float)):
         return moment
     return time.strftime("%H:%M:%S", time.gmtime(moment)) + f".{int(moment * 1000) % 1000:03d}"
@@ -573,19 +575,19 @@ def _clock(moment: Any) -> Any:
 def _errant(report: dict[str, Any]) -> str:
     errant, archive = report.get("errant"), report.get("archive") or {}
     if errant is None and (report.get("refusal") or {}).get("refused"):
-        told = "<p>Nothing was promoted, so no server has anything that its primary lacks.</p>"
+        body = "<p>Nothing was promoted, so no server has transactions that its primary lacks.</p>"
     elif errant is None:
-        told = "<p>The old primary was not brought back; whether it has transactions of its own is not known.</p>"
+        body = "<p>The old primary did not rejoin, so it is unknown whether it has errant transactions.</p>"
     elif errant == "":
-        told = "<p>The old primary had no transaction of its own.</p>"
+        body = "<p>The old primary had no errant transactions.</p>"
     else:
-        told = f"<p>Only the old primary had these:</p><pre>{text(errant)}</pre>"
+        body = f"<p>These transactions existed only on the old primary:</p><pre>{text(errant)}</pre>"
         if archive.get("path"):
-            told += f"<p>Archived in <code>{text(archive['path'])}</code>.</p>"
+            body += f"<p>Archived in <code>{text(archive['path'])}</code>.</p>"
         if archive.get("manifest"):
-            told += _structure(archive["manifest"])
-    how = f"<p>Brought back by: {text(archive['how'])}</p>" if archive.get("how") else ""
-    return f"<section><h2>Errant transactions</h2>{told}{how}</section>"
+            body += _structure(archive["manifest"])
+    how = f"<p>Rejoin method: {text(archive['how'])}</p>" if archive.get("how") else ""
+    return f"<section><h2>Errant transactions</h2>{body}{how}</section>"
 
 
 # --- free-form documents --------------------------------------------------------------------------------------
@@ -604,7 +606,7 @@ def _topology(report: dict[str, Any]) -> str:
 
 
 def _structure(value: Any) -> str:
-    """Any JSON value as HTML: small objects as a table, objects of objects or lists folded away."""
+    """Render any JSON value as HTML: scalar members as a table, nested objects and lists as collapsible sections."""
     if not isinstance(value, dict):
         return f"<pre>{text(json.dumps(value, indent=2))}</pre>"
     flat = {key: item for key, item in value.items() if not isinstance(item, (dict, list)) or not item}
@@ -621,7 +623,7 @@ def _structure(value: Any) -> str:
 
 
 def _servers(items: Any) -> str:
-    """A list of objects, or an object of objects, as a table of what is short; "" for anything else."""
+    """Render a list of objects, or an object of objects, as a table of their short values. Otherwise return ""."""
     if isinstance(items, dict):
         items = [{"name": key, **item} if isinstance(item, dict) else item for key, item in items.items()]
     if not isinstance(items, list) or not items or not all(isinstance(item, dict) for item in items):
@@ -639,16 +641,16 @@ def _servers(items: Any) -> str:
 
 
 def _plain(value: Any) -> Any:
-    """true and false as JSON says them, lists and objects that are empty as nothing."""
+    """Return booleans as JSON spells them, and None for an empty list or object."""
     if isinstance(value, bool):
         return "true" if value else "false"
     return None if value in ([], {}) else value
 
 
 def _footer(report: dict[str, Any]) -> str:
-    seen = report.get("observation") or {}
+    observation = report.get("observation") or {}
     return (
-        f"<footer>Made from report.json alone. The observer took {number(seen.get('samples'))} samples. "
-        "A check that was not observed counts as failed: a check that saw nothing proves nothing. "
+        f"<footer>Generated from report.json alone. The observer took {number(observation.get('samples'))} samples. "
+        "A check that was not observed proves nothing and counts as failed. "
         "Times on the axes are seconds since the writer's start; clock times are UTC.</footer>"
     )

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The drill's writer: an application that moves money through the applications' endpoint and logs every answer.
+"""The drill's writer: a ledger application that writes through the application endpoint and logs every outcome.
 
 Input: `--config FILE`, a JSON object (mode 0600; times in seconds unless the key says otherwise):
 
@@ -9,17 +9,17 @@ Input: `--config FILE`, a JSON object (mode 0600; times in seconds unless the ke
     user, password          an account with SELECT, INSERT, UPDATE (and CREATE) on lossless_drill.*
     log                     path of the JSON lines that are written; must not exist yet
     connections=8           threads that keep their connection
-    fresh_connections=2     threads that open a connection for every transaction: they see a moved address at once
+    fresh_connections=2     threads that connect for every transaction, so they reach a moved VIP immediately
     pause_ms=10             pause of each thread between two transactions
-    large=[]                [{"megabytes", "every"=null}, ...]: a thread each, whose transactions are that large; one
-                            of them, or one after the other with `every` seconds in between
-    change_tables_every=null   seconds between two changes of a table's definition
+    large=[]                [{"megabytes", "every"=null}, ...]: one thread each, with transactions of that size: a
+                            single one, or one after another with `every` seconds in between
+    change_tables_every=null   seconds between two DDL statements
     accounts=64             number of accounts that the ledger's rows are spread over
-    run=null                number of this run (1 to 2097151); null: one more than the ledger knows
+    run=null                number of this run (1 to 2097151); null: the highest run in the ledger plus one
     create_schema=true      create lossless_drill and its tables when they are missing
-    prepare_timeout=30      time in which the schema and the accounts have to be ready
-    duration=null           end after this time; null: at SIGTERM
-    stop_timeout=null       time for transactions in flight at the end; null: read_timeout + 1
+    prepare_timeout=30      time limit for creating the schema and the accounts
+    duration=null           stop after this time; null: on SIGTERM
+    stop_timeout=null       how long to wait for transactions in flight at the end; null: read_timeout + 1
     flush_interval_ms=10    longest time (20 at most) that an outcome waits for the log's next fsync
     connect_timeout=0.3, handshake_timeout=1, read_timeout=5, tls, tls_ca, tls_verify_identity   see drill_mysql.py
 
@@ -28,15 +28,15 @@ Output: JSON lines. `monotonic` times are CLOCK_MONOTONIC of this host, `wall` t
     {"type": "start", "run", "accounts", "connections", "fresh_connections", "monotonic", "wall"}
     {"type": "outcome", "id", "writer", "started", "started_wall", "commit_started", "ended", "ended_wall",
      "unread", "outcome", "server_uuid", "error"}   started, commit_started (null: COMMIT was not sent), ended:
-                                                monotonic; unread: how long before its end the OK was on this host
+                                                monotonic; unread: how long before `ended` the OK reached this host
     {"type": "connected", "writer", "server_uuid", "monotonic", "wall"}      when a thread's server changed or is back
-    {"type": "no_connection", "writer", "attempts", "monotonic", "wall", "error"}    at most ten a second and thread
+    {"type": "no_connection", "writer", "attempts", "monotonic", "wall", "error"}    at most ten per second per thread
     {"type": "summary", "acknowledged", "failed", "unknown", "slowest_flush_ms", "monotonic", "wall"}  ended cleanly
 
 Outcomes: `acknowledged`, COMMIT returned OK; `failed`, certainly not committed; `unknown`, everything else. An
 outcome counts when its line is on disk: one thread writes and fsyncs them in batches. No id is ever tried twice.
 
-Exit status: 0 after SIGTERM or `duration`; 1 when it could not prepare or not log; 2 for a bad configuration.
+Exit status: 0 after SIGTERM or `duration`; 1 if preparing or logging failed; 2 for an invalid configuration.
 """
 
 from __future__ import annotations
@@ -58,8 +58,8 @@ import heavy
 import pymysql
 from drill_common import (
     EXIT_BAD_CONFIG,
-    EXIT_COULD_NOT,
     EXIT_DONE,
+    EXIT_FAILED,
     MAX_RUN,
     MAX_WRITERS,
     ConfigError,
@@ -94,16 +94,18 @@ ROLLED_BACK_BY_COMMIT = frozenset(
         1205,  # ER_LOCK_WAIT_TIMEOUT: COMMIT did not get its metadata lock, before the engine prepared anything
         1213,  # ER_LOCK_DEADLOCK: the transaction was chosen as victim and rolled back
         1290,  # ER_OPTION_PREVENTS_STATEMENT: (super_)read_only was found ON before the engine prepared anything
-        3101,  # ER_TRANSACTION_ROLLBACK_DURING_COMMIT: Group Replication's certification said no
+        3101,  # ER_TRANSACTION_ROLLBACK_DURING_COMMIT: Group Replication's certification failed
     }
 )
-"""Answers to COMMIT itself after which nothing is committed (1205 and 1290: also tried on 9.7.4). Errors such as
-1180 (error during COMMIT), 1053 (shutdown), 1317 (interrupted) or 3100 (a hook failed) can come after the binary log
-was written: not in here."""
+"""Errors from COMMIT that guarantee a rollback (1205 and 1290 were also tested on 9.7.4). Errors such as 1180 (error
+during COMMIT), 1053 (shutdown), 1317 (interrupted) or 3100 (a hook failed) are excluded, because they can occur after
+the binlog was written.
+"""
 
 SESSION_SURVIVES = frozenset({1205, 1213, 3101})
-"""Errors that are the transaction's own business. After every other the connection is thrown away: it may lead to
-a server that is read-only, shutting down or deposed (1290, 1836, 1053, 3032), or to nobody."""
+"""Errors that affect only the transaction. After any other error the connection is discarded: its server may be
+read-only, shutting down or demoted (1290, 1836, 1053, 3032), or gone.
+"""
 
 CONNECT_REPORT_INTERVAL = 0.1
 BACKOFF_SECONDS = (0.01, 0.05)
@@ -129,7 +131,7 @@ KNOWN_KEYS = CONNECTION_KEYS + (
 )
 
 DATABASE_ERRORS = (pymysql.err.Error, OSError)
-"""What a database operation raises when the world is at fault; anything else is a bug and ends the thread loudly."""
+"""Exceptions that a database operation raises for external causes. Any other is a bug and crashes the thread."""
 
 SCHEMA = (
     "CREATE DATABASE IF NOT EXISTS lossless_drill",
@@ -164,7 +166,7 @@ UPDATE_BALANCE = "UPDATE lossless_drill.account SET balance = balance + %s, move
 
 @dataclass(frozen=True)
 class Settings:
-    """The configuration, checked. Times in seconds."""
+    """The validated configuration. Times in seconds."""
 
     endpoints: tuple[Endpoint, ...]
     log: str
@@ -185,7 +187,7 @@ class Settings:
 
 @dataclass
 class Attempt:
-    """One transaction that was begun. Its outcome is settled exactly once, by its thread or by the one that stops."""
+    """A started transaction. Its outcome is recorded exactly once, by its own thread or by the stopping thread."""
 
     identifier: int
     writer: int
@@ -198,13 +200,13 @@ class Attempt:
     _lock: threading.Lock = field(default_factory=threading.Lock, repr=False)
 
     def settle(self) -> bool:
-        """True for the first caller only."""
+        """Claim the right to record the outcome. Return True for the first caller only."""
         with self._lock:
             first, self._settled = not self._settled, True
             return first
 
     def line(self, outcome: str, error: dict[str, Any] | None) -> dict[str, Any]:
-        """The log's line for this transaction, ended now."""
+        """Return the log line for this transaction, with the current time as its end."""
         return {
             "type": "outcome",
             "id": self.identifier,
@@ -222,12 +224,11 @@ class Attempt:
 
 
 def classify(commit_sent: bool, error: BaseException | None) -> str:
-    """What is known of a transaction that ended with `error` (None: with OK).
+    """Return the outcome of a transaction that ended with `error` (None: with OK).
 
-    Before COMMIT was sent an error is definite: the session never asked for the commit and is rolled back or
-    closed. From the moment COMMIT may have left this host only the server's own word counts, and only where it
-    means "rolled back"; a lost connection, a time-out or an error that can follow the write of the binary log
-    leaves the outcome unknown.
+    An error before COMMIT was sent is definite: the session never requested the commit and is rolled back or closed.
+    Once COMMIT may have left this host, only a server error that means "rolled back" is definite. A lost connection, a
+    timeout or an error that can follow the binlog write leaves the outcome unknown.
     """
     if error is None:
         return ACKNOWLEDGED if commit_sent else FAILED
@@ -237,7 +238,7 @@ def classify(commit_sent: bool, error: BaseException | None) -> str:
 
 
 class OutcomeLog:
-    """The one thread that writes lines and fsyncs them in batches. When it cannot, it sets `stop` and keeps `error`."""
+    """The thread that writes and fsyncs log lines in batches. On failure it sets `stop` and stores `error`."""
 
     def __init__(self, file: TextIO, flush_interval: float, stop: threading.Event) -> None:
         self.counts = {ACKNOWLEDGED: 0, FAILED: 0, UNKNOWN: 0}
@@ -253,11 +254,11 @@ class OutcomeLog:
         self._thread.start()
 
     def put(self, line: dict[str, Any]) -> None:
-        """Hand over a line; it is on disk at most one flush interval and one fsync later."""
+        """Queue a line. It is on disk at most one flush interval plus one fsync later."""
         self._queue.put(line)
 
     def close(self, timeout: float) -> None:
-        """Write everything handed over so far, and end. Raises the OSError that kept lines from the disk."""
+        """Write all queued lines and stop the thread. Raises the OSError that prevented writing, if any."""
         self._queue.put(None)
         self._thread.join(timeout)
         if self._thread.is_alive():
@@ -274,7 +275,7 @@ class OutcomeLog:
             self._stop.set()
 
     def _batches(self) -> Iterator[list[dict[str, Any]]]:
-        """Lists of lines, each collected for at most the flush interval after its first line came."""
+        """Yield batches of lines, each collected for at most the flush interval after its first line arrived."""
         while True:
             line = self._queue.get()
             batch: list[dict[str, Any]] = []
@@ -301,7 +302,7 @@ class OutcomeLog:
 
 
 class Writer:
-    """One thread: transactions one after the other, over a connection that is kept or (`fresh`) made for each."""
+    """One thread that runs transactions in sequence, on a persistent connection or (`fresh`) a new one for each."""
 
     def __init__(
         self,
@@ -331,7 +332,7 @@ class Writer:
         self._reported_at = float("-inf")
 
     def run(self) -> None:
-        """Write until told to stop; the transaction in flight is finished first."""
+        """Write until `stop` is set. The transaction in flight is finished first."""
         for sequence in itertools.count():
             if self._stop.is_set() or not self._connected():
                 break
@@ -345,7 +346,7 @@ class Writer:
         self._drop()
 
     def _connected(self) -> bool:
-        """Have a session, however long it takes; False when told to stop before."""
+        """Retry until a session is open. Return False if `stop` is set first."""
         while self._session is None and not self._stop.is_set():
             session = None
             try:
@@ -361,7 +362,10 @@ class Writer:
         return self._session is not None
 
     def _prepare_session(self, session: Any) -> str:
-        """Ask who answers, and have lock waits end with a definite error before this client gives up. Raises."""
+        """Return the server's UUID, and make lock waits fail with a definite error before the client times out.
+
+        Raises database errors.
+        """
         with session.cursor() as cursor:
             cursor.execute("SET SESSION innodb_lock_wait_timeout = %s", (self._lock_wait_timeout(),))
             cursor.execute("SELECT @@global.server_uuid")
@@ -371,7 +375,7 @@ class Writer:
         return max(1, int(self._settings.access.read_timeout) - 1)
 
     def _transaction(self, sequence: int) -> tuple[str, bool]:
-        """One transaction and its outcome in the log; and whether the connection is still good."""
+        """Run one transaction and log its outcome. Return the outcome and whether the connection is still usable."""
         attempt = Attempt(
             row_id(self._run_number, self.number, sequence),
             self.number,
@@ -392,7 +396,7 @@ class Writer:
         return outcome, error is None or self._recovered(error)
 
     def _move_money(self, attempt: Attempt, sequence: int) -> None:
-        """The statements of the transaction, all but COMMIT. Raises."""
+        """Execute all statements of the transaction except COMMIT. Raises database errors."""
         entry = entry_of(attempt.identifier, self._settings.accounts)
         note = f"writer {self.number} sequence {sequence}"
         session: Any = self._session
@@ -402,7 +406,7 @@ class Writer:
                 self._large.write(cursor, attempt.identifier)
             cursor.execute(INSERT_ENTRY, (attempt.identifier, self.number, sequence, entry.account, entry.amount, note))
             if cursor.execute(UPDATE_BALANCE, (entry.amount, entry.account)) != 1:
-                raise pymysql.err.DataError(f"account {entry.account} is not there")
+                raise pymysql.err.DataError(f"account {entry.account} does not exist")
 
     def _settle(self, attempt: Attempt, error: BaseException | None) -> str:
         outcome = classify(attempt.commit_started is not None, error)
@@ -412,13 +416,13 @@ class Writer:
         return outcome
 
     def _recovered(self, error: BaseException) -> bool:
-        """Keep the session only where the error was the transaction's own and it can be rolled back."""
+        """Keep the session only if the error affected just the transaction and the rollback succeeds."""
         if error_number(error) in SESSION_SURVIVES:
             try:
                 self._session.rollback()  # type: ignore[union-attr]
                 return True
             except DATABASE_ERRORS:
-                pass  # then the connection is gone as well: fall through and throw it away
+                pass  # the connection is lost as well: fall through and discard it
         self._drop()
         return False
 
@@ -427,7 +431,7 @@ class Writer:
         self._session = None
 
     def _report_connected(self) -> None:
-        """A line when the server is another one than before, or back after it could not be reached."""
+        """Log a line if the server has changed or has become reachable again."""
         if self._server_uuid == self._announced_uuid and not self._unreported_attempts:
             return
         self._announced_uuid, self._unreported_attempts = self._server_uuid, 0
@@ -461,7 +465,7 @@ class Writer:
 
 
 def prepare(settings: Settings, connect: Callable[[], Any], stop: threading.Event) -> int:
-    """Have schema and accounts ready and return the run's number. Raises the last error when time is up."""
+    """Create the schema and the accounts, and return the run number. Raises the last error on timeout."""
     deadline = time.monotonic() + settings.prepare_timeout
     while True:
         session = None
@@ -469,7 +473,7 @@ def prepare(settings: Settings, connect: Callable[[], Any], stop: threading.Even
             session = connect()
             return _prepare_once(settings, session)
         except DATABASE_ERRORS:
-            # Every step can be repeated: what half an attempt left behind belongs to a run that never wrote.
+            # Every step can be retried: what a partial attempt left behind belongs to a run that never wrote.
             if stop.is_set() or time.monotonic() >= deadline:
                 raise
             stop.wait(random.uniform(*BACKOFF_SECONDS))
@@ -482,7 +486,7 @@ def _prepare_once(settings: Settings, session: Any) -> int:
         for statement in SCHEMA if settings.create_schema else ():
             cursor.execute(statement)
         if settings.large:
-            cursor.execute(heavy.FORGET)
+            cursor.execute(heavy.TRUNCATE)
         run = settings.run
         if run is None:
             cursor.execute(HIGHEST_ID)
@@ -500,12 +504,12 @@ def stop_writers(writers: list[Writer], threads: list[threading.Thread], timeout
     for writer in writers:
         attempt = writer.current
         if attempt is not None and attempt.settle():
-            # Its thread still runs and may yet send COMMIT: nothing about it is definite.
-            log.put(attempt.line(UNKNOWN, {"number": None, "text": "still in flight when the writer had to end"}))
+            # Its thread is still running and may still send COMMIT, so the outcome is unknown.
+            log.put(attempt.line(UNKNOWN, {"number": None, "text": "still in flight when the writer stopped"}))
 
 
 def endpoints_from(config: dict[str, Any]) -> tuple[Endpoint, ...]:
-    """The endpoints of a configuration, in the order in which they are tried. Raises ConfigError."""
+    """Return the configured endpoints in the order in which they are tried. Raises ConfigError."""
     listed = config.get("endpoints")
     if listed and config.get("address"):
         raise ConfigError("address and endpoints are mutually exclusive")
@@ -518,21 +522,21 @@ def endpoints_from(config: dict[str, Any]) -> tuple[Endpoint, ...]:
 
 
 def settings_from(config: dict[str, Any]) -> Settings:
-    """Check a configuration. Raises ConfigError, or OSError when the CA cannot be read."""
+    """Validate a configuration. Raises ConfigError, or OSError if the CA is unreadable."""
     reject_unknown(config, KNOWN_KEYS)
     required(config, "log")
     access = access_from(config)
     connections, fresh = int(config.get("connections", 8)), int(config.get("fresh_connections", 2))
     large = heavy.large_from(config)
     if connections < 0 or fresh < 0 or not 0 < connections + fresh <= MAX_WRITERS - len(large):
-        raise ConfigError(f"connections, fresh_connections and large have to be 1 to {MAX_WRITERS} together")
+        raise ConfigError(f"connections, fresh_connections and large must add up to between 1 and {MAX_WRITERS}")
     changes = config.get("change_tables_every")
     run = config.get("run")
     if run is not None and not 0 < int(run) <= MAX_RUN:
-        raise ConfigError(f"run has to be between 1 and {MAX_RUN}")
+        raise ConfigError(f"run must be between 1 and {MAX_RUN}")
     flush_ms = positive(config, "flush_interval_ms", 10)
     if flush_ms > LONGEST_FLUSH_INTERVAL_MS:
-        raise ConfigError(f"flush_interval_ms may be {LONGEST_FLUSH_INTERVAL_MS:.0f} at most")
+        raise ConfigError(f"flush_interval_ms must be at most {LONGEST_FLUSH_INTERVAL_MS:.0f}")
     return Settings(
         endpoints=endpoints_from(config),
         log=str(config["log"]),
@@ -553,7 +557,7 @@ def settings_from(config: dict[str, Any]) -> Settings:
 
 
 def write(settings: Settings, stop: threading.Event, connect: Callable[..., Any]) -> None:
-    """Prepare, write until `stop` or the duration's end, settle, summarise. Raises DATABASE_ERRORS."""
+    """Prepare, write until `stop` is set or the duration ends, and log a summary. Raises DATABASE_ERRORS."""
     with open(settings.log, "x", encoding="ascii") as file:
         log = OutcomeLog(file, settings.flush_interval, stop)
         log.start()
@@ -573,7 +577,7 @@ def write(settings: Settings, stop: threading.Event, connect: Callable[..., Any]
             _run_writers(settings, run, log, stop, connect)
         finally:
             log.close(timeout=30)
-        # Counted by the log's thread, so the summary says what is on disk, not what was hoped for.
+        # The log thread does the counting, so the summary covers only the lines that are on disk.
         file.write(
             json_line(
                 {
@@ -634,7 +638,7 @@ def main() -> int:
         write(settings, stop, lambda read_timeout=None: _open(hosts, settings.access, read_timeout))
     except DATABASE_ERRORS as error:
         print(f"writer: {error_document(error, settings.access)['text']}", file=sys.stderr)
-        return EXIT_COULD_NOT
+        return EXIT_FAILED
     return EXIT_DONE
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Makes the drill's programs importable: they are files of a role, not a package."""
+"""Makes the drill programs importable, because they are role files and not a package."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ PROGRAMS = (
 
 
 def _load(name: str) -> ModuleType:
-    """Load a program by its path, under the name by which the others import it."""
+    """Load a program from its path, under the name that the other programs import."""
     spec = importlib.util.spec_from_file_location(name, FILES / f"{name}.py")
     assert spec is not None and spec.loader is not None
     module = importlib.util.module_from_spec(spec)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A drill that passes, whole and realistic; tests (and the page's screenshots) change one thing in it."""
+"""A complete, realistic drill that passes. Tests (and the page's screenshots) change one thing in it."""
 
 from __future__ import annotations
 
@@ -175,8 +175,8 @@ def topology(primary: str, down: str = "") -> dict[str, Any]:
 
 def document() -> dict[str, Any]:
     return {
-        "scenario": "The primary's host stops without a word",
-        "description": "The container of db1 is killed while ten connections write through the virtual address.",
+        "scenario": "The primary's host crashes",
+        "description": "The container of db1 is killed while ten connections write through the VIP.",
         "server_version": "9.7.4",
         "expectation": "failover",
         "fault": {"description": "host of db1 killed", "at": ORIGIN + FAULT},
@@ -208,7 +208,7 @@ def host(uuid: str, writable: bool) -> dict[str, Any]:
     }
 
 
-def silent_host() -> dict[str, Any]:
+def unreachable_host() -> dict[str, Any]:
     return {
         "reachable": False,
         "writable": None,
@@ -222,7 +222,7 @@ def silent_host() -> dict[str, Any]:
 
 
 def sample(tick: int, at: float) -> dict[str, Any]:
-    """What the observer saw `at` seconds after the writer's start: db1 dies, db2 takes over, db1 comes back at 20 s."""
+    """Return the sample `at` seconds after the writer's start: db1 dies, db2 takes over, db1 returns at 20 s."""
     old_there, promoted = at < FAULT or at > 20, at > PROMOTED
     holders = [OLD_MAC] if at < FAULT else [NEW_MAC] if promoted else []
     return {
@@ -231,7 +231,7 @@ def sample(tick: int, at: float) -> dict[str, Any]:
         "monotonic": 500 + at,
         "wall": ORIGIN + at,
         "hosts": {
-            "db1": host(OLD, at < FAULT) if old_there else silent_host(),
+            "db1": host(OLD, at < FAULT) if old_there else unreachable_host(),
             "db2": host(NEW, promoted),
             "db3": host(THIRD, False),
         },
@@ -244,11 +244,11 @@ def samples() -> list[dict[str, Any]]:
 
 
 def refusal() -> tuple[dict[str, Any], list[dict[str, Any]]]:
-    """(document, samples) of a drill in which one of two acknowledgers is gone as well: nothing may be promoted."""
+    """Return (document, samples) of a drill that also loses one of two semi-sync replicas, so nothing is promoted."""
     drill = copy.deepcopy(document())
-    drill.update(scenario="Primary and one acknowledger stop together", expectation="refuse", rejoin=None)
+    drill.update(scenario="Primary and one semi-sync replica stop together", expectation="refuse", rejoin=None)
     drill["description"] = (
-        "db1 and db3 are killed at once; with k=1 of 2, db2 alone cannot prove that it has everything."
+        "db1 and db3 are killed together; with k=1 of 2, db2 alone cannot prove that it has every transaction."
     )
     drill["topology"]["after"] = topology(OLD, OLD)
     drill["failover"].update(
@@ -262,7 +262,7 @@ def refusal() -> tuple[dict[str, Any], list[dict[str, Any]]]:
         reasons=[
             {
                 "code": "too_few_frozen",
-                "message": "1 of 2 acknowledgers is frozen, 2 are required: db3 may hold "
+                "message": "1 of 2 semi-sync replicas has a stopped receiver, 2 are required: db3 may have "
                 "acknowledged transactions that db2 lacks. Bring db3 or db1 back, then run again.",
             }
         ],
@@ -288,16 +288,16 @@ def refusal() -> tuple[dict[str, Any], list[dict[str, Any]]]:
         at = one["wall"] - ORIGIN
         gone = at >= FAULT
         one["hosts"] = {
-            "db1": silent_host() if gone else host(OLD, True),
+            "db1": unreachable_host() if gone else host(OLD, True),
             "db2": host(NEW, False),
-            "db3": silent_host() if gone else host(THIRD, False),
+            "db3": unreachable_host() if gone else host(THIRD, False),
         }
         one["addresses"] = {ADDRESS: {"macs": [] if gone else [OLD_MAC], "error": None}}
     return drill, seen
 
 
 def loss() -> tuple[dict[str, Any], list[dict[str, Any]]]:
-    """(document, samples) of a drill that fails in several ways: loss, two writable servers, two holders."""
+    """Return (document, samples) of a drill that fails in several ways: loss, two writable servers, two holders."""
     drill, seen = copy.deepcopy(document()), samples()
     missing = range(4294972990, 4294973007)
     for entry in drill["checker"]["servers"]:

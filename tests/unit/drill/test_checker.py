@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The checker: the comparison of rows with the log, the outage, and what a deposed primary must not have done."""
+"""The checker: comparing rows with the log, the write outage, and late acknowledgements by a demoted primary."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ START = {"type": "start", "run": 1, "accounts": ACCOUNTS, "monotonic": 0.0, "wal
 SUMMARY = {"type": "summary"}
 
 
-def test_every_kind_of_row_is_told_apart() -> None:
+def test_compare_classifies_every_kind_of_row() -> None:
     expected = {
         identifier(0): "acknowledged",
         identifier(1): "acknowledged",
@@ -72,7 +72,7 @@ def test_every_kind_of_row_is_told_apart() -> None:
     assert found.altered == [identifier(6)]
 
 
-def test_a_row_in_the_wrong_account_is_altered() -> None:
+def test_compare_reports_row_in_wrong_account_as_altered() -> None:
     number, account, amount = row(0)
     found = checker.compare({number: "acknowledged"}, [(number, account + 1, amount)], ACCOUNTS)
     assert found.altered == [number] and found.lost == []
@@ -82,7 +82,7 @@ def test_a_row_in_the_wrong_account_is_altered() -> None:
     st.dictionaries(st.integers(0, 60), st.sampled_from(checker.OUTCOMES)),
     st.sets(st.integers(0, 80)),
 )
-def test_every_id_lands_where_it_belongs(logged: dict[int, str], present: set[int]) -> None:
+def test_compare_puts_every_id_in_the_right_list(logged: dict[int, str], present: set[int]) -> None:
     expected = {identifier(sequence): kind for sequence, kind in logged.items()}
     found = checker.compare(expected, [row(sequence) for sequence in present], ACCOUNTS)
 
@@ -97,7 +97,7 @@ def test_every_id_lands_where_it_belongs(logged: dict[int, str], present: set[in
     assert found.altered == []
 
 
-def test_balances_are_the_sums_of_the_ledger() -> None:
+def test_balances_must_equal_ledger_sums() -> None:
     right = {1: Decimal("1.00"), 2: Decimal("0.00")}
     assert checker.compare_balances({1: Decimal("1.00")}, right, 9)["mismatches"]["count"] == 0
     wrong = checker.compare_balances({1: Decimal("1.01"), 3: Decimal("2")}, right, 9)
@@ -109,12 +109,14 @@ def test_balances_are_the_sums_of_the_ledger() -> None:
 
 def test_lists_are_capped_and_counts_are_not() -> None:
     expected = {identifier(sequence): "acknowledged" for sequence in range(50)}
-    reading = checker.Reading(checker.Server("a", "a", 3306, "primary"), comparison=checker.compare(expected, [], 8))
+    reading = checker.ServerContents(
+        checker.Server("a", "a", 3306, "primary"), comparison=checker.compare(expected, [], 8)
+    )
     lost = reading.document(None, 3)["lost"]
     assert lost["count"] == 50 and lost["ids"] == [identifier(0), identifier(1), identifier(2)]
 
 
-def test_an_id_that_was_logged_twice_counts_as_its_strongest_promise() -> None:
+def test_id_logged_twice_takes_its_strongest_outcome() -> None:
     log = [
         outcome(0, "unknown"),
         outcome(0),
@@ -143,51 +145,57 @@ ALONG = [outcome(0, ended=1.0), outcome(1, ended=2.0), outcome(2, uuid=NEW, ende
         (ALONG[:2], OLD, NEW, None),
         (ALONG[2:], OLD, NEW, None),
         ([], OLD, NEW, None),
-        # A deposed server's late acknowledgement must not make the outage look shorter than it was.
+        # A demoted primary's late acknowledgement must not shorten the reported outage.
         ([*ALONG, outcome(4, ended=3.55)], OLD, NEW, 1500.0),
         # A third server's acknowledgement is neither the old primary's nor the new one's.
         ([*ALONG, outcome(4, uuid=OTHER, ended=3.0)], OLD, NEW, 1500.0),
     ],
 )
-def test_the_write_outage(log: list[Any], old: str | None, new: str | None, expected: float | None) -> None:
+def test_write_outage_spans_last_old_to_first_new_acknowledgement(
+    log: list[Any], old: str | None, new: str | None, expected: float | None
+) -> None:
     acknowledgements = sorted(log, key=lambda one: one.ended)
     assert checker.outage(acknowledgements, old, new)["write_outage_ms"] == expected
 
 
-def test_the_largest_gap_needs_no_promotion() -> None:
+def test_largest_gap_is_reported_without_a_promotion() -> None:
     gap = checker.outage(ALONG, None, None)
     assert (gap["largest_gap_ms"], gap["largest_gap_started_wall"]) == (1500.0, 1002.0)
     assert checker.outage(ALONG[:1], None, None)["largest_gap_ms"] is None
 
 
-def test_a_commit_begun_on_the_deposed_server_after_the_new_primary_answered_is_found() -> None:
+def test_commit_started_on_old_primary_after_new_primary_acknowledged_is_detected() -> None:
     late = outcome(4, ended=4.0, commit_started=3.51)
     early = outcome(5, ended=4.0, commit_started=3.49)
-    found = checker.deposed(sorted([*ALONG, late, early], key=lambda one: one.ended), OLD, NEW, 1005.0, 0, 9)
+    found = checker.late_acknowledgements(
+        sorted([*ALONG, late, early], key=lambda one: one.ended), OLD, NEW, 1005.0, 0, 9
+    )
     assert found["started_after_new_primary"] == {"count": 1, "ids": [identifier(4)]}
     assert found["acknowledged_after_promotion"]["count"] == 0
 
 
-def test_an_acknowledgement_after_the_promotion_is_found_beyond_the_clocks_tolerance() -> None:
+def test_acknowledgement_after_promotion_is_detected_beyond_clock_tolerance() -> None:
     log = [outcome(0, ended=2.000), outcome(1, ended=2.030), outcome(2, ended=2.200)]
-    strict = checker.deposed(log, OLD, NEW, 1002.01, 0, 9)["acknowledged_after_promotion"]
+    strict = checker.late_acknowledgements(log, OLD, NEW, 1002.01, 0, 9)["acknowledged_after_promotion"]
     assert strict["ids"] == [identifier(1), identifier(2)]
-    tolerant = checker.deposed(log, OLD, NEW, 1002.01, 50, 9)["acknowledged_after_promotion"]
+    tolerant = checker.late_acknowledgements(log, OLD, NEW, 1002.01, 50, 9)["acknowledged_after_promotion"]
     assert tolerant["ids"] == [identifier(2)]
 
 
-def test_an_ok_that_a_busy_writer_read_after_the_promotion_counts_from_when_it_came() -> None:
+def test_ok_read_late_by_a_busy_writer_counts_from_its_arrival() -> None:
     log = [outcome(0, ended=2.5, unread=0.6), outcome(1, ended=2.5, unread=0.4)]
-    assert checker.deposed(log, OLD, NEW, 1002.0, 0, 9)["acknowledged_after_promotion"]["ids"] == [identifier(1)]
+    assert checker.late_acknowledgements(log, OLD, NEW, 1002.0, 0, 9)["acknowledged_after_promotion"]["ids"] == [
+        identifier(1)
+    ]
 
 
-def test_what_could_not_be_observed_of_a_deposed_server_is_null() -> None:
-    assert checker.deposed(ALONG, None, NEW, 1003.0, 0, 9)["started_after_new_primary"] is None
-    assert checker.deposed(ALONG, OLD, OTHER, 1003.0, 0, 9)["started_after_new_primary"] is None
-    assert checker.deposed(ALONG, OLD, NEW, None, 0, 9)["acknowledged_after_promotion"] is None
+def test_unobserved_late_acknowledgements_are_null() -> None:
+    assert checker.late_acknowledgements(ALONG, None, NEW, 1003.0, 0, 9)["started_after_new_primary"] is None
+    assert checker.late_acknowledgements(ALONG, OLD, OTHER, 1003.0, 0, 9)["started_after_new_primary"] is None
+    assert checker.late_acknowledgements(ALONG, OLD, NEW, None, 0, 9)["acknowledged_after_promotion"] is None
 
 
-def test_the_rate_puts_every_outcome_into_its_bin() -> None:
+def test_write_rate_puts_every_outcome_into_its_bin() -> None:
     log = checker.WriterLog(
         1,
         ACCOUNTS,
@@ -205,7 +213,7 @@ def test_the_rate_puts_every_outcome_into_its_bin() -> None:
     assert (rate["origin_monotonic"], rate["origin_wall"]) == (10.0, 1000.0)
 
 
-def test_the_log_is_read_in_any_order_and_bad_lines_are_counted() -> None:
+def test_read_log_accepts_any_order_and_counts_malformed_lines() -> None:
     good = line(outcome(1, ended=2.0))
     lacking = {key: value for key, value in good.items() if key != "ended"}
     lines = [
@@ -225,13 +233,13 @@ def test_the_log_is_read_in_any_order_and_bad_lines_are_counted() -> None:
     assert checker.read_log([START, SUMMARY]).complete
 
 
-def test_a_log_without_a_start_is_no_log() -> None:
+def test_read_log_rejects_log_without_start_line() -> None:
     with pytest.raises(checker.CheckError):
         checker.read_log([line(outcome(0)), SUMMARY])
 
 
 class FakeServer:
-    """A connection to a server that holds rows and balances; `fails` maps a statement's first words to an error."""
+    """A fake connection to a server with rows and balances. `fails` maps a statement prefix to an error."""
 
     def __init__(
         self,
@@ -288,8 +296,8 @@ def config_for(tmp_path: Path, log: list[dict[str, Any]], **more: Any) -> dict[s
     }
 
 
-def whole() -> tuple[list[dict[str, Any]], list[Any], list[Any]]:
-    """(log, rows, balances) of three acknowledged transactions."""
+def three_transactions() -> tuple[list[dict[str, Any]], list[Any], list[Any]]:
+    """Return (log, rows, balances) of three acknowledged transactions."""
     rows = [row(sequence) for sequence in range(3)]
     sums: dict[int, Decimal] = {}
     for _id, account, amount in rows:
@@ -298,8 +306,8 @@ def whole() -> tuple[list[dict[str, Any]], list[Any], list[Any]]:
     return log, rows, list(sums.items())
 
 
-def test_a_whole_check(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    log, rows, balances = whole()
+def test_check_reads_log_and_all_servers(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    log, rows, balances = three_transactions()
     servers = {"db2": FakeServer(rows[:2], balances), "db3": FakeServer([*rows], balances, caught_up=False)}
     monkeypatch.setattr(checker, "open_session", lambda address, *_more, **_kind: servers[address])
     result = checker.check(config_for(tmp_path, log, old_primary_uuid=OLD, fault_at=1000.5))
@@ -316,10 +324,8 @@ def test_a_whole_check(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         assert any("CONSISTENT SNAPSHOT" in statement for statement in server.statements)
 
 
-def test_a_replica_that_can_not_be_read_is_an_error_in_the_output(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    log, rows, balances = whole()
+def test_unreadable_replica_is_an_error_in_the_output(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    log, rows, balances = three_transactions()
     gone = pymysql.err.OperationalError(2013, "Lost connection")
     servers = {"db2": FakeServer(rows, balances), "db3": FakeServer(rows, balances, fails={"SELECT id, account": gone})}
     monkeypatch.setattr(checker, "open_session", lambda address, *_more, **_kind: servers[address])
@@ -328,17 +334,17 @@ def test_a_replica_that_can_not_be_read_is_an_error_in_the_output(
     assert replica["lost"] is None and replica["rows"] is None and replica["balances"] is None
 
 
-def test_a_primary_that_can_not_be_read_ends_the_check(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_unreadable_primary_fails_the_check(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def refuse(*_all: Any, **_more: Any) -> Any:
         raise ConnectionRefusedError(111, "Connection refused")
 
     monkeypatch.setattr(checker, "open_session", refuse)
     with pytest.raises(checker.CheckError):
-        checker.check(config_for(tmp_path, whole()[0]))
+        checker.check(config_for(tmp_path, three_transactions()[0]))
 
 
 @pytest.mark.parametrize("roles", [["replica"], ["primary", "primary"], ["boss"]])
-def test_exactly_one_primary_has_to_be_named(tmp_path: Path, roles: list[str]) -> None:
+def test_config_requires_exactly_one_primary(tmp_path: Path, roles: list[str]) -> None:
     servers = [{"name": str(index), "address": "a", "role": role} for index, role in enumerate(roles)]
     with pytest.raises(drill_common.ConfigError):
-        checker.check(config_for(tmp_path, whole()[0], servers=servers))
+        checker.check(config_for(tmp_path, three_transactions()[0], servers=servers))

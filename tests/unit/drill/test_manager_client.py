@@ -25,14 +25,14 @@ def entry(identity: str, outcome: str, **changes: Any) -> dict[str, Any]:
         "zero_loss": "proven" if outcome == "promoted" else None,
         "acknowledged": None,
         "codes": ["too_few_frozen"],
-        "refusal": ["1 of 2 is frozen"],
+        "refusal": ["1 of 2 receivers is stopped"],
         "phases": [],
         **changes,
     }
 
 
 class FakeManager:
-    """A healthy cluster. Each read of the history moves on to the next of `histories`; the last one stays."""
+    """A healthy cluster. Each read of the history advances to the next of `histories`; the last one repeats."""
 
     def __init__(self, *histories: list[dict[str, Any]], held_by: tuple[str, ...] = (), **changes: Any) -> None:
         self._histories = list(histories) or [[]]
@@ -66,7 +66,7 @@ def quick(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(client, "POLL_INTERVAL", 0.001)
 
 
-def ask(step: str, manager: Any, config: Any = None, before: Any = None, **changes: Any) -> dict[str, Any]:
+def run_step(step: str, manager: Any, config: Any = None, before: Any = None, **changes: Any) -> dict[str, Any]:
     request = {
         "host": "ha1",
         "cluster": "ledger",
@@ -97,65 +97,65 @@ def promoted(place: Path, identity: str = "drill") -> dict[str, Any]:
         (client.Manager("/nonexistent/manager.sock", "ledger"), CONFIG, "is not running."),
     ],
 )
-def test_a_manager_that_will_not_act_is_named_with_the_reason(manager: Any, config: Any, note: str) -> None:
-    found = ask("inspect", manager, config)
+def test_inspect_reports_why_a_manager_will_not_act(manager: Any, config: Any, note: str) -> None:
+    found = run_step("inspect", manager, config)
     assert (found["acts"], found["notes"]) == (False, [f"The manager on ha1 {note}"])
 
 
-def test_only_a_manager_of_this_cluster_acts() -> None:
-    assert ask("inspect", FakeManager())["acts"] is True
-    assert ask("inspect", FakeManager(), {"clusters": [{"name": "shop"}]})["watches"] is False
+def test_inspect_ignores_managers_of_other_clusters() -> None:
+    assert run_step("inspect", FakeManager())["acts"] is True
+    assert run_step("inspect", FakeManager(), {"clusters": [{"name": "shop"}]})["watches"] is False
 
 
 @pytest.mark.parametrize("changes", [{"primary_uuid": "other"}, {"verdict": "controller_cut"}])
-def test_a_manager_that_disagrees_stops_the_drill_before_the_fault(changes: dict[str, Any]) -> None:
+def test_inspect_stops_the_drill_if_the_manager_disagrees(changes: dict[str, Any]) -> None:
     with pytest.raises(client.ManagerError, match="No fault was injected"):
-        ask("inspect", FakeManager(**changes))
+        run_step("inspect", FakeManager(**changes))
 
 
-def test_a_transient_refusal_is_waited_out_and_the_proof_comes_from_the_journal(tmp_path: Path) -> None:
+def test_outcome_waits_past_a_transient_refusal_and_reads_proof_from_journal(tmp_path: Path) -> None:
     refused = entry("first", "refused")
     manager = FakeManager([], [refused], [entry("drill", "running"), refused], [promoted(tmp_path), refused])
-    found = ask("outcome", manager, timeout=5)
+    found = run_step("outcome", manager, timeout=5)
     assert (found["recovery"], found["result"]) == ("drill", {"proof": {"k": 1}, "refused": False})
 
 
-def test_a_running_recovery_is_waited_for_beyond_the_timeout(tmp_path: Path) -> None:
+def test_outcome_waits_for_a_running_recovery_beyond_the_timeout(tmp_path: Path) -> None:
     manager = FakeManager(*[[entry("drill", "running")]] * 4, [promoted(tmp_path)])
-    assert ask("outcome", manager)["outcome"] == "promoted"
+    assert run_step("outcome", manager)["outcome"] == "promoted"
 
 
 @pytest.mark.parametrize(("outcome", "refused"), [("refused", True), ("failed", False)])
 def test_a_failed_attempt_is_not_a_refusal(outcome: str, refused: bool) -> None:
-    result = ask("outcome", FakeManager([entry("drill", outcome)]), attempts=1)["result"]
+    result = run_step("outcome", FakeManager([entry("drill", outcome)]), attempts=1)["result"]
     assert result["refused"] is refused and result["reasons"][0]["code"] == "too_few_frozen"
 
 
 @pytest.mark.parametrize(
     "changes", [{"at": NOW - 1}, {"old_term": 5}, {"old_primary_uuid": "other"}, {"trigger": "switchover"}]
 )
-def test_another_event_is_neither_the_result_nor_acknowledged(changes: dict[str, Any]) -> None:
+def test_unrelated_recovery_is_neither_the_result_nor_acknowledged(changes: dict[str, Any]) -> None:
     manager = FakeManager([entry("real", "refused", **changes)])
-    assert ask("outcome", manager)["recovery"] is None
-    assert ask("finish", manager)["acknowledged"] == []
+    assert run_step("outcome", manager)["recovery"] is None
+    assert run_step("finish", manager)["acknowledged"] == []
 
 
-def test_a_manager_that_yielded_is_done_once_the_term_has_ended() -> None:
+def test_manager_that_yielded_is_finished_once_the_term_ends() -> None:
     yielded = [entry("second", "yielded")]
-    assert not client.settled(yielded, term_ended=False, limit=1)
-    assert client.settled(yielded, term_ended=True, limit=1) and client.decisive(yielded) is None
+    assert not client.is_finished(yielded, term_ended=False, limit=1)
+    assert client.is_finished(yielded, term_ended=True, limit=1) and client.final_attempt(yielded) is None
 
 
-def test_only_refusals_and_the_judged_proven_promotion_are_acknowledged() -> None:
+def test_finish_acknowledges_only_refusals_and_the_evaluated_proven_promotion() -> None:
     history = [entry("later", "promoted"), entry("drill", "promoted"), entry("bad", "failed"), entry("no", "refused")]
-    found = ask("finish", FakeManager(history))
+    found = run_step("finish", FakeManager(history))
     assert found["acknowledged"] == ["drill", "no"] and "keeps later, bad unacknowledged" in found["notes"][0]
-    assert ask("finish", FakeManager([entry("drill", "promoted", zero_loss="unproven")]))["acknowledged"] == []
+    assert run_step("finish", FakeManager([entry("drill", "promoted", zero_loss="unproven")]))["acknowledged"] == []
 
 
 @pytest.mark.parametrize("earlier", [{"last_recovery": entry("real", "promoted")}, {"cooldown_until": NOW + 60}])
-def test_an_open_earlier_event_is_not_hidden_by_acknowledging_the_drill(earlier: dict[str, Any]) -> None:
-    found = ask("finish", FakeManager([entry("drill", "promoted")]), before=FakeManager(**earlier))
+def test_finish_acknowledges_nothing_while_an_earlier_event_is_open(earlier: dict[str, Any]) -> None:
+    found = run_step("finish", FakeManager([entry("drill", "promoted")]), before=FakeManager(**earlier))
     assert found["acknowledged"] == [] and found["ready"] and "an earlier recovery" in found["notes"][0]
 
 
@@ -169,11 +169,11 @@ def test_an_open_earlier_event_is_not_hidden_by_acknowledging_the_drill(earlier:
         {"failover": {"held_by": [], "obstacles": ["db3 is not attached"]}},
     ],
 )
-def test_a_manager_that_could_not_fail_over_again_is_not_ready(changes: dict[str, Any]) -> None:
-    found = ask("finish", FakeManager(**changes))
+def test_manager_that_cannot_fail_over_again_is_not_ready(changes: dict[str, Any]) -> None:
+    found = run_step("finish", FakeManager(**changes))
     assert not found["ready"] and found["reasons"]
 
 
 def test_a_pause_from_before_the_drill_does_not_fail_it() -> None:
     paused = FakeManager(held_by=("paused by anna: disks",))
-    assert ask("finish", paused, before=paused)["ready"]
+    assert run_step("finish", paused, before=paused)["ready"]

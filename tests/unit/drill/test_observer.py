@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The observer: frames byte by byte, hosts that hang or vanish, and samples that keep their rhythm."""
+"""The observer: frame encoding, hung or vanished hosts, and the sampling interval."""
 
 from __future__ import annotations
 
@@ -33,35 +33,35 @@ def advertisement(target: ipaddress.IPv6Address, mac: bytes, option: bytes, hops
     return MAC + mac + b"\x86\xdd" + header + message
 
 
-def test_an_arp_request_asks_everybody() -> None:
+def test_arp_request_is_broadcast() -> None:
     frame = observer.arp_request(MAC, SOURCE, TARGET)
     assert frame.hex() == ("ffffffffffff02005e0000010806000108000604000102005e000001c0000201000000000000c000020a")
 
 
-def test_arp_owners() -> None:
+def test_arp_owner_parses_only_replies() -> None:
     assert observer.arp_owner(arp_reply(TARGET, PEER)) == (TARGET, "02:00:5e:00:00:02")
     assert observer.arp_owner(arp_reply(TARGET, PEER, operation=1)) is None
     assert observer.arp_owner(arp_reply(TARGET, PEER)[:41]) is None
     assert observer.arp_owner(advertisement(TARGET6, PEER, b"")) is None
 
 
-def test_a_neighbour_solicitation_is_addressed_to_the_solicited_node_and_its_checksum_is_right() -> None:
+def test_neighbour_solicitation_goes_to_solicited_node_with_valid_checksum() -> None:
     frame = observer.neighbour_solicitation(MAC, SOURCE6, TARGET6)
     assert frame[:14].hex() == "3333ffabcdef02005e00000186dd"
     assert ipaddress.IPv6Address(frame[38:54]) == ipaddress.IPv6Address("ff02::1:ffab:cdef")
     assert frame[21] == 255 and frame[54] == 135 and frame[62:78] == TARGET6.packed
     assert frame[78:] == b"\x01\x01" + MAC
-    # Summed with its own checksum in place, a right message gives zero.
+    # With its checksum in place, a valid message sums to zero.
     assert observer.icmpv6_checksum(frame[22:38], frame[38:54], frame[54:]) == 0
 
 
-def test_without_an_address_of_its_own_a_solicitation_names_no_link_layer_address() -> None:
+def test_solicitation_from_unspecified_address_has_no_link_layer_option() -> None:
     frame = observer.neighbour_solicitation(MAC, ipaddress.IPv6Address(0), TARGET6)
     assert len(frame) == 78
     assert observer.icmpv6_checksum(frame[22:38], frame[38:54], frame[54:]) == 0
 
 
-def test_advertised_owners() -> None:
+def test_advertised_owner_parses_only_valid_advertisements() -> None:
     other = b"\x0e\x01" + bytes(6)
     option = b"\x02\x01" + MAC
     assert observer.advertised_owner(advertisement(TARGET6, PEER, option)) == (TARGET6, "02:00:5e:00:00:01")
@@ -81,13 +81,13 @@ def test_advertised_owners() -> None:
         (("u", 0, 0, 1), False),
     ],
 )
-def test_what_a_host_says(row: tuple[Any, ...], writable: bool) -> None:
-    sample = observer.heard(row, 0.0012)
+def test_host_is_writable_unless_read_only_or_offline(row: tuple[Any, ...], writable: bool) -> None:
+    sample = observer.reachable_sample(row, 0.0012)
     assert (sample["reachable"], sample["writable"], sample["latency_ms"]) == (True, writable, 1.2)
 
 
 class FakeHost:
-    """A session whose answer can be held back or replaced by an error."""
+    """A session whose response can be delayed or replaced by an error."""
 
     def __init__(self) -> None:
         self.open = True
@@ -127,7 +127,7 @@ def eventually(condition: Any, seconds: float = 5) -> bool:
     return bool(condition())
 
 
-def test_a_hanging_host_delays_nobody_and_its_late_answer_counts_for_no_other_sample() -> None:
+def test_hung_host_delays_no_other_and_its_late_response_is_not_reused() -> None:
     stop, hanging, well = threading.Event(), FakeHost(), FakeHost()
     hanging.may_answer.clear()
     probes = [
@@ -144,7 +144,7 @@ def test_a_hanging_host_delays_nobody_and_its_late_answer_counts_for_no_other_sa
         assert first["hosts"]["hanging"]["reachable"] is False and first["hosts"]["well"]["writable"] is True
         hanging.may_answer.set()
         assert eventually(lambda: probes[0].answer(0)["reachable"])
-        assert probes[0].answer(1)["reachable"] is False, "an answer to tick 0 is none to tick 1"
+        assert probes[0].answer(1)["reachable"] is False, "a response to tick 0 must not count for tick 1"
         third = observer.take_sample(2, probes, link, observer.WritePorts(), 0.1, stop)
         assert third["hosts"]["hanging"]["reachable"] is True and "write_port" not in third
     finally:
@@ -176,7 +176,7 @@ def test_a_vanished_host_is_reconnected_in_the_background() -> None:
         stop.set()
 
 
-def test_open_write_ports_are_named_and_the_server_never_sees_a_connection() -> None:
+def test_write_port_probe_lists_open_ports_without_completing_a_connection() -> None:
     with socket.create_server(("127.0.0.1", 0)) as one, socket.create_server(("127.0.0.1", 0)) as two:
         ports = observer.WritePorts([("db1", *one.getsockname()), ("db2", *two.getsockname())])
 
@@ -203,7 +203,7 @@ def settings(**changes: Any) -> observer.Settings:
     )
 
 
-def test_samples_keep_their_rhythm_and_the_file_ends_with_a_summary() -> None:
+def test_samples_keep_their_interval_and_end_with_a_summary() -> None:
     file, stop = io.StringIO(), threading.Event()
     chosen = settings(interval_ms=20, deadline_ms=5, duration=0.3)
     observer.observe(chosen, file, stop, [], observer.Link("none", []))
@@ -227,6 +227,6 @@ def test_samples_keep_their_rhythm_and_the_file_ends_with_a_summary() -> None:
         {"hosts": [{"name": "a", "address": "x"}, {"name": "a", "address": "y"}]},
     ],
 )
-def test_impossible_settings_are_refused(changes: dict[str, Any]) -> None:
+def test_invalid_settings_are_rejected(changes: dict[str, Any]) -> None:
     with pytest.raises(drill_common.ConfigError):
         settings(**changes)

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Every invariant and every condition of the verdict: holds on the sample drill, breaks on its mutants, and says
-"not observed" when what it needs was not delivered."""
+"""Every invariant and pass condition holds on the sample drill, fails on its mutants, and reports "not observed" when
+its input is missing.
+"""
 
 from __future__ import annotations
 
@@ -16,20 +17,20 @@ from samples import ADDRESS, NEW, NEW_MAC, OLD, OLD_MAC, ORIGIN, THIRD
 Mutation = Callable[[dict[str, Any], list[dict[str, Any]]], Any]
 
 
-def drill_of(document: dict[str, Any], seen: list[dict[str, Any]]) -> findings.Drill:
-    return findings.Drill(document, document.get("checker") or {}, report.read_samples(seen))
+def drill_of(document: dict[str, Any], observed: list[dict[str, Any]]) -> findings.Drill:
+    return findings.Drill(document, document.get("checker") or {}, report.read_samples(observed))
 
 
 def mutant(
     change: Mutation, original: Callable[[], Any] = lambda: (samples.document(), samples.samples())
 ) -> findings.Drill:
-    document, seen = copy.deepcopy(original())
-    change(document, seen)
-    return drill_of(document, seen)
+    document, observed = copy.deepcopy(original())
+    change(document, observed)
+    return drill_of(document, observed)
 
 
 def nothing(_document: dict[str, Any], _seen: list[dict[str, Any]]) -> None:
-    """The mutation that changes nothing."""
+    """Change nothing."""
 
 
 def put(*path: Any) -> Mutation:
@@ -45,11 +46,11 @@ def put(*path: Any) -> Mutation:
     return change
 
 
-def seen_between(begin: float, end: float, change: Callable[[dict[str, Any]], None]) -> Mutation:
+def change_samples(begin: float, end: float, change: Callable[[dict[str, Any]], None]) -> Mutation:
     """Change every sample taken after `begin` and before `end` seconds."""
 
-    def apply(_document: dict[str, Any], seen: list[dict[str, Any]]) -> None:
-        for one in seen:
+    def apply(_document: dict[str, Any], observed: list[dict[str, Any]]) -> None:
+        for one in observed:
             if begin < one["wall"] - ORIGIN < end:
                 change(one)
 
@@ -60,7 +61,7 @@ def two_holders(one: dict[str, Any]) -> None:
     one["addresses"][ADDRESS]["macs"] = [OLD_MAC, NEW_MAC]
 
 
-def nobody_holds(one: dict[str, Any]) -> None:
+def no_holder(one: dict[str, Any]) -> None:
     one["addresses"][ADDRESS]["macs"] = []
 
 
@@ -68,11 +69,11 @@ def old_writable(one: dict[str, Any]) -> None:
     one["hosts"]["db1"] = samples.host(OLD, True)
 
 
-def cut(begin: float, end: float) -> Mutation:
-    """Forget the samples of a stretch."""
+def drop_samples(begin: float, end: float) -> Mutation:
+    """Remove the samples of an interval."""
 
-    def change(_document: dict[str, Any], seen: list[dict[str, Any]]) -> None:
-        seen[:] = [one for one in seen if not begin < one["wall"] - ORIGIN < end]
+    def change(_document: dict[str, Any], observed: list[dict[str, Any]]) -> None:
+        observed[:] = [one for one in observed if not begin < one["wall"] - ORIGIN < end]
 
     return change
 
@@ -93,12 +94,12 @@ def no_errant(document: dict[str, Any], _seen: list[dict[str, Any]]) -> None:
     document["rejoin"] = {"how": "nothing", "errant": "", "archive": None}
 
 
-def written_otherwise(document: dict[str, Any], _seen: list[dict[str, Any]]) -> None:
+def reformatted_gtids(document: dict[str, Any], _seen: list[dict[str, Any]]) -> None:
     document["rejoin"]["archive"]["manifest"]["found"] = f"{OLD.upper()}:24990,\n{OLD}:24989"
 
 
 def planned(document: dict[str, Any], _seen: list[dict[str, Any]]) -> None:
-    """A switchover: nobody is frozen, for the old primary itself says what it executed."""
+    """Make the drill a switchover: no receiver is stopped, because the old primary reports its executed GTIDs."""
     document["fault"] = None
     document["failover"].update(mode="planned", errant={})
     document["failover"]["proof"].update(
@@ -111,9 +112,9 @@ def planned(document: dict[str, Any], _seen: list[dict[str, Any]]) -> None:
 
 
 def both(first: Mutation, second: Mutation) -> Mutation:
-    def change(document: dict[str, Any], seen: list[dict[str, Any]]) -> None:
-        first(document, seen)
-        second(document, seen)
+    def change(document: dict[str, Any], observed: list[dict[str, Any]]) -> None:
+        first(document, observed)
+        second(document, observed)
 
     return change
 
@@ -146,13 +147,13 @@ INVARIANTS: list[tuple[str, Mutation, Any]] = [
     ("deposed_primary_never_acknowledges", put("checker", "deposed", "acknowledged_after_promotion", None), None),
     ("deposed_primary_never_acknowledges", put("checker", "deposed", "acknowledged", 0), None),
     ("deposed_primary_never_acknowledges", put("checker", None), None),
-    ("at_most_one_reachable_writable", seen_between(20, 20.11, old_writable), False),
-    ("at_most_one_reachable_writable", cut(2, 26), None),
-    ("at_most_one_reachable_writable", cut(15, 17), None),
-    ("at_most_one_reachable_writable", cut(-1, 12.5), None),
-    ("at_most_one_reachable_writable", cut(12.9, 30), None),
-    ("at_most_one_reachable_writable", lambda _document, seen: seen.clear(), None),
-    ("at_most_one_reachable_writable", seen_between(-1, 30, lambda one: one.update(hosts={})), None),
+    ("at_most_one_reachable_writable", change_samples(20, 20.11, old_writable), False),
+    ("at_most_one_reachable_writable", drop_samples(2, 26), None),
+    ("at_most_one_reachable_writable", drop_samples(15, 17), None),
+    ("at_most_one_reachable_writable", drop_samples(-1, 12.5), None),
+    ("at_most_one_reachable_writable", drop_samples(12.9, 30), None),
+    ("at_most_one_reachable_writable", lambda _document, observed: observed.clear(), None),
+    ("at_most_one_reachable_writable", change_samples(-1, 30, lambda one: one.update(hosts={})), None),
     ("errant_found_archived_named", put("rejoin", "archive", None), False),
     ("errant_found_archived_named", put("rejoin", "archive", "path", ""), False),
     ("errant_found_archived_named", put("rejoin", "archive", "manifest", {}), False),
@@ -161,14 +162,14 @@ INVARIANTS: list[tuple[str, Mutation, Any]] = [
     ("errant_found_archived_named", put("rejoin", None), None),
     ("errant_found_archived_named", put("rejoin", "errant", None), None),
     ("errant_found_archived_named", no_errant, True),
-    ("errant_found_archived_named", written_otherwise, True),
-    ("one_holder_of_the_address", seen_between(20, 22, two_holders), False),
-    ("one_holder_of_the_address", seen_between(20, 21, two_holders), True),
-    ("one_holder_of_the_address", seen_between(-1, 12, nobody_holds), None),
-    ("one_holder_of_the_address", seen_between(12.8, 30, nobody_holds), None),
+    ("errant_found_archived_named", reformatted_gtids, True),
+    ("one_holder_of_the_address", change_samples(20, 22, two_holders), False),
+    ("one_holder_of_the_address", change_samples(20, 21, two_holders), True),
+    ("one_holder_of_the_address", change_samples(-1, 12, no_holder), None),
+    ("one_holder_of_the_address", change_samples(12.8, 30, no_holder), None),
     ("one_holder_of_the_address", put("address_lease_ms", None), None),
-    ("one_holder_of_the_address", seen_between(-1, 30, lambda one: one.update(addresses={})), None),
-    ("one_holder_of_the_address", cut(15, 17), None),
+    ("one_holder_of_the_address", change_samples(-1, 30, lambda one: one.update(addresses={})), None),
+    ("one_holder_of_the_address", drop_samples(15, 17), None),
     ("nothing_promoted_unproven", put("failover", "zero_loss", "unproven"), False),
     ("nothing_promoted_unproven", put("failover", "zero_loss", None), False),
     ("nothing_promoted_unproven", put("failover", None), None),
@@ -247,21 +248,21 @@ def test_the_sample_refusal_passes() -> None:
 
 
 @pytest.mark.parametrize(("name", "change", "holds"), INVARIANTS + CONDITIONS)
-def test_a_mutant_changes_the_answer_and_the_verdict(name: str, change: Mutation, holds: Any) -> None:
+def test_mutant_changes_the_finding_and_the_verdict(name: str, change: Mutation, holds: Any) -> None:
     drill = mutant(change)
     finding = getattr(findings, name)(drill)
     assert finding.name == name
     assert finding.holds is holds, finding.evidence
     result = report.assemble(drill)
     if holds is not True:
-        assert result["verdict"] == ("inconclusive" if holds is None and findings.busy(drill) else "fail")
+        assert result["verdict"] == ("inconclusive" if holds is None and findings.sampling_gap(drill) else "fail")
         assert any(reason.startswith(name + ": ") for reason in result["reasons"])
         assert any("not observed" in reason for reason in result["reasons"]) or holds is False
 
 
-def test_every_function_has_a_mutant_that_breaks_it_and_one_that_blinds_it() -> None:
+def test_every_check_has_a_failing_and_an_unobserved_mutant() -> None:
     told = {(name, holds) for name, _change, holds in INVARIANTS + CONDITIONS}
-    never_false = {"writes_resumed"}  # either it was seen or it was not
+    never_false = {"writes_resumed"}  # this check is either true or not observed
     for evaluate in (*findings.INVARIANTS, *findings.CONDITIONS):
         assert (evaluate.__name__, None) in told
         assert (evaluate.__name__, False) in told or evaluate.__name__ in never_false
@@ -281,25 +282,25 @@ def test_every_function_has_a_mutant_that_breaks_it_and_one_that_blinds_it() -> 
         ("zero_loss_as_expected", put("failover", "zero_loss", "violated"), False),
     ],
 )
-def test_mutants_of_a_refusal(name: str, change: Mutation, holds: Any) -> None:
+def test_mutant_of_a_refusal_fails(name: str, change: Mutation, holds: Any) -> None:
     drill = mutant(change, samples.refusal)
     assert getattr(findings, name)(drill).holds is holds
     assert report.assemble(drill)["verdict"] == "fail"
 
 
-def test_a_loss_after_a_proof_is_a_violation() -> None:
+def test_loss_after_a_proven_failover_is_a_violation() -> None:
     result = report.assemble(mutant(put(*PRIMARY, "lost", samples.listed(7, 8))))
     assert (result["zero_loss"], result["lost"], result["verdict"]) == ("violated", 2, "fail")
 
 
-def test_an_honest_unproven_may_lose_but_a_dishonest_one_may_not() -> None:
-    def lose(document: dict[str, Any], seen: list[dict[str, Any]]) -> None:
-        overridden(document, seen)
+def test_loss_is_tolerated_only_if_reported_as_unproven() -> None:
+    def lose(document: dict[str, Any], observed: list[dict[str, Any]]) -> None:
+        overridden(document, observed)
         for server in document["checker"]["servers"]:
             server["lost"] = samples.listed(7)
 
-    def lie(document: dict[str, Any], seen: list[dict[str, Any]]) -> None:
-        lose(document, seen)
+    def lie(document: dict[str, Any], observed: list[dict[str, Any]]) -> None:
+        lose(document, observed)
         document["failover"]["zero_loss"] = "proven"
 
     honest = report.assemble(mutant(lose))
@@ -309,13 +310,13 @@ def test_an_honest_unproven_may_lose_but_a_dishonest_one_may_not() -> None:
     assert (dishonest["verdict"], dishonest["zero_loss"]) == ("fail", "violated")
 
 
-def test_a_planned_change_passes_and_is_shown_from_its_beginning() -> None:
+def test_switchover_passes_and_its_timeline_has_no_fault() -> None:
     result = report.assemble(mutant(planned))
     assert (result["verdict"], result["reasons"]) == ("pass", [])
     assert result["timeline"]["fault_ms"] is None and result["timeline"]["failover_started_ms"] == 12_310
 
 
-def test_moments_may_come_as_text_and_zero_is_none() -> None:
+def test_timestamps_may_be_strings_and_zero_means_unobserved() -> None:
     text = report.assemble(
         mutant(both(put("fault", "at", str(ORIGIN + 12)), put("failover", "promoted_at", f"{ORIGIN + 12.84}")))
     )
@@ -334,40 +335,40 @@ def test_moments_may_come_as_text_and_zero_is_none() -> None:
         ("u:1:3,v:2", "v:1-9,u:1-9", True),
     ],
 )
-def test_containment(inner: str, outer: str, within: bool) -> None:
+def test_contained_detects_gtid_subsets(inner: str, outer: str, within: bool) -> None:
     assert findings.contained(findings.normal_gtid_set(inner), findings.normal_gtid_set(outer)) is within
 
 
-def test_errant_may_come_by_server() -> None:
+def test_errant_gtids_may_be_given_per_server() -> None:
     assert findings.gtid_text({"db1": "u:1", "db2": "", "db3": "v:2"}) == "u:1,v:2"
     assert (findings.gtid_text({}), findings.gtid_text(None), findings.gtid_text("u:1")) == ("", None, "u:1")
 
 
-def stretched(_document: dict[str, Any], seen: list[dict[str, Any]]) -> None:
-    """The machine stood still for five seconds in the middle, and the sample after that has two writable servers."""
-    middle = len(seen) // 2
-    for sample in seen[middle:]:
+def stalled(_document: dict[str, Any], observed: list[dict[str, Any]]) -> None:
+    """Stall the machine for five seconds in the middle; the next sample has two writable servers."""
+    middle = len(observed) // 2
+    for sample in observed[middle:]:
         sample["monotonic"] += 5
-    for host in seen[middle]["hosts"].values():
+    for host in observed[middle]["hosts"].values():
         host.update(reachable=True, writable=True)
 
 
-def test_a_machine_that_is_too_busy_sees_no_split_brain() -> None:
-    result = report.assemble(mutant(stretched))
+def test_split_brain_in_one_sample_after_a_stall_is_inconclusive() -> None:
+    result = report.assemble(mutant(stalled))
     assert result["verdict"] == "inconclusive"
-    assert result["reasons"][0].startswith("this machine was too busy: the observer saw nothing for 5")
+    assert result["reasons"][0].startswith("this machine was too busy: the observer took no sample for 5")
 
 
-def test_two_that_stay_writable_are_seen_however_busy_it_is() -> None:
-    def stay(document: dict[str, Any], seen: list[dict[str, Any]]) -> None:
-        stretched(document, seen)
-        for host in seen[len(seen) // 2 + 1]["hosts"].values():
+def test_lasting_split_brain_fails_despite_a_stall() -> None:
+    def stay(document: dict[str, Any], observed: list[dict[str, Any]]) -> None:
+        stalled(document, observed)
+        for host in observed[len(observed) // 2 + 1]["hosts"].values():
             host.update(reachable=True, writable=True)
 
     assert report.assemble(mutant(stay))["verdict"] == "fail"
 
 
-def test_nothing_at_all_proves_nothing() -> None:
+def test_drill_without_observations_fails() -> None:
     result = report.assemble(findings.Drill({}))
     assert result["verdict"] == "fail"
     assert not any(finding["holds"] for finding in result["invariants"])
@@ -385,9 +386,11 @@ def test_nothing_at_all_proves_nothing() -> None:
         ([0, 1, 0, 1, 1, 0], [200, 300]),
     ],
 )
-def test_a_span_counts_to_the_samples_around_it(moments: list[int], expected: list[float]) -> None:
-    seen = [findings.Sample(index / 10, 0, {}, {"a": ("x",) * (1 + moment)}) for index, moment in enumerate(moments)]
-    spans = findings.spans_of(seen, lambda one: len(one.addresses["a"]) > 1)
+def test_span_extends_to_the_adjacent_samples(moments: list[int], expected: list[float]) -> None:
+    observed = [
+        findings.Sample(index / 10, 0, {}, {"a": ("x",) * (1 + moment)}) for index, moment in enumerate(moments)
+    ]
+    spans = findings.spans_of(observed, lambda one: len(one.addresses["a"]) > 1)
     assert spans == pytest.approx(expected)
 
 
@@ -407,8 +410,8 @@ def test_gtid_sets_are_compared_as_sets(one: str, other: str, same: bool) -> Non
     assert (findings.normal_gtid_set(one) == findings.normal_gtid_set(other)) is same
 
 
-def write_port_instead_of_vip(_document: dict[str, Any], seen: list[dict[str, Any]]) -> None:
-    for one in seen:
+def write_port_instead_of_vip(_document: dict[str, Any], observed: list[dict[str, Any]]) -> None:
+    for one in observed:
         holders = one["addresses"].pop(ADDRESS)["macs"]
         one["write_port"] = {"open": [{OLD_MAC: "db1", NEW_MAC: "db2"}[mac] for mac in holders], "errors": {}}
 
@@ -421,22 +424,22 @@ def open_on(*names: str) -> Callable[[dict[str, Any]], None]:
     ("change", "holds", "evidence"),
     [
         (nothing, True, "write port: db1 then db2"),
-        (seen_between(20, 21, open_on("db1", "db2")), True, "db1+db2"),
-        (seen_between(20, 22, open_on("db1", "db2")), False, "write port had two holders"),
-        (seen_between(-1, 12, open_on()), None, "before the fault"),
-        (seen_between(12.8, 30, open_on()), None, "after the promotion"),
+        (change_samples(20, 21, open_on("db1", "db2")), True, "db1+db2"),
+        (change_samples(20, 22, open_on("db1", "db2")), False, "write port had two holders"),
+        (change_samples(-1, 12, open_on()), None, "before the fault"),
+        (change_samples(12.8, 30, open_on()), None, "after the promotion"),
     ],
 )
-def test_the_write_port_is_judged_like_a_vip(change: Mutation, holds: bool | None, evidence: str) -> None:
-    document, seen = copy.deepcopy(samples.document()), samples.samples()
-    write_port_instead_of_vip(document, seen)
-    change(document, seen)
-    finding = findings.one_holder_of_the_address(drill_of(document, seen))
+def test_write_port_is_checked_like_a_vip(change: Mutation, holds: bool | None, evidence: str) -> None:
+    document, observed = copy.deepcopy(samples.document()), samples.samples()
+    write_port_instead_of_vip(document, observed)
+    change(document, observed)
+    finding = findings.one_holder_of_the_address(drill_of(document, observed))
     assert finding.holds is holds and evidence in finding.evidence
 
 
 def test_a_vip_with_one_holder_does_not_excuse_two_open_write_ports() -> None:
-    drill = mutant(seen_between(20, 22, open_on("db1", "db2")))
+    drill = mutant(change_samples(20, 22, open_on("db1", "db2")))
     assert findings.one_holder_of_the_address(drill).holds is False
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The page: shows what the report says, escapes everything, loads nothing, survives a report with nothing in it."""
+"""The report page shows the report, escapes everything, loads no resources, and renders an empty report."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ import samples
 VOID = {"meta", "br", "rect", "line", "path"}
 
 
-class Balance(HTMLParser):
+class TagBalanceChecker(HTMLParser):
     """Fails on a tag that is closed out of order or never."""
 
     def __init__(self) -> None:
@@ -34,18 +34,18 @@ class Balance(HTMLParser):
             assert self.open.pop() == tag
 
 
-def assembled(document: dict[str, Any], seen: list[dict[str, Any]]) -> dict[str, Any]:
-    return report.assemble(report_findings.Drill(document, document["checker"], report.read_samples(seen)))
+def assembled(document: dict[str, Any], observed: list[dict[str, Any]]) -> dict[str, Any]:
+    return report.assemble(report_findings.Drill(document, document["checker"], report.read_samples(observed)))
 
 
-def page_of(document: dict[str, Any], seen: list[dict[str, Any]]) -> str:
-    return report_page.render(assembled(document, seen))
+def page_of(document: dict[str, Any], observed: list[dict[str, Any]]) -> str:
+    return report_page.render(assembled(document, observed))
 
 
 @pytest.mark.parametrize("drill", [lambda: (samples.document(), samples.samples()), samples.refusal, samples.loss])
 def test_the_page_is_well_formed_and_self_contained(drill: Any) -> None:
     page = page_of(*drill())
-    parser = Balance()
+    parser = TagBalanceChecker()
     parser.feed(page)
     assert parser.open == []
     assert not re.search(r"<script|<link|<img|@import|url\(|https?://", page)
@@ -60,9 +60,9 @@ def test_the_page_shows_the_verdict_numbers_and_every_check() -> None:
     assert "no acknowledgement for" in page
 
 
-def test_a_failing_page_says_why() -> None:
+def test_failing_page_lists_the_reasons() -> None:
     page = page_of(*samples.loss())
-    assert "<b>FAIL</b>" in page and "Why it fails" in page and "violated" in page
+    assert "<b>FAIL</b>" in page and "Why it failed" in page and "violated" in page
 
 
 def test_every_text_is_escaped() -> None:
@@ -81,22 +81,24 @@ def test_every_text_is_escaped() -> None:
     poisoned["observation"]["hosts"][evil] = [[0, 20000, evil]]
     page = report_page.render(poisoned)
     assert "<script" not in page and "alert(&#x27;x&#x27;)" in page
-    parser = Balance()
+    parser = TagBalanceChecker()
     parser.feed(page)
     assert parser.open == []
 
 
-def test_a_report_with_nothing_in_it_still_renders() -> None:
+def test_empty_report_renders() -> None:
     page = report_page.render(report.assemble(report_findings.Drill({})))
     assert "<b>FAIL</b>" in page and "not observed" in page
 
 
-def test_the_page_of_a_planned_change_speaks_of_no_frozen_server() -> None:
+def test_switchover_page_lists_no_stopped_receivers() -> None:
     document = samples.document()
     document["fault"] = None
     document["failover"]["mode"] = "planned"
     page = page_of(document, samples.samples())
-    assert "A planned change" in page and "Around the change" in page and "had to be frozen. " not in page
+    assert (
+        "Planned switchover" in page and "Around the switchover" in page and "receivers had to be stopped" not in page
+    )
 
 
 def test_two_holders_late_in_the_run_are_inside_the_detailed_chart() -> None:
@@ -122,14 +124,14 @@ def test_the_program_writes_both_files(tmp_path: Path, monkeypatch: pytest.Monke
     assert capsys.readouterr().out.startswith("pass:")
 
 
-def test_a_misspelt_limit_is_refused(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_misspelled_limit_is_rejected(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     config = tmp_path / "config.json"
     config.write_text(json.dumps({"input": "x", "output_directory": "x", "minimum_acknowledgement": 1}))
     monkeypatch.setattr("sys.argv", ["report.py", "--config", str(config)])
     assert report.main() == 2
 
 
-def test_the_page_names_the_endpoint_and_who_failed_over() -> None:
+def test_page_shows_the_endpoint_and_what_performed_the_failover() -> None:
     document = {
         **samples.document(),
         "endpoint": {"kind": "haproxy", "addresses": ["192.0.2.20:5000"]},

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The writer: what it knows of a transaction after each way to end, and that it says exactly that, once, on disk."""
+"""The writer classifies every way in which a transaction can end, and logs the outcome durably, exactly once."""
 
 from __future__ import annotations
 
@@ -51,20 +51,20 @@ def error(number: int, kind: type[pymysql.err.Error] = pymysql.err.OperationalEr
         (pymysql.err.InternalError("Packet sequence number wrong"), "unknown"),
         (TimeoutError("timed out"), "unknown"),
         (ConnectionResetError(104, "reset"), "unknown"),
-        # An operating system's error number is not a server's: 1205 from elsewhere proves nothing.
+        # An OS error number is not a server error number: 1205 from another source proves nothing.
         (OSError(1205, "no such thing"), "unknown"),
     ],
 )
-def test_classification_of_errors(commit_sent: bool, failure: BaseException, after_commit: str) -> None:
+def test_classify_errors_before_and_after_commit(commit_sent: bool, failure: BaseException, after_commit: str) -> None:
     assert writer.classify(commit_sent, failure) == (after_commit if commit_sent else "failed")
 
 
-def test_only_an_answered_commit_is_acknowledged() -> None:
+def test_only_a_commit_that_returned_ok_is_acknowledged() -> None:
     assert writer.classify(True, None) == "acknowledged"
     assert writer.classify(False, None) == "failed"
 
 
-def test_the_kernel_says_how_long_an_answer_lay_unread_and_never_too_much() -> None:
+def test_unread_time_comes_from_the_kernel_and_is_a_lower_bound() -> None:
     with socket.create_server(("127.0.0.1", 0)) as server, socket.create_connection(server.getsockname()) as client:
         time.sleep(0.1)
         with server.accept()[0] as accepted:
@@ -131,7 +131,7 @@ class FakeSession:
 
 
 class FakeLog:
-    """Keeps lines, and tells the writer to stop after the n-th outcome."""
+    """Stores the lines, and stops the writer after the n-th outcome."""
 
     def __init__(self, stop: threading.Event, outcomes: int) -> None:
         self.lines: list[dict[str, Any]] = []
@@ -163,7 +163,7 @@ def settings(**changes: Any) -> writer.Settings:
 def run(
     sessions: list[Any], outcomes: int, fresh: bool = False, large: heavy.Large | None = None
 ) -> tuple[FakeLog, writer.Writer]:
-    """Run one writer over sessions that it gets one after the other; an exception in their place fails to connect."""
+    """Run one writer on a sequence of sessions. An exception in place of a session is a failed connection attempt."""
     stop = threading.Event()
     log = FakeLog(stop, outcomes)
     offered = iter(sessions)
@@ -226,7 +226,7 @@ def test_a_deadlock_is_rolled_back_on_the_same_connection(step: str) -> None:
     assert session.log.count("rollback") == 1 and session.log.count("close") == 1
 
 
-def test_a_deadlock_whose_rollback_fails_costs_the_connection() -> None:
+def test_failed_rollback_after_deadlock_discards_the_connection() -> None:
     broken = FakeSession({"insert": error(1213), "rollback": LOST})
     log, _loop = run([broken, FakeSession()], 2)
     assert [line["outcome"] for line in log.outcomes()] == ["failed", "acknowledged"]
@@ -239,7 +239,7 @@ def test_a_missing_account_is_never_committed() -> None:
     assert log.outcomes()[0]["outcome"] == "failed" and "commit" not in broken.log
 
 
-def test_an_outage_is_logged_sampled_and_its_end_is_logged() -> None:
+def test_outage_logging_is_rate_limited_and_reports_reconnection() -> None:
     refused = pymysql.err.OperationalError(2003, f"no route; {SECRET}")
     log, _loop = run([FakeSession({"commit": LOST}), refused, refused, refused, FakeSession()], 2)
     kinds = [line["type"] for line in log.lines]
@@ -280,7 +280,7 @@ def test_a_transaction_that_outlives_the_stop_is_unknown_and_logged_once() -> No
         assert [line["outcome"] for line in log.outcomes()] == ["unknown"], step
 
 
-def test_preparing_is_repeated_until_the_server_is_writable() -> None:
+def test_prepare_retries_until_the_server_is_writable() -> None:
     class Ready(FakeSession):
         def fetchone(self) -> tuple[Any, ...]:
             return (drill_common.row_id(4, 2, 17),)
@@ -298,7 +298,7 @@ def test_preparing_is_repeated_until_the_server_is_writable() -> None:
     assert ready.log == ["accounts", "commit", "close"] and read_only.log[-1] == "close"
 
 
-def test_preparing_gives_up_when_time_is_up() -> None:
+def test_prepare_raises_on_timeout() -> None:
     def connect() -> Any:
         raise LOST
 
@@ -306,7 +306,7 @@ def test_preparing_gives_up_when_time_is_up() -> None:
         writer.prepare(settings(prepare_timeout=0.05), connect, threading.Event())
 
 
-def test_a_whole_run_is_on_disk_and_ends_with_a_summary(tmp_path: Path) -> None:
+def test_complete_run_is_on_disk_and_ends_with_a_summary(tmp_path: Path) -> None:
     path = tmp_path / "writer.jsonl"
     chosen = settings(log=str(path), run=9, duration=0.2, connections=2, fresh_connections=1)
     writer.write(chosen, threading.Event(), FakeSession)
@@ -376,7 +376,7 @@ def test_lines_come_in_batches_no_later_than_the_flush_interval(tmp_path: Path) 
     log.close(5)
 
 
-def test_a_full_disk_stops_the_writer_and_is_told(tmp_path: Path) -> None:
+def test_full_disk_stops_the_writer_and_is_reported(tmp_path: Path) -> None:
     stop = threading.Event()
     log = writer.OutcomeLog(CountingFile(tmp_path / "log", broken=True), 0.005, stop)
     log.start()
@@ -408,7 +408,7 @@ def test_a_full_disk_stops_the_writer_and_is_told(tmp_path: Path) -> None:
         {"reed_timeout": 5},
     ],
 )
-def test_impossible_settings_are_refused(changes: dict[str, Any]) -> None:
+def test_invalid_settings_are_rejected(changes: dict[str, Any]) -> None:
     with pytest.raises(drill_common.ConfigError):
         settings(**changes)
 
@@ -424,7 +424,7 @@ def test_a_configuration_that_others_can_read_is_refused(tmp_path: Path) -> None
     assert drill_common.load_config(str(path)) == {"password": SECRET}
 
 
-def test_the_password_is_in_no_representation_and_no_error() -> None:
+def test_password_appears_in_no_repr_or_error() -> None:
     access = drill_mysql.access_from({"user": "u", "password": SECRET})
     assert SECRET not in repr(access) and SECRET not in repr(settings())
     for failure in (OSError(f"x {SECRET}"), pymysql.err.OperationalError(1045, f"denied {SECRET}")):
@@ -452,14 +452,14 @@ def test_entries_scatter_and_stay_within_the_columns() -> None:
     assert all(abs(entry.amount) < 400 and entry.amount == round(entry.amount, 2) for entry in entries)
 
 
-def test_a_large_transaction_is_tried_until_it_is_acknowledged_once() -> None:
+def test_single_large_transaction_is_retried_until_acknowledged() -> None:
     broken, good = FakeSession({"commit": LOST}), FakeSession()
     log, _loop = run([broken, good], 99, large=heavy.Large(3, None))
     assert [line["outcome"] for line in log.outcomes()] == ["unknown", "acknowledged"]
     assert good.log == ["set", "begin", *["insert"] * 3, "insert", "update", "commit", "close"]
 
 
-def test_large_transactions_come_again_and_again_where_that_is_asked_for() -> None:
+def test_large_transactions_repeat_if_an_interval_is_set() -> None:
     session = FakeSession()
     log, _loop = run([session], 3, large=heavy.Large(1, 0.001))
     assert [line["outcome"] for line in log.outcomes()] == ["acknowledged"] * 3
@@ -468,12 +468,12 @@ def test_large_transactions_come_again_and_again_where_that_is_asked_for() -> No
 @pytest.mark.parametrize(
     "large", [["4"], [{"megabytes": 0}], [{"megabytes": 4, "each": 5}], [{"megabytes": 4}] * drill_common.MAX_WRITERS]
 )
-def test_nonsense_about_large_transactions_is_refused(large: list[Any]) -> None:
+def test_invalid_large_transaction_settings_are_rejected(large: list[Any]) -> None:
     with pytest.raises(drill_common.ConfigError):
         settings(large=large)
 
 
-def test_tables_are_changed_in_turn_and_a_change_that_fails_is_left_out() -> None:
+def test_ddl_statements_cycle_and_a_failed_one_is_skipped() -> None:
     stop, asked = threading.Event(), []
 
     class Changing(FakeSession):
