@@ -1,4 +1,4 @@
-"""How fast the promises are kept: ``python -m benchmarks`` (README.md)."""
+"""Performance benchmarks: ``python -m benchmarks`` (see README.md)."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
-"""A table of so many megabytes, the same on every server, that no binary log carries.
+"""A filler table of a given size that is identical on every server and is not in any binlog.
 
-Gigabytes through semi-sync would take longer than what is measured with them, and fill disks with logs. Its rows follow
-from their numbers, so each server writes its own, with the log off, and all have the same.
+Writing gigabytes through semi-sync would take longer than the measurement and fill the disks with binlogs. Each row is
+derived from its id, so every server writes its own copy with binary logging off.
 """
 
 from __future__ import annotations
@@ -16,10 +16,10 @@ from harness.progress import say
 
 TABLE = "lossless_drill.bench_ballast"
 ROW_BYTES = 4096
-_AT_ONCE = 5000
-"""Rows of a transaction."""
-_TURN = 50
-"""Transactions of a line of progress."""
+_TRANSACTION_ROWS = 5000
+"""Rows per transaction."""
+_BATCH = 50
+"""Transactions per progress line."""
 _CREATE = (
     "CREATE DATABASE IF NOT EXISTS lossless_drill",
     f"CREATE TABLE IF NOT EXISTS {TABLE} (id BIGINT PRIMARY KEY, body VARBINARY({ROW_BYTES}) NOT NULL)",
@@ -28,14 +28,14 @@ _UNLOGGED = "SET autocommit = 1, sql_log_bin = 0; SET cte_max_recursion_depth = 
 
 
 def rows_of(megabytes: int) -> int:
-    """How many rows are that much data; at least one."""
+    """Return the number of rows for this size, at least one."""
     return max(megabytes * 1_000_000 // ROW_BYTES, 1)
 
 
-def inserts(there: int, wanted: int) -> Iterator[str]:
-    """The statements that bring a server from so many rows to so many. Pure."""
-    for first in range(there + 1, wanted + 1, _AT_ONCE):
-        last = min(first + _AT_ONCE - 1, wanted)
+def inserts(existing: int, target: int) -> Iterator[str]:
+    """Yield the statements that grow the table from ``existing`` to ``target`` rows. Pure."""
+    for first in range(existing + 1, target + 1, _TRANSACTION_ROWS):
+        last = min(first + _TRANSACTION_ROWS - 1, target)
         yield (
             f"INSERT INTO {TABLE} (id, body) WITH RECURSIVE n (i) AS"
             f" (SELECT {first} UNION ALL SELECT i + 1 FROM n WHERE i < {last})"
@@ -44,42 +44,42 @@ def inserts(there: int, wanted: int) -> Iterator[str]:
 
 
 def fill(cluster: Cluster, megabytes: int) -> None:
-    """The table has that much data on every server. By root: a busy keeper ends sessions of applications.
+    """Fill the table to this size on every server. Runs as root, because a busy keeper ends application sessions.
 
-    :raises HarnessError: a server has more of it already, or not the same in the end.
+    :raises HarnessError: a server already has more rows, or the servers differ afterwards.
     """
-    wanted = rows_of(megabytes)
+    target = rows_of(megabytes)
     names = [member.name for member in cluster.access.members]
     with ThreadPoolExecutor(len(names)) as pool:
-        found = list(pool.map(lambda name: _fill(cluster, name, wanted), names))
-    if set(found) != {f"{wanted}\t{wanted}"}:
-        told = ", ".join(f"{name}: {rows}" for name, rows in zip(names, found, strict=True))
-        raise HarnessError(f"{TABLE} has not rows 1 to {wanted} everywhere (rows, last): {told}")
+        found = list(pool.map(lambda name: _fill(cluster, name, target), names))
+    if set(found) != {f"{target}\t{target}"}:
+        counts = ", ".join(f"{name}: {rows}" for name, rows in zip(names, found, strict=True))
+        raise HarnessError(f"{TABLE} does not have rows 1 to {target} on every server (count, last id): {counts}")
 
 
-def _fill(cluster: Cluster, name: str, wanted: int) -> str:
-    # Not read-only for root alone: read_only itself stays as it is.
-    was = _ask(cluster, name, "SELECT @@GLOBAL.super_read_only")
+def _fill(cluster: Cluster, name: str, target: int) -> str:
+    # Allow writes for root only: read_only itself is not changed.
+    previous = _sql(cluster, name, "SELECT @@GLOBAL.super_read_only")
     try:
-        _ask(cluster, name, "; ".join(("SET GLOBAL super_read_only = 0", _UNLOGGED, *_CREATE)))
-        there = int(_ask(cluster, name, f"SELECT COUNT(*) FROM {TABLE}"))
-        statements = list(inserts(there, wanted))
-        for done in range(0, len(statements), _TURN):
-            _ask(cluster, name, "; ".join((_UNLOGGED, *statements[done : done + _TURN])))
-            say(f"{name}: {min(wanted, there + (done + _TURN) * _AT_ONCE) * ROW_BYTES >> 20} MiB are written")
+        _sql(cluster, name, "; ".join(("SET GLOBAL super_read_only = 0", _UNLOGGED, *_CREATE)))
+        existing = int(_sql(cluster, name, f"SELECT COUNT(*) FROM {TABLE}"))
+        statements = list(inserts(existing, target))
+        for done in range(0, len(statements), _BATCH):
+            _sql(cluster, name, "; ".join((_UNLOGGED, *statements[done : done + _BATCH])))
+            say(f"{name}: {min(target, existing + (done + _BATCH) * _TRANSACTION_ROWS) * ROW_BYTES >> 20} MiB written")
     finally:
-        _ask(cluster, name, f"SET GLOBAL super_read_only = {was}")
-    return _ask(cluster, name, f"SELECT COUNT(*), MAX(id) FROM {TABLE}")
+        _sql(cluster, name, f"SET GLOBAL super_read_only = {previous}")
+    return _sql(cluster, name, f"SELECT COUNT(*), MAX(id) FROM {TABLE}")
 
 
-def _ask(cluster: Cluster, name: str, sql: str) -> str:
+def _sql(cluster: Cluster, name: str, sql: str) -> str:
     return cluster.hosts.sql(name, sql)
 
 
 @contextmanager
-def gone_afterwards(cluster: Cluster) -> Iterator[None]:
-    """Nothing of the table is left on any server, however it ends."""
+def dropped_afterwards(cluster: Cluster) -> Iterator[None]:
+    """Drop the table on every server when the block exits, also on an error."""
     try:
         yield
     finally:
-        _ask(cluster, cluster.primary().name, f"DROP TABLE IF EXISTS {TABLE}")
+        _sql(cluster, cluster.primary().name, f"DROP TABLE IF EXISTS {TABLE}")

@@ -1,12 +1,13 @@
-"""How fast the keys that a binary log touched are read from its files. No lab is needed.
+"""How fast the changed keys are read from binlog files. Needs no lab.
 
     python -m benchmarks.binlog_keys [--rows 150000] [--samples 5] [--profile]
 
-Each width is a file that is made here, with full metadata and checksums as mysqld writes them, in a temporary
-directory: row events of 8 KiB (``binlog_row_event_max_size``), inserts, updates and deletes in turn, a new key in each
-row, which is the dearest for what keeps the keys; and once a transaction for every single row. One process reads the
-file, keeps the keys (with a quarter of the memory that they need, so most go to disk and come back), and reads out
-every distinct key with its values. The figure is rows over the seconds of processor time that this took.
+For each row shape, a binlog file is generated in a temporary directory, with full metadata and checksums as mysqld
+writes them. It has row events of 8 KiB (``binlog_row_event_max_size``) that alternate between insert, update and
+delete. Every row has a new key, which is the worst case for the key store. One shape has a transaction per row.
+
+A single process reads the file, stores the keys (in a quarter of the memory that they need, so most spill to disk), and
+iterates over every distinct key with its values. The result is rows per second of CPU time.
 """
 
 from __future__ import annotations
@@ -36,17 +37,17 @@ from harness.progress import say
 NAME = "binlog_keys"
 ROWS, QUICK_ROWS = 150_000, 20_000
 TARGET = 40_000.0
-"""Rows a second."""
+"""Rows per second."""
 _EVENT = 8192
 _KEY_BYTES = 150
-"""Memory of one key, about."""
+"""Approximate memory per key."""
 _OPERATIONS = (Kind.WRITE_ROWS, Kind.UPDATE_ROWS, Kind.DELETE_ROWS)
 _UTF8 = row_builder.optional(2, row_builder.packed(255))
 
 
 @dataclasses.dataclass(frozen=True)
 class Shape:
-    """A table, its key by the columns' places, its rows by their number, and whether each is a transaction."""
+    """A table: its columns, its key's column positions, a row generator, and whether each row is a transaction."""
 
     fields: Sequence[row_builder.Field]
     key: Sequence[int]
@@ -105,7 +106,7 @@ SHAPES = {
 
 @dataclasses.dataclass(frozen=True)
 class Measured:
-    """One reading: seconds of processor time for reading the file, and for reading out the keys."""
+    """One sample. ``scan`` and ``out``: CPU seconds for reading the file and for iterating over the keys."""
 
     rows: int
     size: int
@@ -123,7 +124,7 @@ class Measured:
 
 
 def write(path: Path, shape: Shape, rows: int) -> None:
-    """The file. An update is of a row's other columns: its key stays."""
+    """Write the binlog file. An update never changes the key."""
     width = len(shape.fields)
     named = row_builder.names(*(f"column_{number}" for number in range(width)))
     key = row_builder.optional(8, b"".join(row_builder.packed(place) for place in shape.key))
@@ -158,9 +159,9 @@ def _event(shape: Shape, kind: int, numbers: Iterator[int]) -> tuple[bytes, int]
 
 
 def read(path: Path, rows: int) -> Measured:
-    """One reading.
+    """Take one sample.
 
-    :raises HarnessError: it did not find every key.
+    :raises HarnessError: not every key was found.
     """
     before = time.process_time()
     with touched.scan([str(path)], directory=str(path.parent), max_bytes=rows * _KEY_BYTES // 4) as found:
@@ -169,7 +170,7 @@ def read(path: Path, rows: int) -> Measured:
         after = time.process_time()
         changes = sum(entry.changes for entry in found.tables.values())
         if not found.complete or found.full_scans or (keys, changes) != (rows, rows):
-            raise HarnessError(f"{keys} keys of {changes} changes, and {rows} rows: {found.everything}")
+            raise HarnessError(f"found {keys} keys in {changes} changes, expected {rows} rows: {found.everything}")
     return Measured(rows, path.stat().st_size, keys, between - before, after - between)
 
 
@@ -198,12 +199,12 @@ def results(rows: int, samples: int) -> Iterator[Result]:
                     "scan": Series("s", tuple(each.scan for each in found)),
                     "out": Series("s", tuple(each.out for each in found)),
                 },
-                notes=[f"{size / rows:.0f} bytes of log a row, {len(shape.fields)} columns"],
+                notes=[f"{size / rows:.0f} bytes of binlog per row, {len(shape.fields)} columns"],
             )
 
 
 def run(_cluster: object, runs: int, quick: bool) -> Iterator[Result]:
-    """As ``benchmarks.__main__`` calls it; the lab is not used."""
+    """Run the benchmark for ``benchmarks.__main__``. The lab is not used."""
     yield from results(QUICK_ROWS if quick else ROWS, runs)
 
 
@@ -211,7 +212,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog=f"python -m benchmarks.{NAME}")
     parser.add_argument("--rows", type=int, default=ROWS)
     parser.add_argument("--samples", type=int, default=5)
-    parser.add_argument("--profile", action="store_true", help="where the time goes")
+    parser.add_argument("--profile", action="store_true", help="print a CPU profile")
     options = parser.parse_args()
     profile = cProfile.Profile()
     if options.profile:

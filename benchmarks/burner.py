@@ -1,4 +1,4 @@
-"""Keeps one core busy until it is ended: ``python burner.py``."""
+"""Keeps one core busy until it is killed: ``python burner.py``."""
 
 from __future__ import annotations
 

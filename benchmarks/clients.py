@@ -1,7 +1,7 @@
-"""Clients that insert as fast as the server lets them, in processes of their own, and what they cost.
+"""Load clients that insert as fast as the server allows, in separate processes.
 
-As many processes as cores at most, each with its share of the connections in threads; a thread waits for the server
-nearly all the time. Their own processor time is measured, so that a figure which is the client's limit shows as such.
+There is at most one process per core. Each runs its share of the connections in threads, which wait for the server
+nearly all the time. The clients' own CPU time is measured, so that a client-bound result can be recognized.
 """
 
 from __future__ import annotations
@@ -33,13 +33,13 @@ CREATE = (
 )
 NOTE = "a small row, as a ledger has"
 IDS_A_MILLISECOND = 1_000_000
-_LARGEST_CLIENTS = 1000
+_MAX_CLIENTS = 1000
 _ANSWER_SECONDS = 60.0
 
 
 @dataclass(frozen=True)
 class Outcome:
-    """``latencies``: of every commit, in seconds. ``cpu``: cores that the busiest client process used."""
+    """``latencies``: seconds for each commit. ``cpu``: cores used by the busiest client process."""
 
     commits: int
     seconds: float
@@ -52,31 +52,31 @@ class Outcome:
 
 
 def identifiers(client: int, now: float) -> range:
-    """The ids of one client in one sample: nobody else's, before or after, as samples take longer than a second."""
-    if not 0 <= client < _LARGEST_CLIENTS:
-        raise ValueError(f"client {client}: 0 to {_LARGEST_CLIENTS - 1}")
+    """Return the ids of one client for one sample. They are unique because a sample takes longer than a second."""
+    if not 0 <= client < _MAX_CLIENTS:
+        raise ValueError(f"client number {client} must be between 0 and {_MAX_CLIENTS - 1}")
     first = int(now * 1000) * IDS_A_MILLISECOND + client * IDS_A_MILLISECOND
     return range(first, first + IDS_A_MILLISECOND)
 
 
 def divided(count: int, parts: int) -> list[range]:
-    """0 to count - 1 in so many parts of nearly equal size; empty parts are left out."""
+    """Split range(count) into parts of nearly equal size, omitting empty ones."""
     edges = [count * part // parts for part in range(parts + 1)]
     return [range(low, high) for low, high in itertools.pairwise(edges) if high > low]
 
 
 class Clients:
-    """``with Clients(...) as clients:`` connects them all; ``clients.insert(seconds)`` as often as wanted."""
+    """``with Clients(...) as clients:`` connects all clients; ``clients.insert(seconds)`` can be called repeatedly."""
 
-    def __init__(self, host: str, port: int, login: Login, count: int, beside: int = 0) -> None:
-        """:param beside: a process in whose network they are, such as a host's first."""
+    def __init__(self, host: str, port: int, login: Login, count: int, network_pid: int = 0) -> None:
+        """:param network_pid: a process whose network namespace the clients join, such as a host's init process."""
         context = multiprocessing.get_context("forkserver")
         context.set_forkserver_preload(["benchmarks.clients"])
         self._workers: list[tuple[Any, Connection]] = []
         for numbers in divided(count, min(count, os.cpu_count() or 1)):
             ours, theirs = context.Pipe()
             process = context.Process(
-                target=_work, args=(theirs, host, port, login, list(numbers), beside), daemon=True
+                target=_work, args=(theirs, host, port, login, list(numbers), network_pid), daemon=True
             )
             process.start()
             theirs.close()
@@ -84,7 +84,7 @@ class Clients:
 
     def __enter__(self) -> Clients:
         try:
-            self._hear()
+            self._receive()
         except HarnessError:
             self.__exit__()
             raise
@@ -96,16 +96,16 @@ class Clients:
         for process, _pipe in self._workers:
             process.join(_ANSWER_SECONDS)
 
-    def insert(self, seconds: float, instead: str = "") -> Outcome:
-        """All of them, for so many seconds.
+    def insert(self, seconds: float, statement: str = "") -> Outcome:
+        """Run all clients for the given time.
 
-        :param instead: another statement.
-        :raises HarnessError: one failed.
+        :param statement: a statement to run instead of the INSERT.
+        :raises HarnessError: a client failed.
         """
         now = time.time()
         for _process, pipe in self._workers:
-            pipe.send((now, seconds, instead))
-        parts: list[Outcome] = self._hear()
+            pipe.send((now, seconds, statement))
+        parts: list[Outcome] = self._receive()
         return Outcome(
             commits=sum(part.commits for part in parts),
             seconds=max(part.seconds for part in parts),
@@ -113,27 +113,27 @@ class Clients:
             cpu=max(part.cpu for part in parts),
         )
 
-    def _hear(self) -> list[Any]:
-        """One message of each process; a text is an error."""
-        heard = []
+    def _receive(self) -> list[Any]:
+        """Receive one message from each process. A string is an error message."""
+        messages = []
         for _process, pipe in self._workers:
             try:
-                message = pipe.recv() if pipe.poll(_ANSWER_SECONDS) else "it says nothing"
+                message = pipe.recv() if pipe.poll(_ANSWER_SECONDS) else "no response"
             except EOFError:
-                message = "it ended"
+                message = "its process exited"
             if isinstance(message, str):
                 raise HarnessError(f"a client failed: {message}")
-            heard.append(message)
-        return heard
+            messages.append(message)
+        return messages
 
 
-def _work(pipe: Connection, host: str, port: int, login: Login, numbers: Sequence[int], beside: int) -> None:
-    """One process: connect, say so, insert whenever told to, until the pipe is closed."""
-    # Ctrl-C reaches the whole group of processes; the one that was asked decides when this one ends.
+def _work(pipe: Connection, host: str, port: int, login: Login, numbers: Sequence[int], network_pid: int) -> None:
+    """Run one client process: connect, report readiness, then insert on each request until the pipe is closed."""
+    # Ctrl-C reaches the whole process group, but the parent decides when this process exits.
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     try:
-        if beside and ctypes.CDLL(None).setns(os.open(f"/proc/{beside}/ns/net", os.O_RDONLY), 0):
-            raise OSError(f"cannot enter the network of process {beside}")
+        if network_pid and ctypes.CDLL(None).setns(os.open(f"/proc/{network_pid}/ns/net", os.O_RDONLY), 0):
+            raise OSError(f"cannot enter the network namespace of process {network_pid}")
         connections = [_connect(host, port, login) for _number in numbers]
         pipe.send(None)
         while True:
@@ -155,13 +155,13 @@ def _connect(host: str, port: int, login: Login) -> Any:
         ssl_verify_cert=True,
         ssl_verify_identity=True,
         autocommit=None,
-        init_command="SET SESSION autocommit = 1",  # PyMySQL believes the greeting, which always says so
+        init_command="SET SESSION autocommit = 1",  # PyMySQL trusts the greeting, which always reports ON
         read_timeout=30,
     )
 
 
 def _insert(
-    connections: Sequence[Any], numbers: Sequence[int], now: float, seconds: float, instead: str = ""
+    connections: Sequence[Any], numbers: Sequence[int], now: float, seconds: float, statement: str = ""
 ) -> Outcome:
     latencies: list[list[float]] = [[] for _number in numbers]
     failures: list[Exception] = []
@@ -175,7 +175,7 @@ def _insert(
                 before = time.perf_counter()
                 if before >= ends:
                     return
-                connection.query(instead or f"INSERT INTO {TABLE} VALUES ({identifier}, {number}, '{NOTE}')")
+                connection.query(statement or f"INSERT INTO {TABLE} VALUES ({identifier}, {number}, '{NOTE}')")
                 mine.append(time.perf_counter() - before)
         except (pymysql.err.Error, OSError) as error:
             failures.append(error)

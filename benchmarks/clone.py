@@ -1,11 +1,11 @@
-"""mysql_clone's copy beside a bare CLONE statement, in pairs: what it costs to follow it and to verify it.
+"""mysql_clone versus a plain CLONE statement, in pairs: the cost of monitoring and verifying a clone.
 
-One replica is taken out of service and cloned from the primary, again and again, in turn by the code of ``mysql_clone``
-(``clone/copy.py``: prepare, the statement, following it on a connection of its own, verifying) and by the statement
-alone. Both end when the server is back after its restart and says that the clone is complete. The figure is of
-neighbours: how many bytes a second ours copies, over what the bare statement does.
+One replica is taken out of service and repeatedly cloned from the primary, alternating between the code of
+``mysql_clone`` (``clone/copy.py``: prepare, run the statement, monitor it on a separate connection, verify) and the
+statement alone. Both end when the restarted server reports that the clone is complete. A sample is our copy rate
+divided by that of the adjacent plain run.
 
-    python -m benchmarks.clone --size 5000 --runs 10      # the issue's 5 GB
+    python -m benchmarks.clone --size 5000 --runs 10      # 5 GB
 """
 
 from __future__ import annotations
@@ -46,8 +46,8 @@ OURS, BARE = "ours", "bare"
 
 _STATEMENT = 15.0
 _CLONE = 3600.0
-_BACK = 120.0
-_LOOK = 0.05
+_RESTART = 120.0
+_POLL_INTERVAL = 0.05
 
 
 @dataclass(frozen=True)
@@ -72,10 +72,10 @@ def measure(cluster: Cluster, runs: int, megabytes: int) -> Sequence[Result]:
     found: dict[str, list[_Sample]] = {OURS: [], BARE: []}
     conditions: list[Condition] = []
     started_at = time.time()
-    with manager.kept_out(cluster), ballast.gone_afterwards(cluster), _spared(cluster, recipient):
+    with manager.kept_out(cluster), ballast.dropped_afterwards(cluster), _out_of_service(cluster, recipient):
         ballast.fill(cluster, megabytes)
         pair = _Pair(cluster, recipient, donor)
-        pair.bare()  # the first one would pay for cold caches
+        pair.bare()  # warm up the caches
         for number, which in interleaved((BARE, OURS), runs):
             with Watch() as watch:
                 sample = pair.ours() if which == OURS else pair.bare()
@@ -99,8 +99,8 @@ def measure(cluster: Cluster, runs: int, megabytes: int) -> Sequence[Result]:
                 )
             },
             notes=[
-                f"{found[OURS][-1].data >> 20} MiB copied each time, from {donor.name} to {recipient.name}",
-                "seconds are from the first statement to the recipient's word, after its restart, that it is complete",
+                f"{found[OURS][-1].data >> 20} MiB copied per run, from {donor.name} to {recipient.name}",
+                "timed from the first statement until the restarted recipient reports that the clone is complete",
             ],
             started_at=started_at,
         )
@@ -108,7 +108,7 @@ def measure(cluster: Cluster, runs: int, megabytes: int) -> Sequence[Result]:
 
 
 class _Pair:
-    """Both ways to clone the recipient from the donor."""
+    """The two ways to clone the recipient from the donor."""
 
     def __init__(self, cluster: Cluster, recipient: Member, donor: Member) -> None:
         self._cluster = cluster
@@ -121,7 +121,7 @@ class _Pair:
         return Session.connect(to.name, to.host, to.port, self._cluster.access.admin, within=_STATEMENT)
 
     def ours(self) -> _Sample:
-        uuid, _before = self._quieted()
+        uuid, _before = self._detach()
         session, donor = self._connect(), self._connect(self._donor)
         began = time.monotonic()
         begun = ours.prepare(session, uuid, donor, self._address, self._cluster.access.clone, within=_STATEMENT)
@@ -134,11 +134,11 @@ class _Pair:
             statement=statement,
             statement_within=_STATEMENT,
             clone_within=_CLONE,
-            restart_within=_BACK,
+            restart_within=_RESTART,
             say=lambda line, _seen: lines.append(line),
         )
         if isinstance(back, ours.PreparedClone):
-            raise HarnessError("the clone was left before its end")
+            raise HarnessError("monitoring stopped before the clone finished")
         cloned = ours.finish(back, begun, within=_STATEMENT)
         seconds = time.monotonic() - began
         back.close()
@@ -146,7 +146,7 @@ class _Pair:
         return _Sample(seconds, _copied(cloned.data))
 
     def bare(self) -> _Sample:
-        _uuid, before = self._quieted()
+        _uuid, before = self._detach()
         session = self._connect()
         login = self._cluster.access.clone
         host, port = self._address
@@ -164,11 +164,11 @@ class _Pair:
         except HaError as error:
             if error.code != "connection_lost":
                 raise
-        progress = self._complete(before.began)
+        progress = self._wait_until_complete(before.began)
         return _Sample(time.monotonic() - began, _copied(progress.data))
 
-    def _quieted(self) -> tuple[str, Progress]:
-        """No source, read-only; its uuid, and its last clone."""
+    def _detach(self) -> tuple[str, Progress]:
+        """Remove the recipient's replication source and make it read-only. Return its UUID and last clone status."""
         session = self._connect()
         try:
             session.execute("STOP REPLICA", within=_STATEMENT)
@@ -179,9 +179,9 @@ class _Pair:
         finally:
             session.close()
 
-    def _complete(self, before: str) -> Progress:
-        """Wait for the restart, by nothing but asking."""
-        ends = time.monotonic() + _BACK
+    def _wait_until_complete(self, before: str) -> Progress:
+        """Poll until the server has restarted and reports the clone as complete."""
+        ends = time.monotonic() + _RESTART
         while time.monotonic() < ends:
             try:
                 session = self._connect()
@@ -190,13 +190,13 @@ class _Pair:
                 finally:
                     session.close()
                 if progress.state == FAILED:
-                    raise HarnessError(f"the bare clone failed: {progress.error}")
+                    raise HarnessError(f"the plain clone failed: {progress.error}")
                 if progress.state == COMPLETED and progress.began != before:
                     return progress
             except HaError:
-                """It restarts."""
-            time.sleep(_LOOK)
-        raise HarnessError(f"{self._recipient.name} did not come back within {_BACK:g} s")
+                """The server is restarting."""
+            time.sleep(_POLL_INTERVAL)
+        raise HarnessError(f"{self._recipient.name} did not restart within {_RESTART:g} s")
 
 
 def _copied(data: int) -> int:
@@ -206,30 +206,30 @@ def _copied(data: int) -> int:
 
 
 @contextmanager
-def _spared(cluster: Cluster, recipient: Member) -> Iterator[None]:
-    """Nobody counts on the recipient inside; afterwards it is a member again, however it ends."""
+def _out_of_service(cluster: Cluster, recipient: Member) -> Iterator[None]:
+    """Take the recipient out of service for the block, and bring it back afterwards, also on an error."""
     _maintain(cluster, TAKE_OUT, recipient)
     try:
         yield
     finally:
-        _again(lambda: _maintain(cluster, BRING_BACK, recipient))
+        _retry(lambda: _maintain(cluster, BRING_BACK, recipient))
 
 
 def _maintain(cluster: Cluster, operation: str, member: Member) -> None:
-    reach = cluster.access
+    access = cluster.access
     maintain(
-        reach.members,
-        reach.admin,
+        access.members,
+        access.admin,
         Request(operation, member.name, "benchmark of clone"),
-        DesiredState(reach.members, user_prefix=reach.replication.user_prefix, ca=reach.replication.ca),
-        ExecutionOptions(reach.replication.password, reach.clone),
-        cluster=reach.cluster,
+        DesiredState(access.members, user_prefix=access.replication.user_prefix, ca=access.replication.ca),
+        ExecutionOptions(access.replication.password, access.clone),
+        cluster=access.cluster,
     )
 
 
-def _again(work: Callable[[], None]) -> None:
-    """It may just be restarting."""
-    ends = time.monotonic() + _BACK
+def _retry(work: Callable[[], None]) -> None:
+    """Retry ``work`` until the restart timeout, because the server may be restarting."""
+    ends = time.monotonic() + _RESTART
     while True:
         try:
             work()
@@ -245,7 +245,7 @@ def main() -> int:
     parser.add_argument("--size", type=int, default=MEGABYTES, help=f"megabytes of data (default {MEGABYTES})")
     parser.add_argument("--runs", type=int, default=5, help="pairs (default 5)")
     options = parser.parse_args()
-    return benchmark_session.hold([lambda cluster: measure(cluster, options.runs, options.size)])
+    return benchmark_session.run_benchmarks([lambda cluster: measure(cluster, options.runs, options.size)])
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""The samples of one figure, as they come: with the machine's condition during each, and what was not counted."""
+"""Collects the samples of one result, with the machine's condition during each and notes on failed attempts."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ from harness.machine import Condition, Watch
 from harness.progress import say
 from lab.errors import LabError
 
-TROUBLE = (HarnessError, HaError, LabError)
+EXPECTED_ERRORS = (HarnessError, HaError, LabError)
 
 
 @dataclass
-class Collected:
-    """``target`` is for nine of ten samples, ``target_median`` for the median. ``runs``: how many there will be."""
+class SampleCollector:
+    """``target`` applies to the 90th percentile, ``target_median`` to the median. ``runs``: planned samples."""
 
     name: str
     unit: str
@@ -35,12 +35,12 @@ class Collected:
     started_at: float = field(default_factory=time.time)
 
     def take(self, once: Callable[[], tuple[float, str]], afterwards: Callable[[], None]) -> None:
-        """One more sample. What failed is noted, and tried again.
+        """Take one more sample. A failed attempt is noted and retried.
 
-        :param once: measures; returns the sample, and a line for a person who waits.
-        :param afterwards: whole again, whatever came of it.
-        :raises HarnessError, HaError, LabError: more than a quarter as many failures as runs.
-        :raises KeyboardInterrupt: as it came, also when the cluster could not be made whole after it.
+        :param once: measures, and returns the sample and a progress line.
+        :param afterwards: restores the cluster, whatever the outcome.
+        :raises HarnessError, HaError, LabError: the failures exceed a quarter of the runs.
+        :raises KeyboardInterrupt: always propagated, even if restoring the cluster fails after it.
         """
         while True:
             began = time.monotonic()
@@ -48,13 +48,13 @@ class Collected:
             try:
                 try:
                     with Watch() as watch:
-                        value, said = once()
+                        value, detail = once()
                 except KeyboardInterrupt:
                     interrupted = True
                     raise
                 finally:
                     afterwards()
-            except TROUBLE as error:
+            except EXPECTED_ERRORS as error:
                 if interrupted:
                     raise KeyboardInterrupt from error
                 self.failures += 1
@@ -66,7 +66,7 @@ class Collected:
             self.samples.append(value)
             self.conditions.append(watch.condition)
             say(
-                f"{self.name} {len(self.samples)}/{self.runs}: {value:.4g} {self.unit} ({said});"
+                f"{self.name} {len(self.samples)}/{self.runs}: {value:.4g} {self.unit} ({detail});"
                 f" load {watch.condition.load:.1f}, {time.monotonic() - began:.0f} s"
             )
             return
@@ -87,16 +87,16 @@ class Collected:
 
 
 @contextmanager
-def told_at_the_end() -> Iterator[list[BaseException]]:
-    """What goes wrong inside, or ends it, is kept, to be raised when the samples that were taken have been written.
+def deferred_errors() -> Iterator[list[BaseException]]:
+    """Collect an error or interrupt from the block, to be raised after the samples taken so far have been written.
 
-    What goes wrong is said at once; an interruption by whoever holds the session, when everything was put back.
+    An error is logged immediately. An interrupt is logged by the session, after the cluster has been restored.
     """
-    troubles: list[BaseException] = []
+    errors: list[BaseException] = []
     try:
-        yield troubles
+        yield errors
     except KeyboardInterrupt as interruption:
-        troubles.append(interruption)
-    except TROUBLE as error:
+        errors.append(interruption)
+    except EXPECTED_ERRORS as error:
         say(f"{type(error).__name__}: {error}")
-        troubles.append(error)
+        errors.append(error)

@@ -1,13 +1,13 @@
-"""What a comparison costs: whole tables beside bare statements and pt-table-checksum, single rows, differences, memory.
+"""The cost of the consistency check: full tables, row rechecks, locating differences, and memory.
 
-* ``consistency_whole_TABLE``: how fast a table is compared on one thread, over the bare checksum of the same table
-  (``BIT_XOR(UNHEX(SHA2(CONCAT_WS('#', ...), 256)))``, which collides). One server at a time: the primary is compared
-  with itself over a second session, so it reads every range twice, with all questions and barriers between; half of
-  that time is one server's. In pairs, ours first in every second one.
-* ``consistency_percona``: the same beside pt-table-checksum, on the primary alone.
-* ``consistency_rows``: rows that are looked at again one by one, a second and pair of servers.
-* ``consistency_find``: ten rows that differ, over the clean run on the same two servers.
-* ``consistency_memory_ROWS``: of the comparing process, beyond what the interpreter took before it began.
+* ``consistency_whole_TABLE``: single-threaded speed of checking a table, relative to a plain checksum of the same table
+  (``BIT_XOR(UNHEX(SHA2(CONCAT_WS('#', ...), 256)))``, which has collisions). To measure one server, the primary is
+  compared with itself over a second session. It reads every range twice, with all queries and barriers in between, so
+  half of the time is one server's. Measured in pairs of alternating order.
+* ``consistency_percona``: the same relative to pt-table-checksum, on the primary alone.
+* ``consistency_rows``: rows rechecked individually, per second and pair of servers.
+* ``consistency_find``: time with ten differing rows, relative to a clean run on the same two servers.
+* ``consistency_memory_ROWS``: memory of the checking process, above the interpreter's baseline.
 
     python -m benchmarks.consistency --rows 10000000
     python -m benchmarks.consistency --primary HOST:PORT --replica HOST:PORT --user USER --password-file FILE
@@ -36,9 +36,9 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
 
 from benchmarks import consistency_data as data
 from benchmarks import session as benchmark_session
-from benchmarks.consistency_servers import STATEMENT, Place, Servers, compare, look_again, timed
+from benchmarks.consistency_servers import STATEMENT, ServerLogin, Servers, compare, recheck_rows, timed
 from benchmarks.figures import HIGHER, Series
-from benchmarks.interleave import there_and_back
+from benchmarks.interleave import alternating
 from benchmarks.percona import PtTableChecksum
 from benchmarks.result import Result, table
 from harness.cluster import Cluster
@@ -53,14 +53,15 @@ ROWS, QUICK_ROWS = 1_000_000, 50_000
 SCHEMA = "lossless_bench"
 ACCOUNT = "lossless_bench"
 
-WHOLE, PERCONA, LOOKED_AT, FIND, MEMORY = 0.8, 1.0, 5_000.0, 1.5, 64.0
-"""The targets: shares of the bare statement's and of pt-table-checksum's speed, rows a second, a share of the clean
-run's time, MiB."""
+WHOLE, PERCONA, RECHECKS, FIND, MEMORY = 0.8, 1.0, 5_000.0, 1.5, 64.0
+"""The targets: speed relative to the plain statement and to pt-table-checksum, rows per second, time relative to the
+clean run, and MiB.
+"""
 DIFFERING = 10
 FIND_ROWS = 10_000_000
-"""The target is for so many."""
+"""The table size that the FIND target applies to."""
 WIDE_SHARE, SMALL_SHARE = 4, 10
-"""The larger table has so many times the rows of the one of every type, and of the small one."""
+"""The number of rows in the largest table, as a multiple of the wide (all types) table and of the small table."""
 _STATEMENTS = "/var/lib/lossless_bench.sql"
 _CHECKED_ROWS = 20_000
 _PERCONA_SECONDS = 0.5
@@ -80,11 +81,11 @@ def in_lab(cluster: Cluster, runs: int, rows: int) -> Iterator[Result]:
     replica = [member for member in cluster.access.members if member.name != name][-1]
     password = random_password()
 
-    def place(member: Member) -> Place:
-        return Place(member.name, member.host, member.replication_port, ACCOUNT, password, cluster.access.ca)
+    def place(member: Member) -> ServerLogin:
+        return ServerLogin(member.name, member.host, member.replication_port, ACCOUNT, password, cluster.access.ca)
 
     def as_root(*statements: str) -> None:
-        # The password is in a file that only root reads, and in no argument.
+        # The password goes into a file that only root can read, never into a command line argument.
         directory, _slash, file = _STATEMENTS.rpartition("/")
         cluster.hosts.put(name, directory, file, ";\n".join(statements) + ";\n")
         cluster.hosts.run(name, "sh", "-c", f"mysql < {_STATEMENTS}; status=$?; rm {_STATEMENTS}; exit $status")
@@ -93,7 +94,7 @@ def in_lab(cluster: Cluster, runs: int, rows: int) -> Iterator[Result]:
         f"DROP USER IF EXISTS '{ACCOUNT}'@'%'",
         f"CREATE USER '{ACCOUNT}'@'%' IDENTIFIED BY '{password}'",
         f"GRANT ALL ON {SCHEMA}.* TO '{ACCOUNT}'@'%'",
-        # Differences are planted by statements that are not logged. REPLICATION CLIENT, PROCESS: pt-table-checksum.
+        # Differences are injected with binary logging off. pt-table-checksum needs REPLICATION CLIENT and PROCESS.
         f"GRANT PROCESS, REPLICATION CLIENT, SESSION_VARIABLES_ADMIN ON *.* TO '{ACCOUNT}'@'%'",
     )
     try:
@@ -103,15 +104,15 @@ def in_lab(cluster: Cluster, runs: int, rows: int) -> Iterator[Result]:
 
 
 def measure(servers: Servers, runs: int, rows: int) -> Iterator[Result]:
-    """:param rows: of the table like sysbench's."""
+    """:param rows: the size of the sysbench-like table."""
     with filled(servers, rows):
         for name, number in ((data.SYSBENCH, rows), (data.WIDE, rows // WIDE_SHARE)):
             with servers.open():
-                yield whole(servers, name, number, runs)
+                yield full_table(servers, name, number, runs)
         with servers.open():
             yield percona(servers, rows, runs)
         with servers.open():
-            yield rows_again(servers, rows, runs)
+            yield row_rechecks(servers, rows, runs)
         with servers.open():
             yield find(servers, rows, runs)
         for name, number in ((data.SMALL, rows // SMALL_SHARE), (data.SYSBENCH, rows)):
@@ -120,7 +121,7 @@ def measure(servers: Servers, runs: int, rows: int) -> Iterator[Result]:
 
 @contextmanager
 def filled(servers: Servers, rows: int) -> Iterator[None]:
-    """All tables, on both servers; none of them afterwards."""
+    """Create and fill all tables on both servers, and drop them afterwards."""
     writer = servers.places[0].connect()
     sizes = ((data.SYSBENCH, rows), (data.WIDE, rows // WIDE_SHARE), (data.SMALL, rows // SMALL_SHARE))
 
@@ -149,26 +150,26 @@ def _caught_up(servers: Servers, writer: Session) -> None:
     gtids = str(writer.one("SELECT @@GLOBAL.gtid_executed AS gtids", within=STATEMENT)["gtids"])
     replica = servers.places[1].connect()
     try:
-        asked = "SELECT WAIT_FOR_EXECUTED_GTID_SET(%s, %s) AS late"
-        if replica.one(asked, (gtids, _CAUGHT_UP), within=_CAUGHT_UP + 10)["late"] != 0:
+        subject = "SELECT WAIT_FOR_EXECUTED_GTID_SET(%s, %s) AS late"
+        if replica.one(subject, (gtids, _CAUGHT_UP), within=_CAUGHT_UP + 10)["late"] != 0:
             raise HarnessError(f"the replica did not catch up within {_CAUGHT_UP:g} s")
     finally:
         replica.close()
 
 
-# The figures
+# The measurements
 
 
-def whole(servers: Servers, name: str, rows: int, runs: int) -> Result:
-    asked = servers.table(name)
-    bare = data.bare_checksum(servers.schema, name, asked.columns)
-    read = data.bare_read(servers.schema, name, asked.columns)
-    ways: dict[str, Callable[[], float]] = {
+def full_table(servers: Servers, name: str, rows: int, runs: int) -> Result:
+    subject = servers.table(name)
+    bare = data.bare_checksum(servers.schema, name, subject.columns)
+    read = data.bare_read(servers.schema, name, subject.columns)
+    variants: dict[str, Callable[[], float]] = {
         BARE: lambda: servers.seconds(bare),
-        OURS: lambda: itself(servers, name, rows),
+        OURS: lambda: self_comparison(servers, name, rows),
         READ: lambda: servers.seconds(read),
     }
-    found, conditions = in_pairs(f"{NAME}_whole_{name}", ways, runs)
+    found, conditions = in_pairs(f"{NAME}_whole_{name}", variants, runs)
     return Result(
         f"{NAME}_whole_{name}",
         Series("1", over(found[BARE], found[OURS]), HIGHER),
@@ -176,19 +177,19 @@ def whole(servers: Servers, name: str, rows: int, runs: int) -> Result:
         servers.primary.version,
         target=WHOLE,
         phases={
-            **{f"{way}_seconds": Series("s", tuple(seconds)) for way, seconds in found.items()},
+            **{f"{variant}_seconds": Series("s", tuple(seconds)) for variant, seconds in found.items()},
             "rows_per_second": Series("1/s", tuple(rows / seconds for seconds in found[OURS]), HIGHER),
             "over_bare_read": Series("1", over(found[READ], found[OURS]), HIGHER),
         },
         notes=[
-            f"{rows} rows of {len(asked.columns)} columns; speed over the bare statement's, one server, one thread",
-            "the primary is compared with itself: half of the time, with every range, question and barrier",
+            f"{rows} rows of {len(subject.columns)} columns; speed versus plain statement, one server, one thread",
+            "the primary is compared with itself: half of the total time, including all ranges, queries and barriers",
         ],
     )
 
 
-def itself(servers: Servers, name: str, rows: int) -> float:
-    """Seconds for which one server is busy, of the comparison of its table with itself."""
+def self_comparison(servers: Servers, name: str, rows: int) -> float:
+    """Compare a table with itself, and return one server's share of the time in seconds."""
     result = None
 
     def work() -> None:
@@ -203,21 +204,21 @@ def itself(servers: Servers, name: str, rows: int) -> float:
 
 def percona(servers: Servers, rows: int, runs: int) -> Result:
     with tempfile.TemporaryDirectory(dir=_work()) as directory:
-        theirs, notes = _their_way(servers, rows, _option_file(servers.places[0], Path(directory)))
-        ways = {THEIRS: theirs, OURS: lambda: itself(servers, data.SYSBENCH, rows)}
-        found, conditions = in_pairs(f"{NAME}_percona", ways, runs)
+        theirs, notes = _percona_runner(servers, rows, _option_file(servers.places[0], Path(directory)))
+        variants = {THEIRS: theirs, OURS: lambda: self_comparison(servers, data.SYSBENCH, rows)}
+        found, conditions = in_pairs(f"{NAME}_percona", variants, runs)
     return Result(
         f"{NAME}_percona",
         Series("1", over(found[THEIRS], found[OURS]), HIGHER),
         conditions,
         servers.primary.version,
         target=PERCONA,
-        phases={f"{way}_seconds": Series("s", tuple(seconds)) for way, seconds in found.items()},
-        notes=[f"{rows} rows; our speed over that of pt-table-checksum on one server", *notes, *collision(servers)],
+        phases={f"{variant}_seconds": Series("s", tuple(seconds)) for variant, seconds in found.items()},
+        notes=[f"{rows} rows; speed relative to pt-table-checksum on one server", *notes, *collision(servers)],
     )
 
 
-def _option_file(place: Place, directory: Path) -> Path:
+def _option_file(place: ServerLogin, directory: Path) -> Path:
     path = directory / "client.cnf"
     path.touch(mode=0o600)
     authority = f"ssl-ca={place.ca}\n" if place.ca else ""
@@ -225,40 +226,40 @@ def _option_file(place: Place, directory: Path) -> Path:
     return path
 
 
-def _their_way(servers: Servers, rows: int, defaults: Path) -> tuple[Callable[[], float], list[str]]:
-    """Itself where it runs, or its statement in chunks; and what there is to say of that."""
+def _percona_runner(servers: Servers, rows: int, defaults: Path) -> tuple[Callable[[], float], list[str]]:
+    """Return a function that times pt-table-checksum (or, if it cannot run, its statement in chunks), and notes."""
     try:
         tool = PtTableChecksum.fetched(_work() / "percona")
-        _theirs(tool, servers, defaults)
+        _run_percona(tool, servers, defaults)
     except HarnessError as error:
-        why = f"pt-table-checksum: {error}; so its statement, in chunks of {_PERCONA_SECONDS:g} s by its rule"
+        why = f"pt-table-checksum: {error}; ran its statement instead, in adaptive chunks of {_PERCONA_SECONDS:g} s"
         return functools.partial(chunked, servers, rows), [why]
     notes = [
-        f"{tool.version()}, its own time of each run (Perl's start is not in it), --recursion-method=none",
+        f"{tool.version()}, time as reported by the tool (excludes Perl startup), --recursion-method=none",
         _wide(tool, servers, defaults),
     ]
-    return functools.partial(_theirs, tool, servers, defaults), notes
+    return functools.partial(_run_percona, tool, servers, defaults), notes
 
 
-def _theirs(tool: PtTableChecksum, servers: Servers, defaults: Path) -> float:
+def _run_percona(tool: PtTableChecksum, servers: Servers, defaults: Path) -> float:
     place = servers.places[0]
-    found, said = tool.run((place.host, place.port), defaults, servers.schema, data.SYSBENCH)
+    found, output = tool.run((place.host, place.port), defaults, servers.schema, data.SYSBENCH)
     if len(found) != 1 or found[0].errors:
-        raise HarnessError(f"it failed: {said[-400:]}")
+        raise HarnessError(f"the run failed: {output[-400:]}")
     return found[0].seconds
 
 
 def _wide(tool: PtTableChecksum, servers: Servers, defaults: Path) -> str:
     place = servers.places[0]
-    found, said = tool.run((place.host, place.port), defaults, servers.schema, data.WIDE)
+    found, output = tool.run((place.host, place.port), defaults, servers.schema, data.WIDE)
     if found and not found[0].errors:
         return f"the wide table: {found[0].seconds:g} s for {found[0].rows} rows"
-    why = next((line.split("failed: ")[-1][:60] for line in said.splitlines() if "failed: " in line), said[-60:])
-    return f"it does not check the wide table: {why}"
+    why = next((line.split("failed: ")[-1][:60] for line in output.splitlines() if "failed: " in line), output[-60:])
+    return f"pt-table-checksum cannot check the wide table: {why}"
 
 
 def chunked(servers: Servers, rows: int) -> float:
-    """pt-table-checksum's statement, in chunks of its size. Returns seconds."""
+    """Run pt-table-checksum's statement with its chunk sizes. Return the seconds taken."""
     chunks = Chunks(_PERCONA_SECONDS)
     seconds = 0.0
     after = 0
@@ -273,45 +274,49 @@ def chunked(servers: Servers, rows: int) -> float:
 
 
 class Chunks:
-    """How many rows pt-table-checksum takes next: what it reads in ``seconds`` at the rate so far, older chunks
-    weighing three quarters of the one after them; a thousand at first. Pure."""
+    """The adaptive chunk size of pt-table-checksum. Pure.
+
+    The first chunk has 1000 rows. Each later one has the rows that can be read in ``seconds`` at the rate so far, where
+    each chunk has three quarters of the weight of the next.
+    """
 
     def __init__(self, seconds: float) -> None:
         self.rows = 1000
-        self._wanted = seconds
+        self._target_seconds = seconds
         self._rows = self._seconds = 0.0
 
     def took(self, rows: int, seconds: float) -> None:
         self._rows = self._rows * 0.75 + rows
         self._seconds = self._seconds * 0.75 + seconds
-        self.rows = max(int(self._rows / max(self._seconds, 1e-6) * self._wanted), 1)
+        self.rows = max(int(self._rows / max(self._seconds, 1e-6) * self._target_seconds), 1)
 
 
 def collision(servers: Servers) -> list[str]:
-    """What each says of two rows that differ, as notes."""
+    """Return notes on whether each checksum distinguishes two different rows."""
     writer = servers.places[0].connect()
     try:
         writer.execute(data.create(servers.schema, data.PAIR), within=STATEMENT)
-        said: dict[str, list[str]] = {}
+        output: dict[str, list[str]] = {}
         for c, pad in (("a#b", "c"), ("a", "b#c")):
             writer.execute(
                 f"REPLACE INTO {data.qualified(servers.schema, data.PAIR)} VALUES (1, %s, %s)",
                 (c, pad),
                 within=STATEMENT,
             )
-            asked = servers.table(data.PAIR)
-            columns = [column for column in asked.columns if column.name != "id"]
+            subject = servers.table(data.PAIR)
+            columns = [column for column in subject.columns if column.name != "id"]
             source = data.qualified(servers.schema, data.PAIR)
-            ways = {
+            variants = {
                 "pt-table-checksum": (data.percona_checksum(servers.schema, data.PAIR), "crc"),
-                "the bare statement": (data.bare_checksum(servers.schema, data.PAIR, columns), "digest"),
+                "the plain statement": (data.bare_checksum(servers.schema, data.PAIR, columns), "digest"),
                 "ours": (f"SELECT {canonical.aggregate(columns)} FROM {source}", "digest"),
             }
-            for way, (sql, field) in ways.items():
-                said.setdefault(way, []).append(str(writer.one(sql, within=STATEMENT)[field]).lower()[:12])
+            for variant, (sql, field) in variants.items():
+                output.setdefault(variant, []).append(str(writer.one(sql, within=STATEMENT)[field]).lower()[:12])
         return [
-            f"('a#b', 'c') and ('a', 'b#c') are {'the same' if one == other else 'different'} to {way}: {one}, {other}"
-            for way, (one, other) in said.items()
+            f"('a#b', 'c') and ('a', 'b#c') are {'the same' if one == other else 'different'}"
+            f" to {variant}: {one}, {other}"
+            for variant, (one, other) in output.items()
         ]
     finally:
         if writer.usable:
@@ -319,33 +324,36 @@ def collision(servers: Servers) -> list[str]:
         writer.close()
 
 
-def rows_again(servers: Servers, rows: int, runs: int) -> Result:
+def row_rechecks(servers: Servers, rows: int, runs: int) -> Result:
     keys = [(key,) for key in random.Random(1).sample(range(1, rows + 1), min(_CHECKED_ROWS, rows))]
     fewer = rows // WIDE_SHARE
     wide = [(key,) for key in random.Random(2).sample(range(1, fewer + 1), min(_CHECKED_ROWS, fewer))]
 
     def rate(name: str, chosen: Sequence[tuple[int]]) -> float:
-        seconds, again = look_again(servers, name, chosen)
+        seconds, again = recheck_rows(servers, name, chosen)
         if again.difference_count or again.restless or again.rows != len(chosen):
-            raise HarnessError(f"{name}: {again.difference_count} differ, {again.restless} are restless")
+            raise HarnessError(f"{name}: {again.difference_count} rows differ, {again.restless} keep changing")
         return len(chosen) / seconds
 
-    ways = {data.SYSBENCH: lambda: rate(data.SYSBENCH, keys), data.WIDE: lambda: rate(data.WIDE, wide)}
-    found, conditions = in_pairs(f"{NAME}_rows", ways, runs)
+    variants = {data.SYSBENCH: lambda: rate(data.SYSBENCH, keys), data.WIDE: lambda: rate(data.WIDE, wide)}
+    found, conditions = in_pairs(f"{NAME}_rows", variants, runs)
     return Result(
         f"{NAME}_rows",
         Series("1/s", tuple(found[data.SYSBENCH]), HIGHER),
         conditions,
         servers.primary.version,
-        target=LOOKED_AT,
+        target=RECHECKS,
         phases={data.WIDE: Series("1/s", tuple(found[data.WIDE]), HIGHER)},
-        notes=[f"{len(keys)} rows at random of each table, none differs; both servers share this machine"],
+        notes=[f"{len(keys)} random rows of each table, no differences; both servers share this machine"],
     )
 
 
 def find(servers: Servers, rows: int, runs: int) -> Result:
-    """Rows are changed on the primary by statements that are not logged, and changed back. They are far apart, so no
-    two of them are found in one range: what they cost is the same in a table of any size."""
+    """Measure the cost of locating differing rows.
+
+    The rows are changed on the primary with binary logging off, then changed back. They are far enough apart that no
+    range contains two, so their cost does not depend on the table size.
+    """
     chosen = [rows * (2 * number + 1) // (2 * DIFFERING) for number in range(DIFFERING)]
     writer = servers.places[0].connect()
 
@@ -359,7 +367,9 @@ def find(servers: Servers, rows: int, runs: int) -> Result:
         result = compare(servers, data.SYSBENCH, servers.replica)
         took = time.perf_counter() - began
         if result.verdict != (DIFFERENT if differing else PASS) or result.difference_count != differing:
-            raise HarnessError(f"{differing} rows differ, and it said: {result.verdict}, {result.difference_count}")
+            raise HarnessError(
+                f"{differing} rows differ, but the check reported: {result.verdict}, {result.difference_count}"
+            )
         return took
 
     def planted() -> float:
@@ -371,38 +381,38 @@ def find(servers: Servers, rows: int, runs: int) -> Result:
 
     try:
         writer.execute("SET SESSION sql_log_bin = OFF", within=STATEMENT)
-        ways: dict[str, Callable[[], float]] = {"clean": lambda: seconds(0), "planted": planted}
-        found, conditions = in_pairs(f"{NAME}_find", ways, runs)
+        variants: dict[str, Callable[[], float]] = {"clean": lambda: seconds(0), "planted": planted}
+        found, conditions = in_pairs(f"{NAME}_find", variants, runs)
     finally:
         writer.close()
     return Result(
         f"{NAME}_find",
-        Series("1", reckoned(found["planted"], found["clean"], rows)),
+        Series("1", extrapolated(found["planted"], found["clean"], rows)),
         conditions,
         servers.primary.version,
         target=FIND,
         phases={
-            **{f"{way}_seconds": Series("s", tuple(seconds)) for way, seconds in found.items()},
+            **{f"{variant}_seconds": Series("s", tuple(seconds)) for variant, seconds in found.items()},
             "as_measured": Series("1", over(found["planted"], found["clean"])),
         },
-        notes=[f"{DIFFERING} rows that differ among {rows}", *_reckoning(rows)],
+        notes=[f"{DIFFERING} differing rows among {rows}", *_extrapolation_note(rows)],
     )
 
 
-def _reckoning(rows: int) -> list[str]:
+def _extrapolation_note(rows: int) -> list[str]:
     if rows >= FIND_ROWS:
         return []
-    return [f"reckoned for {FIND_ROWS}: what they cost is the same there, and the clean run takes longer"]
+    return [f"extrapolated to {FIND_ROWS} rows: the differences cost the same there, and the clean run takes longer"]
 
 
-def reckoned(planted: Sequence[float], clean: Sequence[float], rows: int) -> tuple[float, ...]:
-    """Of each pair, the run with differences over the clean one, if the table had FIND_ROWS. Pure."""
+def extrapolated(planted: Sequence[float], clean: Sequence[float], rows: int) -> tuple[float, ...]:
+    """Return each pair's time with differences divided by its clean time, extrapolated to FIND_ROWS rows. Pure."""
     factor = max(FIND_ROWS / rows, 1.0)
     return tuple(1 + (one - other) / (other * factor) for one, other in zip(planted, clean, strict=True))
 
 
 def memory(servers: Servers, name: str, rows: int, runs: int) -> Result:
-    asked = json.dumps(
+    subject = json.dumps(
         {
             "primary": dataclasses.asdict(servers.places[0]),
             "replica": dataclasses.asdict(servers.places[1]),
@@ -417,17 +427,17 @@ def memory(servers: Servers, name: str, rows: int, runs: int) -> Result:
         with Watch() as watch:
             done = subprocess.run(
                 [sys.executable, "-m", "benchmarks.consistency_memory"],
-                check=False, input=asked, capture_output=True, text=True, timeout=_CAUGHT_UP, cwd=CHECKOUT,
+                check=False, input=subject, capture_output=True, text=True, timeout=_CAUGHT_UP, cwd=CHECKOUT,
             )  # fmt: skip
         if done.returncode:
-            raise HarnessError(f"the comparing process failed: {done.stderr[-400:]}")
+            raise HarnessError(f"the checking process failed: {done.stderr[-400:]}")
         found = json.loads(done.stdout)
         if found["verdict"] != PASS or found["rows"] != rows:
             raise HarnessError(f"{name}: {found}")
         conditions.append(watch.condition)
         beyond.append((found["most"] - found["began"]) / (1 << 20))
         whole_process.append(found["most"] / (1 << 20))
-        say(f"{NAME}_memory_{rows} {number + 1}: {beyond[-1]:.1f} MiB beyond the interpreter's own")
+        say(f"{NAME}_memory_{rows} {number + 1}: {beyond[-1]:.1f} MiB above the interpreter's baseline")
     return Result(
         f"{NAME}_memory_{rows}",
         Series("MiB", tuple(beyond)),
@@ -435,29 +445,29 @@ def memory(servers: Servers, name: str, rows: int, runs: int) -> Result:
         version,
         target=MEMORY,
         phases={"process": Series("MiB", tuple(whole_process))},
-        notes=["resident at most, beyond what the interpreter had before the collection was imported"],
+        notes=["peak resident memory, above the interpreter's before the collection was imported"],
     )
 
 
 def in_pairs(
-    figure: str, ways: dict[str, Callable[[], float]], runs: int
+    figure: str, variants: dict[str, Callable[[], float]], runs: int
 ) -> tuple[dict[str, list[float]], list[Condition]]:
-    """Each way once to warm up, then in turn, there and back."""
-    for once in ways.values():
+    """Run each variant once to warm up, then measure them in alternating order."""
+    for once in variants.values():
         once()
-    found: dict[str, list[float]] = {way: [] for way in ways}
+    found: dict[str, list[float]] = {variant: [] for variant in variants}
     conditions: list[Condition] = []
-    for number, way in there_and_back(list(ways), runs):
+    for number, variant in alternating(list(variants), runs):
         with Watch() as watch:
-            value = ways[way]()
-        found[way].append(value)
+            value = variants[variant]()
+        found[variant].append(value)
         conditions.append(watch.condition)
-        say(f"{figure} {number + 1}/{runs} {way}: {value:.3f}")
+        say(f"{figure} {number + 1}/{runs} {variant}: {value:.3f}")
     return found, conditions
 
 
 def over(ones: Sequence[float], others: Sequence[float]) -> tuple[float, ...]:
-    """Of each pair, the one over the other. Pure."""
+    """Return the ratio of each pair. Pure."""
     return tuple(one / other for one, other in zip(ones, others, strict=True))
 
 
@@ -466,13 +476,13 @@ def _work() -> Path:
     return WORK
 
 
-# On its own
+# Standalone use
 
 
 def address(text: str) -> tuple[str, int]:
-    """HOST:PORT. Pure.
+    """Parse HOST:PORT. Pure.
 
-    :raises ValueError: it is not.
+    :raises ValueError: the text has another format.
     """
     host, found, port = text.rpartition(":")
     if not (found and host and port.isdigit()):
@@ -482,13 +492,13 @@ def address(text: str) -> tuple[str, int]:
 
 def parser() -> argparse.ArgumentParser:
     command = argparse.ArgumentParser(prog=f"python -m benchmarks.{NAME}")
-    command.add_argument("--rows", type=int, default=ROWS, help=f"of the larger table (default {ROWS})")
-    command.add_argument("--runs", type=int, default=5, help="pairs of each figure (default 5)")
-    command.add_argument("--primary", type=address, metavar="HOST:PORT", help="instead of the lab's servers")
-    command.add_argument("--replica", type=address, metavar="HOST:PORT", help="it follows the primary")
-    command.add_argument("--user", help="may do everything there")
+    command.add_argument("--rows", type=int, default=ROWS, help=f"rows in the largest table (default {ROWS})")
+    command.add_argument("--runs", type=int, default=5, help="pairs of samples per result (default 5)")
+    command.add_argument("--primary", type=address, metavar="HOST:PORT", help="use this server instead of the lab")
+    command.add_argument("--replica", type=address, metavar="HOST:PORT", help="a replica of --primary")
+    command.add_argument("--user", help="an account with all privileges on both servers")
     command.add_argument("--password-file", type=Path)
-    command.add_argument("--schema", default=SCHEMA, help=f"is dropped and made (default {SCHEMA})")
+    command.add_argument("--schema", default=SCHEMA, help=f"schema to drop and recreate (default {SCHEMA})")
     return command
 
 
@@ -496,12 +506,12 @@ def main() -> int:
     options = parser().parse_args()
     own = (options.primary, options.replica, options.user, options.password_file)
     if not any(own):
-        return benchmark_session.hold([lambda cluster: in_lab(cluster, options.runs, options.rows)])
+        return benchmark_session.run_benchmarks([lambda cluster: in_lab(cluster, options.runs, options.rows)])
     if not all(own):
-        parser().error("--primary, --replica, --user and --password-file belong together")
+        parser().error("--primary, --replica, --user and --password-file must be given together")
     password = options.password_file.read_text().rstrip("\n")
     primary, replica = (
-        Place(name, where[0], where[1], options.user, password)
+        ServerLogin(name, where[0], where[1], options.user, password)
         for name, where in (("primary", options.primary), ("replica", options.replica))
     )
     documents = []

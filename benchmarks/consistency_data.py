@@ -1,4 +1,4 @@
-"""The tables that are compared, and the statements that ours is measured beside. Pure."""
+"""The tables for the consistency benchmark, and the baseline statements that it is compared with. Pure."""
 
 from __future__ import annotations
 
@@ -8,8 +8,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.layout impo
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import identifier
 
 SYSBENCH, WIDE, SMALL, PAIR = "sysbench", "wide", "small", "pair"
-AT_ONCE = 10_000
-"""Rows of an INSERT."""
+ROWS_PER_INSERT = 10_000
+"""Rows per INSERT."""
 
 _LIKE_SYSBENCH = (
     "CREATE TABLE {table} (id INT NOT NULL AUTO_INCREMENT PRIMARY KEY, k INT NOT NULL DEFAULT 0,"
@@ -18,7 +18,7 @@ _LIKE_SYSBENCH = (
 _CREATE = {
     SYSBENCH: _LIKE_SYSBENCH,
     SMALL: _LIKE_SYSBENCH,
-    # Every type, and nearly every column may be NULL: what is dearest to tell exactly.
+    # Every data type, and nearly every column nullable: the most expensive case for an exact checksum.
     WIDE: (
         "CREATE TABLE {table} (id BIGINT UNSIGNED PRIMARY KEY, ti TINYINT, si SMALLINT UNSIGNED, mi MEDIUMINT,"
         " i INT NOT NULL, bi BIGINT, d DECIMAL(20, 6), f FLOAT, db DOUBLE NOT NULL, b BIT(17), y YEAR, da DATE,"
@@ -64,13 +64,14 @@ def create(schema: str, name: str) -> str:
 
 
 def fill(schema: str, name: str, rows: int) -> Iterator[str]:
-    """INSERT statements, for keys from 1 to ``rows``."""
+    """Yield INSERT statements for the keys 1 to ``rows``."""
     columns, values = _ROWS[name]
-    for after in range(0, rows, AT_ONCE):
-        upto = min(after + AT_ONCE, rows)
+    for after in range(0, rows, ROWS_PER_INSERT):
+        upto = min(after + ROWS_PER_INSERT, rows)
         yield (
             f"INSERT INTO {qualified(schema, name)} {columns} WITH RECURSIVE n (i) AS (SELECT {after + 1}"
-            f" UNION ALL SELECT i + 1 FROM n WHERE i < {upto}) SELECT /*+ SET_VAR(cte_max_recursion_depth={AT_ONCE}) */"
+            f" UNION ALL SELECT i + 1 FROM n WHERE i < {upto})"
+            f" SELECT /*+ SET_VAR(cte_max_recursion_depth={ROWS_PER_INSERT}) */"
             f" {values} FROM n"
         )
 
@@ -80,7 +81,7 @@ def qualified(schema: str, name: str) -> str:
 
 
 def bare_checksum(schema: str, name: str, columns: Sequence[ColumnFacts]) -> str:
-    """The statement of the issue, with every column that holds a value. CONCAT_WS refuses a VECTOR: in hexadecimal."""
+    """Return the baseline checksum statement over the columns. A VECTOR is hex-encoded because CONCAT_WS rejects it."""
     shown = ", ".join(
         f"HEX({identifier(column.name)})" if column.data_type == "vector" else identifier(column.name)
         for column in columns
@@ -90,7 +91,7 @@ def bare_checksum(schema: str, name: str, columns: Sequence[ColumnFacts]) -> str
 
 
 def bare_read(schema: str, name: str, columns: Sequence[ColumnFacts]) -> str:
-    """Reads every column, and says next to nothing of it."""
+    """Return a statement that reads every column and returns almost nothing."""
 
     def touched(column: ColumnFacts) -> str:
         quoted = identifier(column.name)
@@ -102,7 +103,7 @@ def bare_read(schema: str, name: str, columns: Sequence[ColumnFacts]) -> str:
 
 
 def percona_checksum(schema: str, name: str, condition: str = "1=1") -> str:
-    """What pt-table-checksum 3.7.1 asks of a table like sysbench's, as ``--explain`` shows it."""
+    """Return pt-table-checksum 3.7.1's query for a sysbench-like table, as ``--explain`` shows it."""
     return (
         "SELECT COUNT(*) AS cnt, COALESCE(LOWER(CONV(BIT_XOR(CAST(CRC32(CONCAT_WS('#', "
         + ("`id`, `k`, " if name != PAIR else "")

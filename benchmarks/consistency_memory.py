@@ -1,7 +1,7 @@
-"""A process that compares one table, and says how much memory it took: ``consistency.py`` starts it.
+"""A process that checks one table and reports its memory use. Started by ``consistency.py``.
 
-On standard input: how to get there, as JSON. On standard output: bytes at the start and at most, and what was found. It
-is the kernel's high-water mark of this program alone (VmHWM): ``getrusage`` counts the process that forked it as well.
+Standard input: the connection settings, as JSON. Standard output: the initial and peak bytes, and the check's result.
+It uses the kernel's high-water mark for this program alone (VmHWM), because ``getrusage`` includes the parent process.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from pathlib import Path
 
 
 def high_water(status: str) -> int:
-    """Bytes, from the text of /proc/self/status. Pure."""
+    """Return the peak resident bytes from the text of /proc/self/status. Pure."""
     line = next(line for line in status.splitlines() if line.startswith("VmHWM:"))
     return int(line.split()[1]) * 1024
 
@@ -23,12 +23,14 @@ def _now() -> int:
 
 def main() -> None:
     began = _now()
-    asked = json.load(sys.stdin)
-    # Only now: what the collection itself takes is counted.
-    from benchmarks.consistency_servers import Place, Servers, compare
+    request = json.load(sys.stdin)
+    # Imported late, so that the collection's own memory is counted.
+    from benchmarks.consistency_servers import ServerLogin, Servers, compare
 
-    with Servers(Place.of(asked["primary"]), Place.of(asked["replica"]), asked["schema"]).open() as servers:
-        result = compare(servers, asked["table"], servers.replica)
+    with Servers(
+        ServerLogin.of(request["primary"]), ServerLogin.of(request["replica"]), request["schema"]
+    ).open() as servers:
+        result = compare(servers, request["table"], servers.replica)
     found = {"verdict": result.verdict, "rows": result.rows, "why": result.why}
     json.dump({"began": began, "most": _now(), **found}, sys.stdout)
 

@@ -1,4 +1,4 @@
-"""Two servers whose tables are compared, and the comparison itself: the code of ``mysql_consistency``, in-process."""
+"""The two servers of the consistency benchmark, and the check itself: ``mysql_consistency``'s code, in-process."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session i
 from harness.errors import HarnessError
 
 STATEMENT = 1800.0
-"""Seconds; the bare statement reads a whole table at once."""
+"""Statement timeout in seconds. The plain statement reads a whole table at once."""
 
 
 @dataclasses.dataclass(frozen=True)
-class Place:
-    """One server. ``password`` is a secret."""
+class ServerLogin:
+    """The connection settings of one server. ``password`` is a secret."""
 
     name: str
     host: str
@@ -33,7 +33,7 @@ class Place:
     ca: str = ""
 
     @classmethod
-    def of(cls, found: Mapping[str, Any]) -> Place:
+    def of(cls, found: Mapping[str, Any]) -> ServerLogin:
         return cls(**found)
 
     def connect(self) -> Session:
@@ -43,19 +43,23 @@ class Place:
 
 
 class Servers:
-    """``with Servers(...).open() as servers``: sessions that read as a comparison does.
+    """``with Servers(...).open() as servers`` opens sessions with the consistency check's settings.
 
-    ``second`` is another session of the primary: as if it were a replica, so that one server does both servers' work.
+    ``second`` is another session on the primary. It acts as the replica, so that one server does the work of both.
     """
 
-    def __init__(self, primary: Place, replica: Place, schema: str) -> None:
+    def __init__(self, primary: ServerLogin, replica: ServerLogin, schema: str) -> None:
         self.places = primary, replica
         self.schema = schema
 
     @contextmanager
     def open(self) -> Iterator[Servers]:
-        here, there = self.places
-        sessions = [here.connect(), dataclasses.replace(here, name="the same").connect(), there.connect()]
+        primary_place, replica_place = self.places
+        sessions = [
+            primary_place.connect(),
+            dataclasses.replace(primary_place, name="the same").connect(),
+            replica_place.connect(),
+        ]
         try:
             with ExitStack() as stack:
                 for session in sessions:
@@ -67,17 +71,18 @@ class Servers:
                 session.close()
 
     def table(self, name: str) -> Table:
-        """
-        :raises HarnessError: there is none.
+        """Return the table with its layout.
+
+        :raises HarnessError: it does not exist.
         """
         named = TableName(self.schema, name)
         layout = tables.layout(self.primary, named, within=STATEMENT)
         if layout is None:
-            raise HarnessError(f"there is no table {name}")
+            raise HarnessError(f"table {name} does not exist")
         return Table(named, layout)
 
     def seconds(self, sql: str, values: Sequence[Any] = ()) -> float:
-        """How long the primary takes for a statement."""
+        """Return how long a statement takes on the primary."""
         return timed(lambda: self.primary.query(sql, values, within=STATEMENT))
 
 
@@ -87,17 +92,15 @@ def timed(work: Callable[[], object]) -> float:
     return time.perf_counter() - began
 
 
-def compare(servers: Servers, name: str, with_whom: Session) -> TableResult:
-    """The whole table, on the primary and there, with the limits that a module's run has."""
+def compare(servers: Servers, name: str, other: Session) -> TableResult:
+    """Compare the whole table between the primary and ``other``, with the module's default limits."""
     limits = chunk_compare.Limits()
-    found = chunk_compare.WholeTable(
-        servers.table(name), servers.primary, {"there": with_whom}, limits, reveal=True
-    ).run()
+    found = chunk_compare.WholeTable(servers.table(name), servers.primary, {"there": other}, limits, reveal=True).run()
     return found["there"]
 
 
-def look_again(servers: Servers, name: str, keys: Sequence[Key]) -> tuple[float, recheck.Recheck]:
-    """Rows one by one, on the primary and the replica. Returns seconds too."""
+def recheck_rows(servers: Servers, name: str, keys: Sequence[Key]) -> tuple[float, recheck.Recheck]:
+    """Recheck rows individually on the primary and the replica. Return the seconds taken and the recheck."""
     again = recheck.Recheck(servers.table(name), servers.primary, servers.replica, recheck.Limits(), reveal=False)
 
     def work() -> None:

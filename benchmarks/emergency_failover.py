@@ -1,8 +1,8 @@
-"""A crash of the primary: from the procedure's first action to the first write acknowledged through the address.
+"""A primary crash: the time from the start of the failover to the first write acknowledged through the VIP.
 
-kill -9 of mysqld with no automatic restart, a light load, so that the applier of the elected server has next to nothing
-left. How long it takes to notice the crash is not in it, nor the start of Ansible: the procedure runs in this process,
-as it does in the manager. All clocks are of this machine: procedure, writer and the containers' keepers share one.
+mysqld is killed with kill -9 and not restarted. The load is light, so the elected server's applier has almost no
+backlog. The result excludes crash detection and Ansible startup: the failover runs in this process, as it does in the
+manager. The failover, the writer and the containers' keepers all use this machine's clock.
 """
 
 from __future__ import annotations
@@ -22,12 +22,13 @@ from harness.writer import Writer
 
 NAME = "emergency_failover"
 TARGET = 0.6
-LEAST_BEFORE, LEAST_AFTER = 100, 20
+MIN_COMMITS_BEFORE, MIN_COMMITS_AFTER = 100, 20
 """Acknowledged transactions before the crash and after the failover."""
 
-NOTICED_WITHIN = 1.0
-"""The procedure starts at a random moment within so many seconds after the crash: receivers that try to connect again
-every second, and keepers that tick, must not be met at always the same moment."""
+MAX_DETECTION_DELAY = 1.0
+"""The failover starts at a random time within this many seconds after the crash, so that it does not always hit the
+same phase of the receivers' one-second reconnect cycle or of the keepers' ticks.
+"""
 
 
 def run(cluster: Cluster, runs: int, quick: bool) -> Sequence[Result]:
@@ -35,10 +36,10 @@ def run(cluster: Cluster, runs: int, quick: bool) -> Sequence[Result]:
     phases = Phases()
     unproven: list[str] = []
     started_at = time.time()
-    chance = random.Random(1)
+    rng = random.Random(1)
 
     def once() -> str:
-        samples.append(_sample(cluster, chance.uniform(0, NOTICED_WITHIN), phases, unproven))
+        samples.append(_sample(cluster, rng.uniform(0, MAX_DETECTION_DELAY), phases, unproven))
         return f"{samples[-1]:.3f} s ({phases.last()})"
 
     conditions, notes = repeat(cluster, NAME, runs, once)
@@ -47,16 +48,16 @@ def run(cluster: Cluster, runs: int, quick: bool) -> Sequence[Result]:
     return [Result(NAME, series, conditions, version, TARGET, phases.series(), notes + unproven, started_at)]
 
 
-def _sample(cluster: Cluster, noticed_after: float, phases: Phases, unproven: list[str]) -> float:
+def _sample(cluster: Cluster, detection_delay: float, phases: Phases, unproven: list[str]) -> float:
     old = cluster.primary()
     with Writer(cluster.access) as writer:
-        writer.wait(old.server_uuid, LEAST_BEFORE, 60)
+        writer.wait(old.server_uuid, MIN_COMMITS_BEFORE, 60)
         cluster.hosts.kill(old.name)
-        time.sleep(noticed_after)
+        time.sleep(detection_delay)
         began = time.time()
         report = cluster.fail_over(EMERGENCY)
         ended = time.time()
-        acknowledged = writer.wait(report.new_primary_uuid, LEAST_AFTER, 30)
+        acknowledged = writer.wait(report.new_primary_uuid, MIN_COMMITS_AFTER, 30)
     first = acknowledged[0]["ended_wall"]
     phases.add(
         report,

@@ -1,19 +1,20 @@
-"""Ten minutes of full load on both cores: does the manager fail over, and how far were its thresholds away?
+"""Ten minutes of full load on both cores: checks for a false failover and measures the margin to the thresholds.
 
     python -m benchmarks.false_failover [--minutes 10]
 
-Load: twenty clients write through the virtual address from the application host, and as many processes as there are
-cores only count. The service on the control host watches with what is deployed, and acts if it is sure of a death.
+Load: twenty clients write through the VIP from the application host, and one busy-loop process runs per core. The
+manager service on the control host monitors with its deployed configuration, and acts if it concludes that the primary
+is dead.
 
-Beside it a second process stands at the same place in the network, with the same priority and the same code (links,
-questions, ``verdict.record_tick``, ``verdict.judge``), and never acts. It watches the cluster twice: with the
-manager's ticks,
-which shows what a verdict compares with its threshold, and ten times a second, which shows the gaps themselves, those
-that lie between two ticks as well (``standstill.py``).
+A second monitor process runs at the same network location, with the same priority and the same code (connections,
+queries, ``verdict.record_tick``, ``verdict.judge``), but never acts. It monitors the cluster twice. At the manager's
+tick rate, it shows the values that a verdict compares with its thresholds. At ten ticks per second, it shows the gaps
+themselves, including those between two normal ticks (``standstill.py``).
 
-``false_failover_*`` are ratios: the threshold over the 99.9th percentile, and 2 is asked for. Any failover, and any
-verdict of death of either watcher, makes the command fail. So does any mark-down by HAProxy's checks for the writer
-endpoint. Those for the reader endpoint are only reported: under full load a replica may really lag.
+The ``false_failover_*`` results are ratios of the threshold to the 99.9th percentile, with a target of 2. The command
+fails on any failover, on any dead-primary verdict from either monitor, and on any mark-down by HAProxy's health checks
+for the writer endpoint. Mark-downs for the reader endpoint are only reported, because a replica may really lag under
+full load.
 """
 
 from __future__ import annotations
@@ -44,7 +45,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.watch im
 from benchmarks import session
 from benchmarks.figures import HIGHER, Series, percentile
 from benchmarks.result import Result
-from benchmarks.standstill import Seen
+from benchmarks.standstill import Observations
 from drills.balancer.instance import Instance
 from harness import access
 from harness.cluster import Cluster
@@ -62,31 +63,31 @@ LOAD = {"connections": 16, "fresh_connections": 4, "pause_ms": 1}
 FINE_TICK = 0.1
 COARSE, FINE = "as_the_manager", "ten_a_second"
 DEATHS = (verdict.DEAD, verdict.DEAD_OR_ISOLATED, *verdict.ALIVE_BUT_BLOCKED)
-_PATIENCE = 60.0
+_TIMEOUT = 60.0
 _NICE = "-5"
-"""As the unit of the manager has it."""
+"""The same priority as the manager's systemd unit."""
 
 
-# --- the second watcher ----------------------------------------------------------------------------------------------
+# --- the second monitor ----------------------------------------------------------------------------------------------
 class _Recorder(Watching):
-    """Watches as the manager does, notes what it saw, and does nothing."""
+    """Monitors like the manager and records its observations, but never acts."""
 
     def __init__(self, config: Config, history: History) -> None:
-        self.seen = {cluster.name: Seen() for cluster in config.clusters}
-        self.noting = False
+        self.seen = {cluster.name: Observations() for cluster in config.clusters}
+        self.recording = False
         super().__init__(config, history, lambda _priority, _text: None, do=never)
 
     def _on_round(self, cluster: Any, ended: Round) -> None:
         super()._on_round(cluster, ended)
-        if self.noting:
+        if self.recording:
             view = cluster.view
             self.seen[cluster.config.name].note(view.watched, view.verdict.verdict, self._tick_late)
 
 
 def watcher() -> int:
-    """Until a line comes on standard input; then what was seen, as a line of JSON."""
-    reach = access.known()
-    configs = (watching(reach, COARSE), watching(reach, FINE, FINE_TICK))
+    """Monitor until a line arrives on standard input, then print the observations as one line of JSON."""
+    lab_access = access.known()
+    configs = (watching(lab_access, COARSE), watching(lab_access, FINE, FINE_TICK))
     resource.setrlimit(resource.RLIMIT_NOFILE, (4096, 4096))
     with tempfile.TemporaryDirectory() as state:
         history = History(state)
@@ -98,18 +99,21 @@ def watcher() -> int:
             thread.start()
             stack.callback(thread.join)
             stack.callback(recorder.stop)
-            until_healthy(recorder, len(configs), _PATIENCE)
-            recorder.noting = True
+            until_healthy(recorder, len(configs), _TIMEOUT)
+            recorder.recording = True
             print("ready", flush=True)
             sys.stdin.readline()
-            recorder.noting = False
+            recorder.recording = False
             deaths = [entry["verdict"] for entry in history.entries()]
-            print(json.dumps({"seen": {n: said(s) for n, s in recorder.seen.items()}, "deaths": deaths}), flush=True)
+            print(
+                json.dumps({"seen": {n: as_document(s) for n, s in recorder.seen.items()}, "deaths": deaths}),
+                flush=True,
+            )
     return 0
 
 
-def said(seen: Seen) -> dict[str, Any]:
-    """What was seen, for ``quantities``."""
+def as_document(seen: Observations) -> dict[str, Any]:
+    """Return the observations in the form that ``quantities`` reads."""
     return {
         "silence_counted": [value for one in seen.silence.values() for value in one.counted],
         "silence_gaps": [value for one in seen.silence.values() for value in one.gaps],
@@ -122,10 +126,10 @@ def said(seen: Seen) -> dict[str, Any]:
     }
 
 
-# --- what it comes to ------------------------------------------------------------------------------------------------
+# --- evaluation ------------------------------------------------------------------------------------------------------
 @dataclasses.dataclass(frozen=True)
 class Quantity:
-    """``samples`` and ``threshold`` in seconds. ``judged``: whether the ratio has a target."""
+    """``samples`` and ``threshold`` in seconds. ``of``: the threshold's name. ``judged``: the ratio has a target."""
 
     name: str
     samples: Sequence[float]
@@ -143,15 +147,15 @@ class Quantity:
 
 
 def quantities(seen: Mapping[str, Mapping[str, Any]]) -> list[Quantity]:
-    """What is compared with which threshold, with the default ones. Quantities without a sample are left out."""
-    timing, cut = Timing(), PartitionThreshold()
+    """Pair each measured quantity with its default threshold. Quantities without samples are omitted."""
+    timing, partition = Timing(), PartitionThreshold()
     coarse, fine = seen[COARSE], seen[FINE]
     found = (
         Quantity("silence_counted", coarse["silence_counted"], timing.silence, "silence"),
         Quantity("silence_gaps", fine["silence_gaps"], timing.silence, "silence"),
         Quantity("heartbeat_counted", coarse["heartbeat_counted"], timing.stall, "stall"),
         Quantity("heartbeat_gaps", fine["heartbeat_gaps"], timing.stall, "stall"),
-        Quantity("heartbeat_gaps_cut", fine["heartbeat_gaps"], cut.after, "replication_cut.after"),
+        Quantity("heartbeat_gaps_cut", fine["heartbeat_gaps"], partition.after, "replication_cut.after"),
         Quantity("lateness", coarse["lateness"], timing.late, "late"),
         Quantity("answers", coarse["answers"], timing.deadline, "deadline", judged=False),
     )
@@ -193,7 +197,7 @@ def mark_downs(before: Mapping[str, Any], after: Mapping[str, Any]) -> dict[str,
 
 
 def lines(found: Sequence[Quantity]) -> str:
-    """The table of gaps and thresholds."""
+    """Return the table of gaps and thresholds."""
     rows = [("quantity", "number", "p99.9", "worst", "threshold", "", "ratio")]
     for one in found:
         rows.append(
@@ -216,7 +220,7 @@ def lines(found: Sequence[Quantity]) -> str:
 # --- measuring -------------------------------------------------------------------------------------------------------
 @contextmanager
 def _busy() -> Iterator[None]:
-    """Every core has something else to do, all the time."""
+    """Keep every core busy for the duration of the block."""
     program = str(Path(__file__).with_name("burner.py"))
     burners = [subprocess.Popen([sys.executable, program]) for _core in range(os.cpu_count() or 1)]
     try:
@@ -228,14 +232,14 @@ def _busy() -> Iterator[None]:
 
 
 @contextmanager
-def _watched(cluster: Cluster) -> Iterator[subprocess.Popen[str]]:
-    """The second watcher, which has seen everybody."""
+def _second_monitor(cluster: Cluster) -> Iterator[subprocess.Popen[str]]:
+    """Start the second monitor, and yield it once it sees all members as healthy."""
     prefix = ["nice", "-n", _NICE, *cluster.hosts.network_of(CONTROL_HOST)]
     command = [*prefix, sys.executable, "-m", f"benchmarks.{NAME}", "--watch"]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, cwd=CHECKOUT) as process:
         try:
             if process.stdout is None or process.stdout.readline() != "ready\n":
-                raise HarnessError("the second watcher did not begin; see its output above")
+                raise HarnessError("the second monitor did not start; see its output above")
             yield process
         finally:
             if process.poll() is None:
@@ -243,9 +247,9 @@ def _watched(cluster: Cluster) -> Iterator[subprocess.Popen[str]]:
 
 
 def _ended(process: subprocess.Popen[str]) -> dict[str, Any]:
-    output, _none = process.communicate("end\n", timeout=_PATIENCE)
+    output, _none = process.communicate("end\n", timeout=_TIMEOUT)
     if not output:
-        raise HarnessError("the second watcher said nothing; see its output above")
+        raise HarnessError("the second monitor reported nothing; see its output above")
     found: dict[str, Any] = json.loads(output)
     return found
 
@@ -263,10 +267,10 @@ def measure(cluster: Cluster, minutes: float) -> list[Result]:
         writer = stack.enter_context(Writer(cluster.access, prefix=prefix, load=LOAD))
         writer.wait(primary.server_uuid, 200, 60)
         stack.enter_context(_busy())
-        process = stack.enter_context(_watched(cluster))
+        process = stack.enter_context(_second_monitor(cluster))
         began, before = time.time(), len(writer.acknowledged(primary.server_uuid))
         with Watch() as watch:
-            _until(writer, minutes)
+            _wait_with_progress(writer, minutes)
         found = _ended(process)
         marked = mark_downs(routing, haproxy.status())
         commits = len(writer.acknowledged(primary.server_uuid)) - before
@@ -275,12 +279,12 @@ def measure(cluster: Cluster, minutes: float) -> list[Result]:
         CONTROL_HOST, "journalctl", "--no-pager", "-o", "cat", "-u", UNIT, "--since", f"@{began:.0f}"
     )
     deaths = len(found["deaths"]) + len(entries)
-    deaths += sum(number for one in seen.values() for word, number in one["verdicts"].items() if word in DEATHS)
+    deaths += sum(number for one in seen.values() for name, number in one["verdicts"].items() if name in DEATHS)
     notes = [
         f"{minutes:g} minutes, {commits / watch.condition.seconds:.0f} commits/s, {watch.condition.busy:.0%} busy",
-        f"verdicts of the second watcher: {seen[COARSE]['verdicts']}; ten times a second: {seen[FINE]['verdicts']}",
-        f"answers that did not come in time: {seen[COARSE]['unanswered']} of {_asked(seen[COARSE])}",
-        *(f"the manager's journal: {line}" for line in journal.splitlines()[:20]),
+        f"verdicts of the second monitor: {seen[COARSE]['verdicts']}; at 10 ticks per second: {seen[FINE]['verdicts']}",
+        f"polls without a response in time: {seen[COARSE]['unanswered']} of {_poll_count(seen[COARSE])}",
+        *(f"the manager's systemd journal: {line}" for line in journal.splitlines()[:20]),
     ]
     for note in notes:
         say(f"{NAME}: {note}")
@@ -316,24 +320,24 @@ def measure(cluster: Cluster, minutes: float) -> list[Result]:
     ]
 
 
-def _asked(seen: Mapping[str, Any]) -> int:
+def _poll_count(seen: Mapping[str, Any]) -> int:
     return int(seen["unanswered"]) + len(seen["answers"])
 
 
-def _until(writer: Writer, minutes: float) -> None:
+def _wait_with_progress(writer: Writer, minutes: float) -> None:
     ends = time.monotonic() + minutes * 60
-    told = time.monotonic()
+    reported_at = time.monotonic()
     while time.monotonic() < ends:
         time.sleep(min(1.0, max(ends - time.monotonic(), 0.0)))
         if writer.program.ended:
-            raise HarnessError(f"the writer has ended; its log is in {writer.program.directory}")
-        if time.monotonic() - told > 60 and ends - time.monotonic() > 30:
-            told = time.monotonic()
-            say(f"{NAME}: {(ends - told) / 60:.0f} more minutes; load {os.getloadavg()[0]:.1f}")
+            raise HarnessError(f"the writer has exited; its log is in {writer.program.directory}")
+        if time.monotonic() - reported_at > 60 and ends - time.monotonic() > 30:
+            reported_at = time.monotonic()
+            say(f"{NAME}: {(ends - reported_at) / 60:.0f} more minutes; load {os.getloadavg()[0]:.1f}")
 
 
 def run(cluster: Cluster, runs: int, quick: bool) -> Sequence[Result]:
-    """A short look; the whole is ``python -m benchmarks.false_failover``."""
+    """Run a short version. For the full one, run ``python -m benchmarks.false_failover``."""
     return measure(cluster, QUICK_MINUTES if quick else SHORT_MINUTES)
 
 
@@ -344,7 +348,7 @@ def main() -> int:
     options = parser.parse_args()
     if options.watch:
         return watcher()
-    return session.hold([lambda cluster: measure(cluster, options.minutes)])
+    return session.run_benchmarks([lambda cluster: measure(cluster, options.minutes)])
 
 
 if __name__ == "__main__":

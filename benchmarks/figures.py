@@ -1,4 +1,4 @@
-"""Samples and what is said of them: the median, the 90th percentile, the worst."""
+"""Sample series and their statistics: median, 90th percentile and worst value."""
 
 from __future__ import annotations
 
@@ -9,26 +9,26 @@ from dataclasses import dataclass
 from typing import Any
 
 LOWER, HIGHER = "lower", "higher"
-"""Which way is better."""
+"""Whether lower or higher values are better."""
 
 
 def percentile(samples: Sequence[float], share: float) -> float:
-    """The smallest sample that at least this share of the samples does not exceed (nearest rank): one that was seen.
+    """Return the nearest-rank percentile: the smallest sample that at least ``share`` of the samples do not exceed.
 
-    :raises ValueError: without samples, or for a share outside 0 to 1.
+    :raises ValueError: there are no samples, or ``share`` is not between 0 and 1.
     """
     if not samples:
         raise ValueError("no samples")
     if not 0 <= share <= 1:
-        raise ValueError(f"{share} is no share")
-    # The product may lie a hair above a whole number: 0.9 * 20 has to be rank 18.
+        raise ValueError(f"share must be between 0 and 1, not {share}")
+    # Floating-point error can put the product just above an integer, but 0.9 * 20 must be rank 18.
     rank = max(math.ceil(round(share * len(samples), 9)), 1)
     return sorted(samples)[rank - 1]
 
 
 @dataclass(frozen=True)
 class Series:
-    """One quantity, measured repeatedly. ``p90``: nine of ten samples are at least that good."""
+    """One quantity, measured repeatedly. ``p90``: 90% of the samples are at least this good."""
 
     unit: str
     samples: tuple[float, ...]
@@ -49,7 +49,7 @@ class Series:
         return min(self.samples) if self.better == HIGHER else max(self.samples)
 
     def meets(self, target: float) -> bool:
-        """Whether nine of ten samples meet it: a median says nothing about the day on which it matters."""
+        """Return whether 90% of the samples meet the target. A median would hide the bad cases that matter."""
         return self.p90 >= target if self.better == HIGHER else self.p90 <= target
 
     def as_dict(self) -> dict[str, Any]:
@@ -65,7 +65,7 @@ class Series:
 
 
 def rounded(value: float, digits: int = 4) -> float:
-    """To so many significant digits: more would be noise."""
+    """Round to significant digits, because more would be noise."""
     if not value or not math.isfinite(value):
         return value
     return round(value, max(digits - 1 - math.floor(math.log10(abs(value))), 0))

@@ -1,9 +1,9 @@
-"""One full copy on a backup host, timed: by our code, or by the bare tool. ``backup_full.py`` starts it there.
+"""Times one full backup on a backup host, with our code or the plain tool. Started there by ``backup_full.py``.
 
     python3 full_copy.py CONFIG
 
-A private JSON file: method, which (ours, bare), member, user, password, ca, place. Prints seconds, bytes and this
-process's memory as JSON. Either is done when the copy is on disk.
+CONFIG is a private JSON file with method, which (ours, bare), member, user, password, ca and place (the working
+directory). Prints seconds, bytes and this process's memory as JSON. Both variants end when the backup is on disk.
 """
 
 from __future__ import annotations
@@ -29,14 +29,14 @@ WITHIN = 3600.0
 THREADS = 2
 
 
-def ours(method: str, member: Member, login: Login, place: str) -> None:
-    request = run.Request(place, "ledger", BackupOptions(method, member.name), checksums=False, threads=THREADS)
+def ours(method: str, member: Member, login: Login, directory: str) -> None:
+    request = run.Request(directory, "ledger", BackupOptions(method, member.name), checksums=False, threads=THREADS)
     run.back_up([member], login, request, lambda _line: None)
 
 
-def clone(member: Member, login: Login, place: str) -> None:
-    """What a person types: an empty server, the statement, its end."""
-    with ScratchMysqld(find("mysqld"), os.path.join(place, "data"), {}) as server:
+def clone(member: Member, login: Login, directory: str) -> None:
+    """Clone as an operator would by hand: start an empty server, run the statement, wait for it to finish."""
+    with ScratchMysqld(find("mysqld"), os.path.join(directory, "data"), {}) as server:
         server.initialise()
         server.start("--plugin-load-add=mysql_clone.so", "--super-read-only=OFF")
         session = server.session(start_within=WITHIN)
@@ -51,45 +51,45 @@ def clone(member: Member, login: Login, place: str) -> None:
                 secret=True,
             )
         except HaError:
-            """It ends, to be started again."""
+            """The server shuts down after the clone, expecting a restart."""
         server.wait(WITHIN)
         if server.ended != RESTART:
-            raise SystemExit(f"the bare clone failed ({server.ended})")
+            raise SystemExit(f"the plain clone failed ({server.ended})")
 
 
-def mydumper(member: Member, login: Login, place: str) -> None:
-    options = os.path.join(place, "login.cnf")
+def mydumper(member: Member, login: Login, directory: str) -> None:
+    options = os.path.join(directory, "login.cnf")
     with open(os.open(options, os.O_WRONLY | os.O_CREAT, 0o600), "w", encoding="utf-8") as file:
         file.write(option_file(login, member.host, member.port))
     command = ["mydumper", f"--defaults-file={options}", f"--host={member.host}", f"--port={member.port}"]
-    command += [f"--outputdir={place}/dump", f"--threads={THREADS}", "--rows=1000000", "--ssl", f"--ca={login.ca}"]
+    command += [f"--outputdir={directory}/dump", f"--threads={THREADS}", "--rows=1000000", "--ssl", f"--ca={login.ca}"]
     command += ["--regex=^(?!(mysql|sys|information_schema|performance_schema)\\.)", "--no-locks"]
     subprocess.run(command, check=True, stdin=subprocess.DEVNULL, timeout=WITHIN)
 
 
-def main(said: dict[str, Any]) -> dict[str, float]:
-    member = Member(**said["member"])
-    login, place = Login(said["user"], said["password"], ca=said["ca"]), said["place"]
-    os.makedirs(place, mode=0o700)
+def main(config: dict[str, Any]) -> dict[str, float]:
+    member = Member(**config["member"])
+    login, directory = Login(config["user"], config["password"], ca=config["ca"]), config["place"]
+    os.makedirs(directory, mode=0o700)
     try:
         began = time.monotonic()
-        if said["which"] == "ours":
-            ours(said["method"], member, login, os.path.join(place, "repository"))
+        if config["which"] == "ours":
+            ours(config["method"], member, login, os.path.join(directory, "repository"))
         else:
-            {"clone": clone, "mydumper": mydumper}[said["method"]](member, login, place)
-            subprocess.run(["sync", "--file-system", place], check=True)
+            {"clone": clone, "mydumper": mydumper}[config["method"]](member, login, directory)
+            subprocess.run(["sync", "--file-system", directory], check=True)
         seconds = time.monotonic() - began
         size = sum(
-            os.path.getsize(os.path.join(directory, name))
-            for directory, _names, files in os.walk(place)
+            os.path.getsize(os.path.join(parent, name))
+            for parent, _names, files in os.walk(directory)
             for name in files
         )
         return {"seconds": seconds, "bytes": size, "memory": resource.getrusage(resource.RUSAGE_SELF).ru_maxrss}
     finally:
-        shutil.rmtree(place)
+        shutil.rmtree(directory)
 
 
 if __name__ == "__main__":
     with open(sys.argv[1], encoding="utf-8") as _file:
-        _said = json.load(_file)
-    print(json.dumps(main(_said)))
+        _config = json.load(_file)
+    print(json.dumps(main(_config)))

@@ -1,8 +1,8 @@
-"""A group of three extra mysqld (Group Replication, single primary) on the lab's database hosts, beside the cluster.
+"""A single-primary Group Replication group of three extra mysqld on the lab's database hosts, next to the cluster.
 
-Each is a transient unit without a restart, with a data directory, a port and a configuration of its own. ``prepared``
-makes an empty server of each once; every ``running`` begins with a copy of it, so no run is met by what an earlier one
-left. ``removed`` leaves nothing.
+Each member is a transient unit without restart, with its own data directory, port and configuration. ``prepared``
+initializes an empty server for each member once. Every ``running`` starts from a copy of it, so no run is affected by
+an earlier one. ``remove`` deletes everything.
 """
 
 from __future__ import annotations
@@ -29,9 +29,9 @@ GROUP_NAME = "6f1a3c58-0000-4000-8000-6c61622d6772"
 TLS = "/etc/lossless-mysql-ha/tls"
 RECOVERY_USER = "lab_group_recovery"
 ONLINE_SECONDS = 60.0
-_LOOK_AGAIN = 0.2
+_POLL_INTERVAL = 0.2
 
-# What costs or protects a commit is that of the cluster's servers, as the role ``server`` writes it.
+# The settings that affect commit cost or durability match those that the ``server`` role gives the cluster.
 _CONFIGURATION = """[mysqld]
 user = mysql
 server_id = {number}
@@ -68,14 +68,14 @@ loose_group_replication_recovery_get_public_key = ON
 
 @dataclass(frozen=True)
 class Server:
-    """One member. ``name``: of its host."""
+    """A group member. ``name`` is its host's name."""
 
     name: str
     address: str
 
 
 def configuration(server: Server, servers: Sequence[Server], settings: Mapping[str, str]) -> str:
-    """The option file. ``settings``: those of the group that differ from the defaults."""
+    """Return the option file. ``settings``: the group's non-default settings."""
     text = _CONFIGURATION.format(
         number=servers.index(server) + 1,
         address=server.address,
@@ -90,7 +90,7 @@ def configuration(server: Server, servers: Sequence[Server], settings: Mapping[s
 
 
 def accounts(writer: Login, recovery: Login) -> str:
-    """The statements that make a member's accounts, in no binary log, and say how a joining member logs in."""
+    """Return the statements that create a member's accounts, with binary logging off, and set its recovery login."""
     return f"""SET SESSION sql_log_bin = 0;
 CREATE USER '{recovery.user}'@'%' IDENTIFIED BY '{recovery.password}';
 GRANT REPLICATION SLAVE, CONNECTION_ADMIN, BACKUP_ADMIN, GROUP_REPLICATION_STREAM ON *.* TO '{recovery.user}'@'%';
@@ -102,7 +102,7 @@ CHANGE REPLICATION SOURCE TO SOURCE_USER = '{recovery.user}', SOURCE_PASSWORD = 
 
 
 class Group:
-    """:raises HarnessError, LabError: from every method."""
+    """The group. Every method can raise HarnessError or LabError."""
 
     def __init__(self, hosts: Hosts, access: Access) -> None:
         self._hosts = hosts
@@ -110,18 +110,18 @@ class Group:
         self._recovery = Login(RECOVERY_USER, secrets.token_hex(16))
         self.servers = tuple(Server(member.name, member.host) for member in access.members)
 
-    # --- once --------------------------------------------------------------------------------------------------------
+    # --- setup -------------------------------------------------------------------------------------------------------
     @contextmanager
     def prepared(self) -> Iterator[Group]:
-        """Empty servers with their accounts; nothing of it is left afterwards."""
-        self.removed()
+        """Initialize empty servers with their accounts, and remove them afterwards."""
+        self.remove()
         try:
             self._everywhere(self._prepare)
             yield self
         finally:
-            self.removed()
+            self.remove()
 
-    def removed(self) -> None:
+    def remove(self) -> None:
         self._everywhere(self._remove)
 
     def _prepare(self, server: Server) -> None:
@@ -131,7 +131,7 @@ class Group:
         self._start(server)
         self._hosts.put(server.name, PLACE, "accounts.sql", accounts(self._access.writer, self._recovery))
         self._shell(
-            server, f"mysql -u root -S {SOCKET} <{PLACE}/accounts.sql; said=$?; rm {PLACE}/accounts.sql; exit $said"
+            server, f"mysql -u root -S {SOCKET} <{PLACE}/accounts.sql; rc=$?; rm {PLACE}/accounts.sql; exit $rc"
         )
         self._shell(server, f"systemctl stop {UNIT} && mv {PLACE}/data {PLACE}/empty")
 
@@ -140,10 +140,10 @@ class Group:
             self._end(server)
             self._shell(server, f"rm -rf {PLACE}")
 
-    # --- each time ---------------------------------------------------------------------------------------------------
+    # --- per run -----------------------------------------------------------------------------------------------------
     @contextmanager
     def running(self, primary: str, settings: Mapping[str, str]) -> Iterator[dict[str, str]]:
-        """A new group, all of it online, its primary on that host. Yields the server UUIDs by host."""
+        """Start a new group with its primary on the given host. Once all are online, yield the server UUIDs by host."""
         (first,) = [server for server in self.servers if server.name == primary]
         others = [server for server in self.servers if server != first]
         try:
@@ -160,8 +160,8 @@ class Group:
         finally:
             self._everywhere(self._end)
 
-    def strike(self, name: str, signal: str) -> None:
-        """Send mysqld of the group on that host a signal: KILL, STOP."""
+    def send_signal(self, name: str, signal: str) -> None:
+        """Send a signal (KILL, STOP) to the group's mysqld on a host."""
         self._hosts.run(name, "systemctl", "kill", "--kill-whom=main", f"--signal={signal}", UNIT)
 
     def _begin(self, server: Server, settings: Mapping[str, str]) -> None:
@@ -180,14 +180,14 @@ class Group:
     def _until_online(self, first: Server) -> None:
         ends = time.monotonic() + ONLINE_SECONDS
         while True:
-            said = self._sql(first, "SELECT MEMBER_STATE FROM performance_schema.replication_group_members").split()
-            if said == ["ONLINE"] * len(self.servers):
+            states = self._sql(first, "SELECT MEMBER_STATE FROM performance_schema.replication_group_members").split()
+            if states == ["ONLINE"] * len(self.servers):
                 return
             if time.monotonic() > ends:
-                raise HarnessError(f"the group is not online after {ONLINE_SECONDS:g} s: {', '.join(said)}")
-            time.sleep(_LOOK_AGAIN)
+                raise HarnessError(f"the group is not online after {ONLINE_SECONDS:g} s: {', '.join(states)}")
+            time.sleep(_POLL_INTERVAL)
 
-    # --- means -------------------------------------------------------------------------------------------------------
+    # --- helpers -----------------------------------------------------------------------------------------------------
     def _configure(self, server: Server, settings: Mapping[str, str]) -> None:
         self._hosts.put(server.name, PLACE, "my.cnf", configuration(server, self.servers, settings))
         self._shell(server, f"chown mysql: {PLACE}/my.cnf")
@@ -213,4 +213,4 @@ class Group:
             try:
                 outcome.result()
             except LabError as error:
-                raise HarnessError(f"the group: {error}") from error
+                raise HarnessError(f"Group Replication command failed: {error}") from error

@@ -1,8 +1,9 @@
-"""Both kinds of cluster on the same servers in one run, and what Router costs.
+"""Semi-sync versus InnoDB Cluster on the same servers in one run, and the overhead of MySQL Router.
 
-Commits a second are measured under semi-sync, as an InnoDB Cluster, and under semi-sync again: single small rows,
-straight to the primary. In between: the write outage through Router, with MySQL's expel time-out and the role's in
-turn; and ``SELECT 1`` from the application's host, through Router and past it in turn, with TLS on each leg.
+Commits per second (single small rows, sent directly to the primary) are measured with semi-sync, as an InnoDB Cluster,
+and with semi-sync again. The InnoDB Cluster phase also measures the write outage through Router, alternating between
+MySQL's expel timeout and the role's, and ``SELECT 1`` from the application host, alternating between Router and a
+direct connection, with TLS on each leg.
 """
 
 from __future__ import annotations
@@ -19,10 +20,10 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.group.settings i
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Session
 
 from benchmarks.clients import CREATE, Clients
-from benchmarks.collected import Collected
+from benchmarks.collected import SampleCollector
 from benchmarks.figures import HIGHER, Series
-from benchmarks.interleave import there_and_back
-from benchmarks.manager_failover import MOMENT, READ_TIMEOUT
+from benchmarks.interleave import alternating
+from benchmarks.manager_failover import MAX_FAULT_DELAY, READ_TIMEOUT
 from benchmarks.result import Result
 from harness import innodb_cluster
 from harness.access import Access
@@ -61,17 +62,17 @@ def run(cluster: Cluster, runs: int, _quick: bool) -> Iterator[Result]:
             yield Result(f"commits_{kind}_{count}", Series("1/s", values, HIGHER), list(conditions), version)
 
 
-def _address(reach: Access, name: str) -> tuple[str, int]:
-    return next((each.host, each.replication_port) for each in reach.members if each.name == name)
+def _address(access: Access, name: str) -> tuple[str, int]:
+    return next((each.host, each.replication_port) for each in access.members if each.name == name)
 
 
-def _commit(reach: Access, primary: str, runs: int, into: Samples) -> None:
-    address = _address(reach, primary)
-    with contextlib.closing(Session.connect(primary, *address, reach.writer, within=30)) as session:
+def _commit(access: Access, primary: str, runs: int, into: Samples) -> None:
+    address = _address(access, primary)
+    with contextlib.closing(Session.connect(primary, *address, access.writer, within=30)) as session:
         for statement in CREATE:
             session.execute(statement, within=30)
     for count in CLIENTS:
-        with Clients(*address, reach.writer, count) as clients:
+        with Clients(*address, access.writer, count) as clients:
             clients.insert(SECONDS)
             for _run in range(runs):
                 with Watch() as watch:
@@ -80,16 +81,16 @@ def _commit(reach: Access, primary: str, runs: int, into: Samples) -> None:
 
 
 def _router(group: InnoDBCluster, runs: int, version: str) -> Iterator[Result]:
-    reach, beside = group.access, group.hosts.pid(APPLICATION_HOST)
-    ways = {"direct": _address(reach, group.primary()[0]), "routed": ROUTER}
+    access, network_pid = group.access, group.hosts.pid(APPLICATION_HOST)
+    routes = {"direct": _address(access, group.primary()[0]), "routed": ROUTER}
     for count in CLIENTS:
-        found: dict[str, list[list[float]]] = {way: [] for way in ways}
+        found: dict[str, list[list[float]]] = {route: [] for route in routes}
         with Watch() as watch:
-            for _number, way in there_and_back(list(ways), runs):
-                with Clients(*ways[way], reach.writer, count, beside) as clients:
-                    found[way].append(statistics.quantiles(clients.insert(SECONDS, "SELECT 1").latencies, n=100))
+            for _number, route in alternating(list(routes), runs):
+                with Clients(*routes[route], access.writer, count, network_pid) as clients:
+                    found[route].append(statistics.quantiles(clients.insert(SECONDS, "SELECT 1").latencies, n=100))
         for percent in (50, 99):
-            parts = {way: Series("ms", tuple(1000 * each[percent - 1] for each in found[way])) for way in ways}
+            parts = {route: Series("ms", tuple(1000 * each[percent - 1] for each in found[route])) for route in routes}
             added = tuple(b - a for a, b in zip(parts["direct"].samples, parts["routed"].samples, strict=True))
             conditions = [watch.condition] * runs
             yield Result(f"router_cost_{count}_p{percent}", Series("ms", added), conditions, version, phases=parts)
@@ -97,19 +98,19 @@ def _router(group: InnoDBCluster, runs: int, version: str) -> Iterator[Result]:
 
 def _outages(group: InnoDBCluster, runs: int, version: str) -> Iterator[Result]:
     collected = {
-        (kind, whose): Collected(f"router_{whose}_{kind}", "s", runs, TARGET if whose == "role" else None)
+        (kind, setting): SampleCollector(f"router_{setting}_{kind}", "s", runs, TARGET if setting == "role" else None)
         for kind in FAULTS
-        for whose in EXPEL
+        for setting in EXPEL
     }
 
-    def whole() -> None:
+    def restore_group() -> None:
         group.hosts.heal()
         group.until(status.OK)
 
     for _run in range(runs):
-        for (kind, whose), each in collected.items():
-            group.converge(settings={"member_expel_timeout": EXPEL[whose]})
-            each.take(functools.partial(_outage, group, FAULTS[kind]), whole)
+        for (kind, setting), each in collected.items():
+            group.converge(settings={"member_expel_timeout": EXPEL[setting]})
+            each.take(functools.partial(_outage, group, FAULTS[kind]), restore_group)
     return (each.result(version) for each in collected.values())
 
 
@@ -117,7 +118,7 @@ def _outage(group: InnoDBCluster, fault: str) -> tuple[float, str]:
     name, uuid = group.primary()
     with group.writer(read_timeout=READ_TIMEOUT) as writer:
         writer.wait(uuid, 100, WITHIN)
-        time.sleep(random.uniform(0, MOMENT))
+        time.sleep(random.uniform(0, MAX_FAULT_DELAY))
         group.hosts.inject(name, fault)
         first = writer.wait_elsewhere(uuid, 10, WITHIN)[0]
         return float(first["ended"] - writer.acknowledged(uuid)[-1]["ended"]), name

@@ -1,4 +1,4 @@
-"""The order of measurements that are to be compared: side by side, so that what the machine does hits all alike."""
+"""Interleaves measurements that are to be compared, so that machine noise affects all variants equally."""
 
 from __future__ import annotations
 
@@ -9,14 +9,14 @@ Variant = TypeVar("Variant")
 
 
 def interleaved(variants: Sequence[Variant], rounds: int) -> Iterator[tuple[int, Variant]]:
-    """ABCABC...: each round has every variant once, so at any moment all have as many samples, but for one."""
+    """Yield ABCABC...: each round has every variant once, so the sample counts never differ by more than one."""
     for number in range(rounds):
         for variant in variants:
             yield number, variant
 
 
-def there_and_back(variants: Sequence[Variant], rounds: int) -> Iterator[tuple[int, Variant]]:
-    """ABCCBAABC...: as ``interleaved``, and none is always the one that comes after the same other."""
+def alternating(variants: Sequence[Variant], rounds: int) -> Iterator[tuple[int, Variant]]:
+    """Yield ABCCBAABC...: like ``interleaved``, but no variant always follows the same other one."""
     for number in range(rounds):
         for variant in reversed(variants) if number % 2 else variants:
             yield number, variant

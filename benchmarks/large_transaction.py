@@ -1,13 +1,14 @@
-"""Large transactions beside small writers: how long nobody else can write, over what the transaction needs without us.
+"""How long a large transaction stalls small writers, relative to its duration with asynchronous replication.
 
     python -m benchmarks.large_transaction --sizes 4 64 1024 --runs 5
 
-Through the virtual address four clients commit small rows, and another one writes a single transaction of random bytes,
-so that compressing makes it no smaller. The gap is the longest time between two acknowledgements of small ones around
-it. On the same servers, with nobody waiting for an acknowledgement and no small writers, the same transaction is
-written straight to the primary: what a bare pair needs. The figure is the gap over that. The manager runs, and may not
-take it for a hang. That no session is ended is judged by the drill of the same name; here it is a sample that does not
-count.
+Four clients commit small rows through the VIP, and a fifth writes a single transaction of random, incompressible bytes.
+The gap is the longest time between two acknowledgements of small transactions around it. The baseline (``bare``) is the
+same transaction written directly to the primary of the same servers, with semi-sync off and no small writers. The
+result is the gap divided by the baseline.
+
+The manager is running and must not mistake the transaction for a hang. The drill of the same name verifies that no
+session is ended; here, such a sample is discarded.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ from pathlib import Path
 from typing import Any
 
 from benchmarks import session
-from benchmarks.collected import Collected
+from benchmarks.collected import SampleCollector
 from benchmarks.figures import Series
 from benchmarks.modes import ASYNC, switched
 from benchmarks.result import Result
@@ -42,7 +43,7 @@ QUICK_SIZES = (4, 16)
 """Megabytes."""
 TARGET = 1.0
 SMALL = {"connections": 4, "fresh_connections": 0, "pause_ms": 10, "read_timeout": 600.0}
-LEAST_BEFORE, LEAST_AFTER = 100, 20
+MIN_COMMITS_BEFORE, MIN_COMMITS_AFTER = 100, 20
 WITHIN = 600.0
 
 
@@ -56,7 +57,7 @@ def measure(cluster: Cluster, runs: int, sizes: Sequence[int]) -> Iterator[Resul
     version = cluster.primary().version
     for size in sizes:
         parts: dict[str, list[float]] = {"gap": [], "transaction": [], "bare": []}
-        collected = Collected(f"{NAME}_{size}", "1", runs, TARGET)
+        collected = SampleCollector(f"{NAME}_{size}", "1", runs, TARGET)
         for _number in range(runs):
             collected.take(functools.partial(_once, cluster, size, parts), cluster.mend)
         yield collected.result(version, {name: Series("s", tuple(seconds)) for name, seconds in parts.items()})
@@ -64,10 +65,13 @@ def measure(cluster: Cluster, runs: int, sizes: Sequence[int]) -> Iterator[Resul
 
 def _once(cluster: Cluster, megabytes: int, parts: dict[str, list[float]]) -> tuple[float, str]:
     bare = _bare(cluster, megabytes)
-    gap, transaction = _guarded(cluster, megabytes)
+    gap, transaction = _with_semi_sync(cluster, megabytes)
     for name, seconds in (("gap", gap), ("transaction", transaction), ("bare", bare)):
         parts[name].append(seconds)
-    return gap / bare, f"nobody else for {gap:.2f} s, of {transaction:.2f} s; {bare:.2f} s on a bare pair"
+    return (
+        gap / bare,
+        f"other writers stalled for {gap:.2f} s of {transaction:.2f} s; {bare:.2f} s with async replication",
+    )
 
 
 def _bare(cluster: Cluster, megabytes: int) -> float:
@@ -80,13 +84,13 @@ def _bare(cluster: Cluster, megabytes: int) -> float:
     return ended - began
 
 
-def _guarded(cluster: Cluster, megabytes: int) -> tuple[float, float]:
-    """The longest gap, and how long the large one took."""
+def _with_semi_sync(cluster: Cluster, megabytes: int) -> tuple[float, float]:
+    """Return the longest gap and the duration of the large transaction."""
     primary = cluster.primary()
     with Writer(cluster.access, load=SMALL) as writer:
-        writer.wait(primary.server_uuid, LEAST_BEFORE, 60)
+        writer.wait(primary.server_uuid, MIN_COMMITS_BEFORE, 60)
         began, ended = _transaction(cluster, primary.name, cluster.access.address, megabytes)
-        small = writer.wait(primary.server_uuid, LEAST_AFTER, 60, after=ended)
+        small = writer.wait(primary.server_uuid, MIN_COMMITS_AFTER, 60, after=ended)
     lines = [json.loads(line) for line in writer.program.lines_file.read_text().splitlines()]
     finding = judge.no_session_ended(lines, began, ended)
     if not finding.holds:
@@ -95,31 +99,31 @@ def _guarded(cluster: Cluster, megabytes: int) -> tuple[float, float]:
 
 
 def longest_gap(acknowledged: Sequence[Mapping[str, Any]], since: float, until: float) -> float:
-    """Between two acknowledgements, of the gaps that reach into this time. Pure.
+    """Return the longest gap between two acknowledgements that overlaps the interval. Pure.
 
-    :param acknowledged: in the order in which they ended.
+    :param acknowledged: sorted by end time.
     """
     moments = [float(line["ended_wall"]) for line in acknowledged]
     return max(later - earlier for earlier, later in itertools.pairwise(moments) if later > since and earlier < until)
 
 
 def _transaction(cluster: Cluster, primary: str, address: str, megabytes: int) -> tuple[float, float]:
-    """When it began and when it was acknowledged, in seconds since the epoch. Nothing of it is left.
+    """Run the large transaction and drop its table. Return its start and acknowledgement times (epoch seconds).
 
-    :raises HarnessError: it was not.
+    :raises HarnessError: it was not acknowledged.
     """
-    reach = cluster.access
+    access = cluster.access
     config = {
         "address": address,
-        "user": reach.writer.user,
-        "password": reach.writer.password,
-        "tls_ca": reach.ca,
+        "user": access.writer.user,
+        "password": access.writer.password,
+        "tls_ca": access.ca,
         "megabytes": megabytes,
         "batch": f"{NAME}-{time.time_ns()}",
     }
     script = Path(large_client.__file__)
-    with tempfile.TemporaryDirectory(prefix=f"{NAME}-", dir=WORK) as place:
-        client = Program("large", Path(place), config, output="notes", script=script)
+    with tempfile.TemporaryDirectory(prefix=f"{NAME}-", dir=WORK) as directory:
+        client = Program("large", Path(directory), config, output="notes", script=script)
         client.start()
         try:
             notes = _until_ended(client, megabytes)
@@ -135,16 +139,16 @@ def _until_ended(client: Program, megabytes: int) -> list[dict[str, Any]]:
         time.sleep(0.05)
     notes = client.new_lines()
     if not notes or notes[-1]["what"] != "acknowledged":
-        raise HarnessError(f"a transaction of {megabytes} MB was not acknowledged: {notes[-1:] or 'it never began'}")
+        raise HarnessError(f"a transaction of {megabytes} MB was not acknowledged: {notes[-1:] or 'it never started'}")
     return notes
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog=f"python -m benchmarks.{NAME}")
     parser.add_argument("--sizes", type=int, nargs="+", default=list(SIZES), help=f"megabytes (default {SIZES})")
-    parser.add_argument("--runs", type=int, default=5, help="of each size (default 5)")
+    parser.add_argument("--runs", type=int, default=5, help="samples per size (default 5)")
     options = parser.parse_args()
-    return session.hold([lambda cluster: measure(cluster, options.runs, options.sizes)])
+    return session.run_benchmarks([lambda cluster: measure(cluster, options.runs, options.sizes)])
 
 
 if __name__ == "__main__":

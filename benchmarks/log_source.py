@@ -1,6 +1,6 @@
-"""One more mysqld on a database host, for its binary log alone: no table keeps a row, so gigabytes are written quickly.
+"""An extra mysqld on a database host that only produces binlog. Its BLACKHOLE tables make gigabytes quick to write.
 
-A transient unit with data, a port and an account of its own; nothing of it is left.
+It is a transient unit with its own data directory, port and account, and is removed completely afterwards.
 """
 
 from __future__ import annotations
@@ -58,7 +58,7 @@ _ROW, _ROWS = 2048, 2000
 
 
 class LogSource:
-    """``password``: of the account that may read the log, and does so over TLS."""
+    """The extra server. ``password`` belongs to the account that reads the binlog over TLS."""
 
     def __init__(self, hosts: Hosts, member: Member) -> None:
         self._hosts = hosts
@@ -71,21 +71,21 @@ class LogSource:
 
     @property
     def file(self) -> str:
-        """The one that is written to."""
+        """Return the name of the current binlog file."""
         return self._sql("SHOW BINARY LOGS").splitlines()[-1].split()[0]
 
     def small(self, transactions: int) -> None:
-        """A single small row in each."""
+        """Write transactions of a single small row each."""
         self._sql(f"CALL bench.small({transactions})")
 
     def rows(self, megabytes: int) -> None:
-        """Transactions of some MB, in rows of 2 KB."""
+        """Write transactions of a few MB each, in rows of 2 KB."""
         body = f"REPEAT(UNHEX(SHA2(i, 512)), {_ROW // 64})"
         for _number in range(max(megabytes * 1_000_000 // (_ROW * _ROWS), 1)):
             self._insert(_ROWS, body)
 
     def large(self, megabytes: int) -> None:
-        """One transaction, in rows of 64 MB."""
+        """Write one transaction, in rows of 64 MB."""
         self._insert(max(megabytes // 64, 1), "REPEAT(UNHEX(SHA2(i, 512)), 1048576)")
 
     def _insert(self, rows: int, body: str) -> None:
@@ -128,12 +128,12 @@ class LogSource:
 
 @contextmanager
 def log_source(cluster: Cluster) -> Iterator[LogSource]:
-    """On the host of a replica."""
+    """Run the extra server on a replica's host."""
     primary = cluster.primary().name
     member = [each for each in cluster.access.members if each.name != primary][-1]
-    made = LogSource(cluster.hosts, member)
+    server = LogSource(cluster.hosts, member)
     try:
-        made.start()
-        yield made
+        server.start()
+        yield server
     finally:
-        made.remove()
+        server.remove()

@@ -1,13 +1,13 @@
-"""One manager process that watches 300 clusters of real servers: what it needs, and how soon it is sure of a death.
+"""One manager process monitoring 300 clusters of real servers: its resource usage and detection latency.
 
-``manager_watch`` has peers that stand in for servers; here each cluster is the lab's own, under 300 names, so three
-servers answer 1800 questions a second, over 900 connections with TLS. The manager is a process of its own at the
-control host's place in the network, in dry run: it writes down what it would do. The deployed one is paused.
+``manager_watch`` uses fake servers. Here every cluster is the lab's own, under 300 names, so three servers answer 1800
+polls per second over 900 TLS connections. The manager is a separate process in the control host's network, in dry-run
+mode: it records what it would do. The deployed manager is paused.
 
-Then the primary is killed (-9). The latency is from the end of its process, as systemd saw it, to each cluster's entry
-in the history; measured with one cluster and with 300, in turn. With 300, *all* of them lose their primary at the same
-moment, which is what no site ever sees but a lost room: ``first`` and ``median`` say how soon it was known at all,
-``last`` how long the last of the 300 entries (each is on disk before the next) had to wait.
+The primary is then killed (kill -9). The latency is the time from its exit, as seen by systemd, to each cluster's
+history entry. It is measured alternately with one cluster and with 300. With 300, *all* clusters lose their primary at
+once, which in practice happens only when a whole server room fails. ``first`` and ``median`` show how soon the failure
+was detected; ``last`` shows how long the last of the 300 entries waited (each is on disk before the next).
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.history 
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.watch import Manager as Watching
 
 from benchmarks import manager_watch, session
-from benchmarks.collected import Collected
+from benchmarks.collected import SampleCollector
 from benchmarks.figures import Series, percentile
 from benchmarks.interleave import interleaved
 from benchmarks.result import Result
@@ -48,17 +48,17 @@ CLUSTERS, SECONDS, QUICK_SECONDS = 300, 10.0, 3.0
 RUNS = 3
 TARGET_CORE, TARGET_MIB = manager_watch.TARGET_CORE, manager_watch.TARGET_MIB
 TICKS_A_SECOND = 2
-_PATIENCE = 60.0
+_TIMEOUT = 60.0
 _ALL_SEEN = 30.0
-"""Seconds after a death in which every cluster's entry has to be there."""
+"""Seconds after the kill within which every cluster must have a history entry."""
 
 
 @dataclass(frozen=True)
 class Measured:
-    """Of one run. Latencies of each cluster, sorted, in milliseconds.
+    """The result of one run. ``latencies``: one per cluster, sorted, in milliseconds.
 
-    ``primary_ms``, ``replica_ms``: processor time of a server for one question, its replication included. ``unwell``:
-    clusters that were not healthy at the end of the measurement: their servers had no time for an answer.
+    ``primary_ms``, ``replica_ms``: a server's CPU time per poll, including its replication. ``unwell``: the clusters
+    that were unhealthy at the end of the measurement because their servers were too busy to respond.
     """
 
     core_percent: float
@@ -73,10 +73,10 @@ class Measured:
 
 # --- the manager's process -------------------------------------------------------------------------------------------
 def watch(clusters: int, seconds: float) -> int:
-    """Watch, say what it cost; after a line on standard input, wait for the deaths and say when they were seen."""
+    """Monitor and print the cost. After a line on standard input, wait for the failures and print their times."""
     resource.setrlimit(resource.RLIMIT_NOFILE, (8192, 8192))
-    reach = access.known()
-    configs = tuple(watching(reach, f"c{number + 1:03}") for number in range(clusters))
+    lab_access = access.known()
+    configs = tuple(watching(lab_access, f"c{number + 1:03}") for number in range(clusters))
     with tempfile.TemporaryDirectory() as state:
         history = History(state)
         config = Config(configs, state_directory=state)
@@ -84,9 +84,9 @@ def watch(clusters: int, seconds: float) -> int:
         thread = threading.Thread(target=manager.run)
         thread.start()
         try:
-            until_healthy(manager, clusters, manager_watch.PATIENCE)
+            until_healthy(manager, clusters, manager_watch.TIMEOUT)
             time.sleep(manager_watch.SETTLE)
-            print(json.dumps("well"), flush=True)
+            print(json.dumps("healthy"), flush=True)
             print(json.dumps(manager_watch.cost(manager, seconds)), flush=True)
             sys.stdin.readline()
             ends = time.monotonic() + _ALL_SEEN
@@ -104,9 +104,9 @@ def watch(clusters: int, seconds: float) -> int:
 
 # --- measuring -------------------------------------------------------------------------------------------------------
 def latencies(entries: Sequence[Sequence[Any]], died_at: float, clusters: int) -> tuple[float, ...]:
-    """From a death to each cluster's entry, sorted, in milliseconds.
+    """Return the time from the primary's death to each cluster's history entry, sorted, in milliseconds.
 
-    :raises HarnessError: some saw nothing, or something else than a death.
+    :raises HarnessError: a cluster has no entry, or its entry is not a dry-run failover.
     """
     wrong = [f"{outcome} after {verdict}" for _at, outcome, verdict in entries if outcome != "would_act"]
     if wrong or len(entries) != clusters:
@@ -115,13 +115,13 @@ def latencies(entries: Sequence[Sequence[Any]], died_at: float, clusters: int) -
 
 
 def processor_time(stat: str) -> float:
-    """User and system time of a process, in seconds, from the text of its /proc/PID/stat."""
+    """Return the user plus system time of a process, in seconds, from the text of its /proc/PID/stat."""
     values = stat.rpartition(")")[2].split()
     return (int(values[11]) + int(values[12])) / os.sysconf("SC_CLK_TCK")
 
 
 class Measurement:
-    """``take`` with so many clusters, as often as wanted."""
+    """Takes repeated samples with a given number of clusters."""
 
     def __init__(self, cluster: Cluster, seconds: float) -> None:
         self._cluster = cluster
@@ -129,21 +129,21 @@ class Measurement:
         self.measured: dict[int, list[Measured]] = {}
 
     def take(self, clusters: int) -> tuple[float, str]:
-        """One run. Returns the share of a core, and a line for a person."""
+        """Take one sample. Return the percentage of one core, and a progress line."""
         hosts, primary = self._cluster.hosts, self._cluster.primary().name
         with self._process(clusters) as process:
             _line(process)
-            before = self._spent()
+            before = self._cpu_times()
             cost = _line(process)
-            servers = {name: spent - before[name] for name, spent in self._spent().items()}
+            servers = {name: spent - before[name] for name, spent in self._cpu_times().items()}
             hosts.kill(primary)
             died_at = self._died_at(primary)
             if process.stdin is None:
-                raise HarnessError("the watching process cannot be told anything")
+                raise HarnessError("the monitoring process has no standard input")
             process.stdin.write("killed\n")
             process.stdin.flush()
             seen = latencies(_line(process), died_at, clusters)
-            process.wait(_PATIENCE)
+            process.wait(_TIMEOUT)
         ticks = cost["took"] * TICKS_A_SECOND * clusters
         found = Measured(
             core_percent=100 * cost["cpu"] / cost["took"],
@@ -156,10 +156,10 @@ class Measurement:
             latencies=seen,
         )
         self.measured.setdefault(clusters, []).append(found)
-        said = f"{found.mib:.0f} MiB, {found.cpu_ms_per_tick:.3f} ms a tick, late {found.late_ms:.0f} ms, "
-        said += f"servers {found.primary_ms:.2f} and {found.replica_ms:.2f} ms a question, {found.unwell} unwell, "
-        said += f"death seen after {seen[0]:.0f} / {percentile(seen, 0.5):.0f} / {seen[-1]:.0f} ms"
-        return found.core_percent, said
+        line = f"{found.mib:.0f} MiB, {found.cpu_ms_per_tick:.3f} ms per tick, late {found.late_ms:.0f} ms, "
+        line += f"servers {found.primary_ms:.2f} and {found.replica_ms:.2f} ms per poll, {found.unwell} unhealthy, "
+        line += f"failure detected after {seen[0]:.0f} / {percentile(seen, 0.5):.0f} / {seen[-1]:.0f} ms"
+        return found.core_percent, line
 
     @contextmanager
     def _process(self, clusters: int) -> Iterator[subprocess.Popen[str]]:
@@ -174,22 +174,22 @@ class Measurement:
                 if process.poll() is None:
                     process.kill()
 
-    def _spent(self) -> dict[str, float]:
-        """Processor time of each server so far, in seconds."""
+    def _cpu_times(self) -> dict[str, float]:
+        """Return each server's CPU time so far, in seconds."""
         script = f"cat /proc/$(systemctl show -P MainPID {faults.UNIT})/stat"
         hosts = self._cluster.hosts
         return {m.name: processor_time(hosts.run(m.name, "sh", "-c", script)) for m in self._cluster.access.members}
 
     def _died_at(self, name: str) -> float:
-        """When systemd saw mysqld end, in seconds since the epoch: hosts and this machine have one clock.
+        """Return when systemd saw mysqld exit, in epoch seconds. The hosts share this machine's clock.
 
-        The process is a zombie for some time before: its threads end one after the other.
+        The process is a zombie for some time before that, because its threads exit one after another.
         """
-        ends = time.monotonic() + _PATIENCE
+        ends = time.monotonic() + _TIMEOUT
         command = ("systemctl", "show", "-P", "ExecMainExitTimestampMonotonic", faults.UNIT)
         while not int(at := self._cluster.hosts.run(name, *command)):
             if time.monotonic() > ends:
-                raise HarnessError(f"systemd on {name} does not say when mysqld ended")
+                raise HarnessError(f"systemd on {name} reports no exit time for mysqld")
             time.sleep(0.1)
         return int(at) / 1e6 + time.time() - time.monotonic()
 
@@ -197,38 +197,42 @@ class Measurement:
 def _line(process: subprocess.Popen[str]) -> Any:
     line = process.stdout.readline() if process.stdout is not None else ""
     if not line:
-        raise HarnessError("the watching process has ended early; see its output above")
+        raise HarnessError("the monitoring process exited early; see its output above")
     return json.loads(line)
 
 
 def measure(cluster: Cluster, clusters: int, seconds: float, runs: int) -> list[Result]:
     measurement = Measurement(cluster, seconds)
     sizes = (1, clusters)
-    collected = {size: Collected(f"{NAME}_{size}_core", "%", runs, _core_target(size, clusters)) for size in sizes}
+    collected = {
+        size: SampleCollector(f"{NAME}_{size}_core", "%", runs, _core_target(size, clusters)) for size in sizes
+    }
     with kept_out(cluster):
         for _number, size in interleaved(sizes, runs):
             collected[size].take(functools.partial(measurement.take, size), cluster.mend)
     version = cluster.primary().version
     found: list[Result] = []
     for size, one in collected.items():
-        of = measurement.measured[size]
+        samples = measurement.measured[size]
         phases = {
-            "cpu_ms_per_tick": Series("ms", tuple(m.cpu_ms_per_tick for m in of)),
-            "late_ms": Series("ms", tuple(m.late_ms for m in of)),
-            "primary_ms_per_question": Series("ms", tuple(m.primary_ms for m in of)),
-            "replica_ms_per_question": Series("ms", tuple(m.replica_ms for m in of)),
-            "unwell": Series("1", tuple(float(m.unwell) for m in of)),
+            "cpu_ms_per_tick": Series("ms", tuple(m.cpu_ms_per_tick for m in samples)),
+            "late_ms": Series("ms", tuple(m.late_ms for m in samples)),
+            "primary_ms_per_question": Series("ms", tuple(m.primary_ms for m in samples)),
+            "replica_ms_per_question": Series("ms", tuple(m.replica_ms for m in samples)),
+            "unwell": Series("1", tuple(float(m.unwell) for m in samples)),
         }
-        one.notes.append(f"{size} clusters of 3, the same three servers, two ticks a second, {seconds:g} s, TLS")
+        one.notes.append(f"{size} clusters of 3, the same three servers, two ticks per second, {seconds:g} s, TLS")
         core = one.result(version, phases)
-        mib = Series("MiB", tuple(m.mib for m in of))
+        mib = Series("MiB", tuple(m.mib for m in samples))
         memory_target = None if core.target is None else TARGET_MIB
         memory = Result(
             f"{NAME}_{size}_memory", mib, one.conditions, version, memory_target, {}, one.notes, one.started_at
         )
         shares = {"first": 0.0, "p90": 0.9, "last": 1.0}
-        spread = {n: Series("ms", tuple(percentile(m.latencies, share) for m in of)) for n, share in shares.items()}
-        medians = Series("ms", tuple(percentile(m.latencies, 0.5) for m in of))
+        spread = {
+            n: Series("ms", tuple(percentile(m.latencies, share) for m in samples)) for n, share in shares.items()
+        }
+        medians = Series("ms", tuple(percentile(m.latencies, 0.5) for m in samples))
         latency = Result(
             f"{NAME}_{size}_latency", medians, one.conditions, version, None, spread, one.notes, one.started_at
         )
@@ -253,7 +257,7 @@ def main() -> int:
     options = parser.parse_args()
     if options.watch is not None:
         return watch(options.watch, options.seconds)
-    return session.hold([lambda cluster: measure(cluster, options.clusters, options.seconds, options.runs)])
+    return session.run_benchmarks([lambda cluster: measure(cluster, options.clusters, options.seconds, options.runs)])
 
 
 if __name__ == "__main__":

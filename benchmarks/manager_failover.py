@@ -1,13 +1,13 @@
-"""The manager by itself: for how long an application cannot write, fault by fault, and in a switchover by command.
+"""The write outage when the manager handles each fault automatically, and in a switchover by command.
 
     python -m benchmarks.manager_failover [KIND ...] [--runs 20]
 
-The figure is from the last transaction that the old primary acknowledged to the first one that another server did, as
-clients on the application host saw it through the virtual address. The service on the control host sees the fault and
-acts; nobody helps it, and nobody asks it anything meanwhile.
+The result is the time from the old primary's last acknowledged transaction to the first one acknowledged by another
+server, as seen through the VIP by clients on the application host. The manager service on the control host detects the
+fault and acts on its own, and is not queried in the meantime.
 
-``phases``: ``verdict`` (from the last acknowledgement to the beginning of the recovery in the manager's history, which
-is how long it took to be sure), those of the procedure, and ``noticed``, ``address``, ``client`` as everywhere.
+``phases``: ``verdict`` (the detection time, from the last acknowledgement to the start of the recovery in the manager's
+history), the failover's own phases, and ``noticed``, ``address`` and ``client`` (see ``phases.py``).
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from benchmarks import session
-from benchmarks.collected import Collected, told_at_the_end
+from benchmarks.collected import SampleCollector, deferred_errors
 from benchmarks.interleave import interleaved
 from benchmarks.phases import Phases
 from benchmarks.result import Result
@@ -32,23 +32,23 @@ from harness.writer import Writer
 
 NAME = "manager_failover"
 RUNS = 20
-LEAST_BEFORE, LEAST_AFTER = 100, 20
+MIN_COMMITS_BEFORE, MIN_COMMITS_AFTER = 100, 20
 """Acknowledged transactions before the fault and after the failover."""
 
 WITHIN = 60.0
 ISOLATED = "isolate_all"
-MOMENT = 1.0
-"""The fault comes at a random moment of so many seconds: ticks and heartbeats come every half second."""
+MAX_FAULT_DELAY = 1.0
+"""The fault is injected at a random time within this many seconds, because ticks and heartbeats come every 0.5 s."""
 
 READ_TIMEOUT = 3.0
-"""Seconds until a client that waits for an answer gives up. The kept ones wait; the fresh ones see the new holder."""
+"""The clients' read timeout in seconds. Persistent connections wait that long; fresh ones reach the new VIP holder."""
 
 
 @dataclass(frozen=True)
 class Kind:
-    """``faults`` of the lab, on the primary's host, one after the other; none: a switchover.
+    """``faults``: lab faults injected in order on the primary's host; none means a switchover.
 
-    ``median`` and ``p90``: targets for the median, and for nine of ten.
+    ``median`` and ``p90``: the targets for the median and the 90th percentile.
     """
 
     name: str
@@ -60,7 +60,7 @@ class Kind:
 
 KINDS = (
     Kind("manager_kill", (KILLED,), "s", 0.7, 1.2),
-    # A container's kernel lives on and ends its connections; of a host that lost its power nothing comes any more.
+    # A container's kernel survives and closes its connections, but a host that lost power sends nothing.
     Kind("manager_host_gone", (ISOLATED, "host_gone"), "s", 3.0, 4.0),
     Kind("manager_hang", ("hang",), "s", 3.0, 4.0),
     Kind("manager_isolated", (ISOLATED,), "s", 3.0, 4.0),
@@ -70,21 +70,21 @@ KINDS = (
 
 
 class Outages:
-    """``take`` a kind as often as wanted, in any order; then ``results``."""
+    """Measures the write outages. Call ``take`` repeatedly, with kinds in any order, then ``results``."""
 
     def __init__(self, cluster: Cluster, runs: int, kinds: Sequence[Kind] = KINDS) -> None:
         self._cluster = cluster
         self._manager = Manager(cluster)
-        self._chance = random.Random(1)
+        self._rng = random.Random(1)
         self._prefix = cluster.hosts.network_of(APPLICATION_HOST)
         self._version = cluster.primary().version
-        self._collected = {kind: Collected(kind.name, kind.unit, runs, kind.p90, kind.median) for kind in kinds}
+        self._collected = {kind: SampleCollector(kind.name, kind.unit, runs, kind.p90, kind.median) for kind in kinds}
         self._phases = {kind: Phases() for kind in kinds}
 
     def take(self, kind: Kind) -> None:
-        """One run, on a cluster that is whole before and after.
+        """Take one sample. The cluster is healthy before and after.
 
-        :raises HarnessError: as ``Collected.take``.
+        :raises HarnessError: as ``SampleCollector.take``.
         """
 
         def afterwards() -> None:
@@ -95,7 +95,7 @@ class Outages:
         self._collected[kind].take(lambda: self._once(kind), afterwards)
 
     def results(self) -> list[Result]:
-        """Also of an interrupted session, whose cluster is still to be mended: nobody is asked for this."""
+        """Return the results without querying any server: after an interrupt the cluster may still be broken."""
         return [one.result(self._version, self._phases[kind].series()) for kind, one in self._collected.items()]
 
     def _once(self, kind: Kind) -> tuple[float, str]:
@@ -104,23 +104,23 @@ class Outages:
         manager.ready(old.name)
         known = [entry["id"] for entry in manager.history()]
         with Writer(cluster.access, prefix=self._prefix, load={"read_timeout": READ_TIMEOUT}) as writer:
-            writer.wait(old.server_uuid, LEAST_BEFORE, 60)
-            time.sleep(self._chance.uniform(0, MOMENT))
+            writer.wait(old.server_uuid, MIN_COMMITS_BEFORE, 60)
+            time.sleep(self._rng.uniform(0, MAX_FAULT_DELAY))
             for fault in kind.faults:
                 cluster.hosts.inject(old.name, fault)
             if not kind.faults:
                 manager.ask("switchover", cluster.access.cluster, "--by", BY)
             try:
-                first = writer.wait_elsewhere(old.server_uuid, LEAST_AFTER, WITHIN)[0]
+                first = writer.wait_elsewhere(old.server_uuid, MIN_COMMITS_AFTER, WITHIN)[0]
             except HarnessError as error:
-                raise HarnessError(f"{error}; {_told(manager.since(known))}") from error
+                raise HarnessError(f"{error}; {_describe(manager.since(known))}") from error
             last = writer.acknowledged(old.server_uuid)[-1]
             if kind.faults:
                 fence(cluster.hosts, old.name, kind.faults)
         entries = manager.since(known)
         promoted = [entry for entry in entries if entry["outcome"] == PROMOTED]
         if len(promoted) != 1:
-            raise HarnessError(f"{len(promoted)} promotions: {_told(entries)}")
+            raise HarnessError(f"{len(promoted)} promotions: {_describe(entries)}")
         report = manager.report(promoted[0])
         phases = self._phases[kind]
         phases.add(
@@ -135,32 +135,32 @@ class Outages:
         if report.zero_loss != "proven":
             notes.append(f"{report.run_id}: {report.zero_loss}")
         if len(entries) > 1:
-            notes.append(f"{report.run_id}: {_told(entries)}")
+            notes.append(f"{report.run_id}: {_describe(entries)}")
         outage = float(first["ended"] - last["ended"])
         return outage * (1000 if kind.unit == "ms" else 1), phases.last()
 
 
 def fence(hosts: Hosts, old: str, faults: Sequence[str]) -> None:
-    """A deposed primary with waiting commits is killed before anything reaches it again; only that ends them."""
+    """Kill a demoted primary before it becomes reachable again, because only that ends its waiting commits."""
     if KILLED not in faults and hosts.runs(old) and hosts.mysqld_runs(old):
         hosts.kill(old)
     for fault in reversed(faults):
         hosts.heal(old, fault)
 
 
-def _told(entries: Sequence[dict[str, object]]) -> str:
-    said = [f"{entry['outcome']} after {entry['verdict']}: {entry['refusal']}" for entry in entries]
-    return f"the manager: {'; '.join(said) or 'nothing'}"
+def _describe(entries: Sequence[dict[str, object]]) -> str:
+    lines = [f"{entry['outcome']} after {entry['verdict']}: {entry['refusal']}" for entry in entries]
+    return f"the manager: {'; '.join(lines) or 'nothing'}"
 
 
 def measure(cluster: Cluster, kinds: Sequence[Kind], runs: int) -> Iterator[Result]:
     outages = Outages(cluster, runs, kinds)
-    with told_at_the_end() as troubles:
+    with deferred_errors() as errors:
         for _number, kind in interleaved(kinds, runs):
             outages.take(kind)
     yield from outages.results()
-    for trouble in troubles:
-        raise trouble
+    for deferred in errors:
+        raise deferred
 
 
 def run(cluster: Cluster, runs: int, quick: bool) -> Iterator[Result]:
@@ -170,14 +170,14 @@ def run(cluster: Cluster, runs: int, quick: bool) -> Iterator[Result]:
 def main() -> int:
     names = [kind.name for kind in KINDS]
     parser = argparse.ArgumentParser(prog=f"python -m benchmarks.{NAME}")
-    parser.add_argument("kinds", nargs="*", metavar="KIND", help=f"all without one; there are: {', '.join(names)}")
-    parser.add_argument("--runs", type=int, default=RUNS, help=f"of each (default {RUNS})")
+    parser.add_argument("kinds", nargs="*", metavar="KIND", help=f"any of {', '.join(names)} (default: all)")
+    parser.add_argument("--runs", type=int, default=RUNS, help=f"samples per kind (default {RUNS})")
     options = parser.parse_args()
     unknown = [name for name in options.kinds if name not in names]
     if unknown or options.runs < 1:
-        parser.error(f"there is no {', '.join(unknown)}" if unknown else "--runs: at least 1")
+        parser.error(f"unknown kind {', '.join(unknown)}" if unknown else "--runs must be at least 1")
     kinds = [kind for kind in KINDS if not options.kinds or kind.name in options.kinds]
-    return session.hold([lambda cluster: measure(cluster, kinds, options.runs)])
+    return session.run_benchmarks([lambda cluster: measure(cluster, kinds, options.runs)])
 
 
 if __name__ == "__main__":

@@ -1,15 +1,14 @@
-"""What one manager process needs to watch many clusters: its share of one core, and its memory. No lab is needed.
+"""The CPU and memory that one manager process needs to monitor many clusters. Needs no lab.
 
     python -m benchmarks.manager_watch [--clusters 300] [--seconds 10] [--samples 3] [--clear] [--profile]
 
-The manager is a process of its own with nothing but its loop; so is what it watches: three peers on loopback that speak
-the protocol (``tests/unit/manager/fake_mysqld.py``), with TLS, each standing for one member of every cluster. All
-members
-answer in every tick and the primary's heartbeat goes on, so this is the price of a quiet site, which is what a manager
-pays all day. What real servers spend on the answers is not in it, nor are the full looks (``manager/full_check.py``).
+The manager's loop runs alone in one process. Another process runs three fake servers on loopback that speak the MySQL
+protocol with TLS (``tests/unit/manager/fake_mysqld.py``), each representing one member of every cluster. All members
+respond in every tick and the primary's heartbeat advances, so this is the steady-state cost of a healthy site. It
+excludes the cost on real servers, and the full checks (``manager/full_check.py``).
 
-One more cluster has peers of its own. When everything else has been measured its primary is killed: the time from then
-to the failover's first step is the verdict's latency, with all the others being watched.
+One additional cluster has its own fake servers. After the other measurements its primary is killed. The time from then
+to the failover's first step is the detection latency while all other clusters are being monitored.
 """
 
 from __future__ import annotations
@@ -52,15 +51,15 @@ CLUSTERS, SECONDS, QUICK_SECONDS = 300, 10.0, 3.0
 TARGET_CORE, TARGET_MIB = 70.0, 300.0
 """Percent of one core, and MiB of resident memory."""
 
-PATIENCE = 120.0
+TIMEOUT = 120.0
 SETTLE = 2.0
-"""Seconds from the last connection that was made to what is measured: those are not what watching costs."""
+"""Seconds between the last new connection and the measurement, which excludes the cost of connecting."""
 _SPECIAL = "killed"
 
 
 @dataclasses.dataclass(frozen=True)
 class Measured:
-    """Of one run. ``latency_ms``: from the death of a primary to the failover's first step."""
+    """The result of one run. ``latency_ms``: from a primary's death to the failover's first step."""
 
     core_percent: float
     mib: float
@@ -71,51 +70,51 @@ class Measured:
 
 # --- the processes ---------------------------------------------------------------------------------------------------
 class _Fast(FakeMysqld):
-    """The answer is made once for each state: what a peer costs is not what is measured."""
+    """Caches the response for each state, because the fake server's cost is not what is measured."""
 
-    _made: tuple[int, bytes] = (0, b"")
+    _cached: tuple[int, bytes] = (0, b"")
 
     def _answer(self, sql: str) -> bytes:
         if not sql.startswith("SELECT @@GLOBAL.server_uuid"):
             return super()._answer(sql)
         values = self.columns
-        if self._made[0] != id(values):
-            self._made = (id(values), super()._answer(sql))
-        return self._made[1]
+        if self._cached[0] != id(values):
+            self._cached = (id(values), super()._answer(sql))
+        return self._cached[1]
 
 
 def peers(certificate: str) -> None:
-    """Six peers; their ports as a line of JSON. A line on standard input kills the primary of the special cluster."""
+    """Run six fake servers and print their ports as JSON. A line on stdin kills the extra cluster's primary."""
     tls = None
     if certificate:
         tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         tls.load_cert_chain(f"{certificate}/ca.pem", f"{certificate}/key.pem")
-    made = [_Fast(columns(1 + n % 3), tls=tls) for n in range(6)]
-    print(json.dumps([peer.port for peer in made]), flush=True)
+    servers = [_Fast(columns(1 + n % 3), tls=tls) for n in range(6)]
+    print(json.dumps([peer.port for peer in servers]), flush=True)
     beating = set(range(6))
 
-    def heart() -> None:
+    def heartbeat() -> None:
         beat = 17
         while True:
             time.sleep(0.5)
             beat += 1
             for number in list(beating):
-                peer = made[number]
+                peer = servers[number]
                 peer.columns = {**peer.columns, "beat_sequence": str(beat), "relay_bytes": str(beat)}
 
-    threading.Thread(target=heart, daemon=True).start()
+    threading.Thread(target=heartbeat, daemon=True).start()
     sys.stdin.readline()
     beating -= {3, 4, 5}
     at = time.monotonic()
-    made[3].close()
+    servers[3].close()
     for number in (4, 5):
-        made[number].columns = {**made[number].columns, "receiver": "CONNECTING"}
+        servers[number].columns = {**servers[number].columns, "receiver": "CONNECTING"}
     print(at, flush=True)
     sys.stdin.readline()
 
 
 def manager(clusters: int, seconds: float, ports: Sequence[int], ca: str, profile: bool) -> None:
-    """Watch, measure, say it as a line of JSON; then wait for the death of the special cluster's primary."""
+    """Monitor, measure and print the cost as JSON, then wait for the death of the extra cluster's primary."""
     resource.setrlimit(resource.RLIMIT_NOFILE, (8192, 8192))
     died: list[float] = []
     noticed = threading.Event()
@@ -123,13 +122,13 @@ def manager(clusters: int, seconds: float, ports: Sequence[int], ca: str, profil
     def fail_over(*_arguments: Any, **_more: Any) -> Any:
         died.append(time.monotonic())
         noticed.set()
-        raise HaError("measured", "as far as this goes")
+        raise HaError("measured", "the benchmark stops the failover here")
 
     login, replication = Login("manager", "x", ca=ca), ReplicationLogin("repl_", "x")
 
     def cluster(name: str, first: int) -> ClusterConfig:
         members = tuple(Member(f"db{n + 1}", "127.0.0.1", ports[first + n]) for n in range(3))
-        # These peers know the question of a tick and no other.
+        # The fake servers support only the tick's poll query.
         return ClusterConfig(name, members, login, replication, survey_every=0.0)
 
     configs = (*(cluster(f"c{number}", 0) for number in range(clusters)), cluster(_SPECIAL, 3))
@@ -146,10 +145,10 @@ def manager(clusters: int, seconds: float, ports: Sequence[int], ca: str, profil
 
         thread = threading.Thread(target=loop)
         thread.start()
-        until_healthy(watching, len(configs), PATIENCE)
+        until_healthy(watching, len(configs), TIMEOUT)
         time.sleep(SETTLE)
         print(json.dumps(cost(watching, seconds)), flush=True)
-        noticed.wait(PATIENCE)
+        noticed.wait(TIMEOUT)
         print(json.dumps(died), flush=True)
         watching.stop()
         thread.join()
@@ -160,8 +159,11 @@ def manager(clusters: int, seconds: float, ports: Sequence[int], ca: str, profil
 
 
 def cost(watching: Manager, seconds: float) -> dict[str, Any]:
-    """What this process, which runs that manager, spends: ``cpu`` and ``took`` in seconds, ``mib`` resident, ``late``
-    (the latest tick that was seen, in seconds), and the clusters that are ``unwell`` at the end."""
+    """Measure this process, which runs the manager.
+
+    Return ``cpu`` and ``took`` in seconds, resident ``mib``, ``late`` (the largest tick delay seen, in seconds), and
+    ``unwell`` (the clusters that are unhealthy at the end).
+    """
     late: list[float] = []
     before, began = _cpu(), time.monotonic()
     while time.monotonic() - began < seconds:
@@ -185,44 +187,44 @@ def _resident() -> float:
     for line in Path("/proc/self/status").read_text().splitlines():
         if line.startswith("VmRSS:"):
             return float(line.split()[1]) / 1024
-    raise HarnessError("/proc/self/status has no line VmRSS")
+    raise HarnessError("/proc/self/status has no VmRSS line")
 
 
 # --- measuring -------------------------------------------------------------------------------------------------------
-def measure(clusters: int, seconds: float, place: str, profile: bool = False) -> Measured:
-    """One run. ``place``: a directory with ca.pem and key.pem, or empty for no TLS."""
+def measure(clusters: int, seconds: float, tls_directory: str, profile: bool = False) -> Measured:
+    """Take one sample. ``tls_directory`` contains ca.pem and key.pem, or is empty for no TLS."""
     me = [sys.executable, "-m", f"benchmarks.{NAME}"]
-    peers = [*me, "--be-peers", place]
+    peers = [*me, "--be-peers", tls_directory]
     with subprocess.Popen(peers, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as others:
         try:
             ports = _line(others)
             given = [*me, "--be-manager", json.dumps(ports), "--clusters", str(clusters), "--seconds", str(seconds)]
-            given += ["--ca", f"{place}/ca.pem" if place else "", *(["--profile"] if profile else [])]
+            given += ["--ca", f"{tls_directory}/ca.pem" if tls_directory else "", *(["--profile"] if profile else [])]
             with subprocess.Popen(given, stdout=subprocess.PIPE, text=True) as process:
                 try:
-                    said = _line(process)
-                    if said["unwell"]:
-                        raise HarnessError(f"{len(said['unwell'])} clusters were not healthy: {said['unwell'][:5]}")
+                    usage = _line(process)
+                    if usage["unwell"]:
+                        raise HarnessError(f"{len(usage['unwell'])} clusters were not healthy: {usage['unwell'][:5]}")
                     _kill(others)
                     killed_at = _line(others)
                     noticed = _line(process)
                 finally:
-                    process.wait(PATIENCE)
+                    process.wait(TIMEOUT)
         finally:
             others.kill()
-    ticks = said["took"] * 2 * (clusters + 1)
+    ticks = usage["took"] * 2 * (clusters + 1)
     return Measured(
-        core_percent=100 * said["cpu"] / said["took"],
-        mib=said["mib"],
-        cpu_ms_per_tick=1000 * said["cpu"] / ticks,
-        late_ms=1000 * said["late"],
+        core_percent=100 * usage["cpu"] / usage["took"],
+        mib=usage["mib"],
+        cpu_ms_per_tick=1000 * usage["cpu"] / ticks,
+        late_ms=1000 * usage["late"],
         latency_ms=1000 * (noticed[0] - killed_at) if noticed else float("inf"),
     )
 
 
 def _kill(others: subprocess.Popen[str]) -> None:
     if others.stdin is None:
-        raise HarnessError("the peers cannot be told anything")
+        raise HarnessError("the fake servers' process has no standard input")
     others.stdin.write("kill\n")
     others.stdin.flush()
 
@@ -230,36 +232,43 @@ def _kill(others: subprocess.Popen[str]) -> None:
 def _line(process: subprocess.Popen[str]) -> Any:
     line = process.stdout.readline() if process.stdout is not None else ""
     if not line:
-        raise HarnessError("a process of the benchmark has ended early; see its output above")
+        raise HarnessError("a benchmark process exited early; see its output above")
     return json.loads(line)
 
 
-def certificate(place: Path) -> str:
+def certificate(tls_directory: Path) -> str:
     subprocess.run(
         ["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "2", "-subj", "/CN=peer"]
-        + ["-addext", "subjectAltName=IP:127.0.0.1", "-keyout", str(place / "key.pem"), "-out", str(place / "ca.pem")],
+        + [
+            "-addext",
+            "subjectAltName=IP:127.0.0.1",
+            "-keyout",
+            str(tls_directory / "key.pem"),
+            "-out",
+            str(tls_directory / "ca.pem"),
+        ],
         check=True,
         capture_output=True,
     )
-    return str(place)
+    return str(tls_directory)
 
 
 def results(clusters: int, seconds: float, samples: int, *, clear: bool = False, profile: bool = False) -> list[Result]:
     measured: list[Measured] = []
     conditions: list[Condition] = []
     started_at = time.time()
-    with tempfile.TemporaryDirectory() as place:
-        tls = "" if clear else certificate(Path(place))
+    with tempfile.TemporaryDirectory() as tls_directory:
+        tls = "" if clear else certificate(Path(tls_directory))
         for _number in range(samples):
             with Watch() as watch:
                 measured.append(measure(clusters, seconds, tls, profile))
             conditions.append(watch.condition)
             say(f"{NAME}: {measured[-1]}")
     notes = (
-        f"{clusters} clusters of 3, two ticks a second, {seconds:g} s, {'in the clear' if clear else 'TLS'};"
-        " peers on the same machine",
+        f"{clusters} clusters of 3, two ticks per second, {seconds:g} s, {'no TLS' if clear else 'TLS'};"
+        " fake servers on the same machine",
     )
-    version = f"peers of the benchmark on {socket.gethostname()}"
+    version = f"fake servers on {socket.gethostname()}"
 
     def result(name: str, unit: str, field: str, target: float | None, *others: tuple[str, str]) -> Result:
         series = Series(unit, tuple(getattr(m, field) for m in measured))
@@ -274,7 +283,7 @@ def results(clusters: int, seconds: float, samples: int, *, clear: bool = False,
 
 
 def run(_cluster: Any, runs: int, quick: bool) -> Sequence[Result]:
-    """As the other benchmarks are called; the lab's cluster has no part in it."""
+    """Run the benchmark for ``benchmarks.__main__``. The lab is not used."""
     return results(CLUSTERS, QUICK_SECONDS if quick else SECONDS, min(runs, 5))
 
 
@@ -284,7 +293,7 @@ def main() -> int:
     parser.add_argument("--seconds", type=float, default=SECONDS)
     parser.add_argument("--samples", type=int, default=3)
     parser.add_argument("--clear", action="store_true", help="no TLS")
-    parser.add_argument("--profile", action="store_true", help="where the time goes")
+    parser.add_argument("--profile", action="store_true", help="print a CPU profile")
     parser.add_argument("--ca", default="", help=argparse.SUPPRESS)
     parser.add_argument("--be-peers", help=argparse.SUPPRESS)
     parser.add_argument("--be-manager", help=argparse.SUPPRESS)

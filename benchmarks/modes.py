@@ -1,4 +1,4 @@
-"""The ways in which a commit is acknowledged, and changing between them while the servers run, by SET GLOBAL."""
+"""The commit acknowledgement modes, and switching between them at run time with SET GLOBAL."""
 
 from __future__ import annotations
 
@@ -26,8 +26,11 @@ _SYNCS = (
 
 @dataclass(frozen=True)
 class Mode:
-    """``sync_relay_log`` is of the acknowledgers: fsync after so many events; a commit is two, or five when it is not
-    ``compressed``, which is of the clients' sessions."""
+    """A commit acknowledgement mode.
+
+    ``sync_relay_log`` applies to the semi-sync replicas: fsync after this many events. A commit is two events, or five
+    if it is not ``compressed``, which is a setting of the clients' sessions.
+    """
 
     name: str
     semi_sync: bool
@@ -46,15 +49,15 @@ MODES = (
 
 
 class Switch:
-    """The primary and its acknowledgers, and the three settings of theirs that are changed."""
+    """Changes the three settings of a mode on the primary and its semi-sync replicas."""
 
     def __init__(self, pool: Members, primary: str, replicas: Sequence[str]) -> None:
         self.primary = pool.session(primary)
         self.replicas = [pool.session(name) for name in replicas]
 
     def to(self, mode: Mode) -> None:
-        """Nothing is under way any more, and from now on commits are made that way."""
-        self.quiet()
+        """Wait for the replicas to catch up, then switch to the mode."""
+        self.wait_for_replicas()
         for replica in self.replicas:
             replica.execute("SET GLOBAL sync_relay_log = %s", (mode.sync_relay_log,), within=STATEMENT)
         value = "ON" if mode.semi_sync else "OFF"
@@ -66,15 +69,15 @@ class Switch:
             time.sleep(0.05)
 
     def compress(self, on: bool) -> None:
-        """For sessions that begin from now on."""
+        """Turn binlog transaction compression on or off for new sessions."""
         self.primary.execute(f"SET GLOBAL binlog_transaction_compression = {int(on)}", within=STATEMENT)
 
     def compresses(self) -> bool:
         row = self.primary.one("SELECT @@GLOBAL.binlog_transaction_compression AS compresses", within=STATEMENT)
         return bool(row["compresses"])
 
-    def quiet(self) -> None:
-        """Wait until every acknowledger has executed what the primary has."""
+    def wait_for_replicas(self) -> None:
+        """Wait until every semi-sync replica has executed the primary's transactions."""
         row = self.primary.one("SELECT @@GLOBAL.gtid_executed AS gtids", within=STATEMENT)
         gtids = str(GtidSet.parse(str(row["gtids"])))
 
@@ -84,12 +87,12 @@ class Switch:
             return not int(late["late"] or 0)
 
         work = {replica.name: (lambda replica=replica: caught_up(replica)) for replica in self.replicas}
-        behind = [name for name, done in in_parallel(work, within=_CATCH_UP + STATEMENT).items() if done is not True]
-        if behind:
-            raise HarnessError(f"{', '.join(behind)} did not catch up within {_CATCH_UP:g} s")
+        lagging = [name for name, done in in_parallel(work, within=_CATCH_UP + STATEMENT).items() if done is not True]
+        if lagging:
+            raise HarnessError(f"{', '.join(lagging)} did not catch up within {_CATCH_UP:g} s")
 
     def syncs(self) -> int:
-        """Calls that are neither reads nor writes (mostly fsync) on the first acknowledger's relay log, so far."""
+        """Return the number of miscellaneous I/O calls (mostly fsync) on the first semi-sync replica's relay log."""
         return int(self.replicas[0].one(_SYNCS, within=STATEMENT)["number"])
 
     def _status(self, name: str) -> str:
@@ -103,7 +106,7 @@ class Switch:
 
 @contextmanager
 def switched(cluster: Cluster, primary: str, others: Sequence[str]) -> Iterator[Switch]:
-    """Settings may be changed inside; afterwards they are what they were, however it ends."""
+    """Allow mode changes inside the block, and restore the settings afterwards, also on an error."""
     pool = Members(cluster.access.members, cluster.access.admin, connect_within=STATEMENT)
     switch = Switch(pool, primary, others)
     compressed = switch.compresses()
@@ -111,19 +114,19 @@ def switched(cluster: Cluster, primary: str, others: Sequence[str]) -> Iterator[
         yield switch
     finally:
         pool.close()
-        _put_back(cluster, primary, others, compressed)
+        _restore_settings(cluster, primary, others, compressed)
         cluster.mend()
 
 
-def _put_back(cluster: Cluster, primary: str, others: Sequence[str], compressed: bool) -> None:
-    """On new connections: the ones before may have been interrupted in the middle of a statement."""
+def _restore_settings(cluster: Cluster, primary: str, others: Sequence[str], compressed: bool) -> None:
+    """Restore the settings on new connections, because the old ones may have been interrupted mid-statement."""
     pool = Members(cluster.access.members, cluster.access.admin, connect_within=STATEMENT)
     try:
         switch = Switch(pool, primary, others)
         disk = cluster.access.acknowledgement == "disk"
         switch.compress(compressed)
-        switch.to(Mode("as it was", True, 1 if disk else 10000))
+        switch.to(Mode("original", True, 1 if disk else 10000))
     except HaError as error:
-        raise HarnessError(f"settings could not be put back, run the playbook site: {error}") from error
+        raise HarnessError(f"cannot restore the settings: {error}. Run the site playbook.") from error
     finally:
         pool.close()

@@ -1,7 +1,7 @@
-"""pt-table-checksum 3.7 of Debian sid, for a comparison: fetched beside the system, never installed.
+"""pt-table-checksum 3.7 from Debian sid, as a baseline. It is unpacked into a directory and never installed.
 
-Installing it where a server runs would take the server away. Its packages are unpacked into a directory; the Perl
-modules are those of the machine's own Debian, for they have to fit its Perl.
+Installing it on a host with a server would remove the server package. The Perl modules come from the machine's own
+Debian release, because they must match its Perl.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ _SOURCE = re.compile(r"^(?:URIs:|deb(?:\s+\[[^]]*\])?)\s+(\S*/debian/?)(?:\s|$)"
 
 
 def mirror(texts: list[str]) -> str:
-    """The machine's own Debian mirror, from its apt configuration. Pure.
+    """Return the machine's Debian mirror from its apt configuration. Pure.
 
     :raises HarnessError: there is none.
     """
@@ -28,12 +28,12 @@ def mirror(texts: list[str]) -> str:
         found = _SOURCE.search(text)
         if found:
             return found[1]
-    raise HarnessError("apt knows no Debian mirror")
+    raise HarnessError("the apt configuration has no Debian mirror")
 
 
 @dataclass(frozen=True)
 class Checksummed:
-    """One line of its table. ``seconds`` are its own, without the start of Perl."""
+    """One row of the tool's output. ``seconds`` is the time that it reports, which excludes Perl startup."""
 
     errors: int
     rows: int
@@ -43,21 +43,22 @@ class Checksummed:
 
 
 def parse(output: str) -> list[Checksummed]:
-    """Its table: TS ERRORS DIFFS ROWS DIFF_ROWS CHUNKS SKIPPED TIME TABLE. Pure."""
+    """Parse the tool's output table: TS ERRORS DIFFS ROWS DIFF_ROWS CHUNKS SKIPPED TIME TABLE. Pure."""
     lines = re.findall(r"^\d\d-\d\dT\S+\s+(\d+)\s+\d+\s+(\d+)\s+\d+\s+(\d+)\s+\d+\s+([\d.]+)\s+(\S+)$", output, re.M)
     return [Checksummed(int(line[0]), int(line[1]), int(line[2]), float(line[3]), line[4]) for line in lines]
 
 
 class PtTableChecksum:
-    """``PtTableChecksum.fetched(directory)``, then ``run`` as often as you like."""
+    """The tool. Create it with ``PtTableChecksum.fetched(directory)``, then call ``run`` repeatedly."""
 
     def __init__(self, root: Path) -> None:
         self._root = root
 
     @classmethod
     def fetched(cls, directory: Path) -> PtTableChecksum:
-        """
-        :raises HarnessError: it cannot be had, and what apt said.
+        """Return the tool, downloading it if necessary.
+
+        :raises HarnessError: it is unavailable; the message includes apt's output.
         """
         tool = cls(directory / "root")
         if not tool._program.exists():
@@ -73,11 +74,11 @@ class PtTableChecksum:
         return self._call("--version").strip()
 
     def run(self, address: tuple[str, int], defaults: Path, schema: str, table: str) -> tuple[list[Checksummed], str]:
-        """One table on one server; its results, and all that it said.
+        """Checksum one table on one server. Return the parsed results and the complete output.
 
         :param defaults: an option file with user and password.
         """
-        said = self._call(
+        output = self._call(
             f"h={address[0]},P={address[1]},F={defaults}",
             f"--tables={schema}.{table}",
             f"--replicate={schema}.checksums",
@@ -85,11 +86,11 @@ class PtTableChecksum:
             "--no-check-binlog-format",
             "--no-version-check",
             "--chunk-time=0.5",
-            # Or every replica would checksum it as well, at the same time.
+            # Otherwise every replica would checksum the table at the same time.
             "--set-vars=sql_log_bin=0",
             check=False,
         )
-        return parse(said), said
+        return parse(output), output
 
     def _call(self, *arguments: str, check: bool = True) -> str:
         version = subprocess.run(
@@ -119,15 +120,15 @@ def _fetch(directory: Path) -> None:
     keyring = "/usr/share/keyrings/debian-archive-keyring.gpg"
     (directory / "sources.list").write_text(f"deb [signed-by={keyring}] {source} sid main\n")
     (directory / "status").write_text("")
-    apart = [
+    isolated_options = [
         f"-oDir::Etc::sourcelist={directory}/sources.list", "-oDir::Etc::sourceparts=-",
         f"-oDir::State::lists={directory}/lists", f"-oDir::Cache={directory}/cache",
         f"-oDir::State::status={directory}/status", "-oAcquire::Check-Valid-Until=false",
     ]  # fmt: skip
     packages = directory / "packages"
     for command in (
-        ["apt-get", *apart, "update"],
-        ["apt-get", *apart, "download", TOOL],
+        ["apt-get", *isolated_options, "update"],
+        ["apt-get", *isolated_options, "download", TOOL],
         ["apt-get", "download", *MODULES],
     ):
         _command(command, packages)

@@ -1,4 +1,4 @@
-"""Where the time of a failover goes: the procedure's own phases, then the keeper, then the clients."""
+"""The time breakdown of a failover: its own phases, then the keeper, then the clients."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from harness.keeper import Taking
 
 
 class Phases:
-    """Milliseconds by phase, of one run after the other."""
+    """Milliseconds per phase, accumulated over runs."""
 
     def __init__(self) -> None:
         self._samples: dict[str, list[float]] = defaultdict(list)
@@ -28,21 +28,25 @@ class Phases:
         first_at: float,
         more: Mapping[str, float] | None = None,
     ) -> dict[str, float]:
-        """One run. Moments in seconds since the epoch.
+        """Add one run. Timestamps are in epoch seconds.
 
-        Besides the procedure's own phases: ``between`` (what lies between its phases: deciding and the journal's
-        fsyncs), ``promoted`` (from the start until the term row was acknowledged), ``noticed`` (from there until the
-        keeper knew it), ``address`` (from there until it had taken the address), ``client`` (from there until the first
-        acknowledged write), ``procedure`` (all of it, with the look afterwards, which nobody waits for).
+        In addition to the failover's own phases:
 
-        :param more: what came before, in milliseconds.
+        * ``between``: the time between its phases (planning, and the fsyncs of the failover journal).
+        * ``promoted``: from the start until the membership record was acknowledged.
+        * ``noticed``: from then until the keeper saw it.
+        * ``address``: from then until the keeper had acquired the VIP.
+        * ``client``: from then until the first acknowledged write.
+        * ``procedure``: the whole failover, including the final check, which clients do not wait for.
+
+        :param more: earlier phases, in milliseconds.
         """
         values: dict[str, float] = dict(more or {})
         for phase in report.phases:
             values[phase["name"]] = values.get(phase["name"], 0.0) + phase["duration_ms"]
         promoted = (report.promoted_at - began) * 1000
-        term_row_at = (report.promoted_at - report.started_at) * 1000
-        before = [phase["duration_ms"] for phase in report.phases if phase["start_ms"] < term_row_at]
+        record_at = (report.promoted_at - report.started_at) * 1000
+        before = [phase["duration_ms"] for phase in report.phases if phase["start_ms"] < record_at]
         values["between"] = max(promoted - sum(before), 0.0)
         values["promoted"] = promoted
         if taking is not None:

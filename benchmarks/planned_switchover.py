@@ -1,8 +1,9 @@
-"""A planned switchover: how long nobody could write, as the application saw it and as the servers did.
+"""A planned switchover: the write outage as seen by the application and by the servers.
 
-``planned_switchover``: from the last acknowledgement by the old primary to the first by the new one, through the
-virtual address. ``planned_switchover_blocked``: from the moment writes are refused on the old primary to the term row
-that opens the new one, without keeper and clients.
+``planned_switchover``: from the old primary's last acknowledgement to the new primary's first, through the VIP.
+
+``planned_switchover_blocked``: from blocking writes on the old primary to the membership record that opens the new one.
+This excludes the keeper and the clients.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ from harness.writer import Writer
 
 NAME = "planned_switchover"
 TARGET = 150.0
-LEAST_BEFORE, LEAST_AFTER = 100, 20
+MIN_COMMITS_BEFORE, MIN_COMMITS_AFTER = 100, 20
 
 
 def run(cluster: Cluster, runs: int, quick: bool) -> Sequence[Result]:
@@ -60,11 +61,11 @@ BLOCKED = ("block", "drain", "arm", "open", "term")
 def _sample(cluster: Cluster, phases: Phases) -> tuple[float, float]:
     old = cluster.primary()
     with Writer(cluster.access) as writer:
-        writer.wait(old.server_uuid, LEAST_BEFORE, 60)
+        writer.wait(old.server_uuid, MIN_COMMITS_BEFORE, 60)
         began = time.time()
         report = cluster.fail_over(PLANNED)
         ended = time.time()
-        first = writer.wait(report.new_primary_uuid, LEAST_AFTER, 30)[0]
+        first = writer.wait(report.new_primary_uuid, MIN_COMMITS_AFTER, 30)[0]
     last = writer.acknowledged(old.server_uuid)[-1]
     phases.add(
         report,
@@ -77,7 +78,7 @@ def _sample(cluster: Cluster, phases: Phases) -> tuple[float, float]:
 
 
 def blocked_ms(report: Report) -> float:
-    """From the beginning of the phase ``block`` to the end of the phase ``term``."""
+    """Return the time from the start of the ``block`` phase to the end of the ``term`` phase."""
     phases = {phase["name"]: phase for phase in report.phases}
     term = phases["term"]
     return float(term["start_ms"] + term["duration_ms"] - phases["block"]["start_ms"])

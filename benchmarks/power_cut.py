@@ -1,7 +1,7 @@
-"""All hosts lose their power, the manager's too: from the second mysqld that answers again to the first write.
+"""A power cut on all hosts, including the manager's: the time from the second mysqld responding to the first write.
 
-With two of three a majority is there. The first write is one that an application was told OK for, through the virtual
-address. Nobody helps. ``second_mysqld``, in ``phases``: how long after the cut that one answered.
+Two of three servers are a quorum. The first write is the first one acknowledged to an application through the VIP. No
+operator intervenes. ``second_mysqld`` in ``phases`` is the time from the power cut until that mysqld responded.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import Ha
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Login, Session
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import Member
 
-from benchmarks.collected import Collected
+from benchmarks.collected import SampleCollector
 from benchmarks.figures import Series
 from benchmarks.result import Result
 from harness.cluster import Cluster
@@ -25,16 +25,16 @@ from harness.writer import Writer
 NAME = "power_cut"
 TARGET = 3.0
 GONE = "host_gone"
-LEAST_BEFORE, LEAST_AFTER = 100, 20
+MIN_COMMITS_BEFORE, MIN_COMMITS_AFTER = 100, 20
 WITHIN = 120.0
-_LOOK_AGAIN = 0.05
+_POLL_INTERVAL = 0.05
 
 
 def run(cluster: Cluster, runs: int, quick: bool) -> Iterator[Result]:
     cluster.mend()
     version = cluster.primary().version
     answers: list[float] = []
-    collected = Collected(NAME, "s", runs, TARGET)
+    collected = SampleCollector(NAME, "s", runs, TARGET)
     for _number in range(runs):
         collected.take(lambda: _once(cluster, answers), cluster.mend)
     yield collected.result(version, {"second_mysqld": Series("s", tuple(answers))})
@@ -44,41 +44,41 @@ def _once(cluster: Cluster, answers: list[float]) -> tuple[float, str]:
     members, hosts = cluster.access.members, cluster.hosts
     names = [*(member.name for member in members), CONTROL_HOST]
     with Writer(cluster.access) as writer, ThreadPoolExecutor(len(names) + len(members)) as pool:
-        writer.wait(cluster.primary().server_uuid, LEAST_BEFORE, 60)
+        writer.wait(cluster.primary().server_uuid, MIN_COMMITS_BEFORE, 60)
         try:
             list(pool.map(lambda name: hosts.inject(name, GONE), names))
-            cut = time.time()
-            answering = [pool.submit(_answers, member, cluster.access.admin) for member in members]
+            power_cut_at = time.time()
+            answering = [pool.submit(_first_login, member, cluster.access.admin) for member in members]
         finally:
             list(pool.map(lambda name: hosts.heal(name, GONE), names))
         second = sorted(each.result() for each in answering)[1]
-        first = _first_write(writer, cut)
-    answers.append(second - cut)
-    return first - second, f"the second mysqld answered {second - cut:.1f} s after the cut"
+        first = _first_write(writer, power_cut_at)
+    answers.append(second - power_cut_at)
+    return first - second, f"the second mysqld responded {second - power_cut_at:.1f} s after the power cut"
 
 
-def _answers(member: Member, admin: Login) -> float:
-    """The moment at which a server lets somebody in again, in seconds since the epoch.
+def _first_login(member: Member, admin: Login) -> float:
+    """Return when a server accepts a login again, in epoch seconds.
 
-    :raises HarnessError: it does not.
+    :raises HarnessError: it does not within the timeout.
     """
     ends = time.monotonic() + WITHIN
     while time.monotonic() < ends:
         try:
             Session.connect(member.name, member.host, member.replication_port, admin, within=1.0).close()
         except HaError:
-            time.sleep(_LOOK_AGAIN)
+            time.sleep(_POLL_INTERVAL)
         else:
             return time.time()
-    raise HarnessError(f"{member.name} does not answer {WITHIN:g} s after the power cut")
+    raise HarnessError(f"{member.name} is still unreachable {WITHIN:g} s after the power cut")
 
 
-def _first_write(writer: Writer, cut: float) -> float:
-    """When the first client was told OK after the cut, in seconds since the epoch."""
+def _first_write(writer: Writer, power_cut_at: float) -> float:
+    """Return when the first write after the power cut was acknowledged, in epoch seconds."""
     ends = time.monotonic() + WITHIN
     while time.monotonic() < ends:
-        after = [line for line in writer.elsewhere("") if line["ended_wall"] > cut]
-        if len(after) >= LEAST_AFTER:
+        after = [line for line in writer.elsewhere("") if line["ended_wall"] > power_cut_at]
+        if len(after) >= MIN_COMMITS_AFTER:
             return float(after[0]["ended_wall"])
-        time.sleep(_LOOK_AGAIN)
-    raise HarnessError(f"nobody could write within {WITHIN:g} s of the power cut")
+        time.sleep(_POLL_INTERVAL)
+    raise HarnessError(f"no client could write within {WITHIN:g} s of the power cut")

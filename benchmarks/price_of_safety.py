@@ -1,12 +1,14 @@
-"""What an acknowledgement costs: throughput and commit latency of three ways to commit, side by side.
+"""The cost of semi-sync acknowledgements: throughput and commit latency of three commit modes.
 
-``async``: the primary waits for nobody, sync_relay_log=10000 as MySQL has it. ``memory``: AFTER_SYNC, the acknowledgers
-write to their relay logs and do not fsync (sync_relay_log=10000). ``disk``: AFTER_SYNC, and every acknowledgement is on
-the acknowledger's disk (sync_relay_log=1). ``memory_plain`` and ``disk_plain`` are the same without compressing
-transactions in the binary log, which makes five events of each instead of two. Single-row INSERTs that commit by
-themselves, straight to the primary (without semi-sync the keeper rightly lets the virtual address go).
+* ``async``: the primary does not wait; sync_relay_log=10000, MySQL's default.
+* ``memory``: AFTER_SYNC; the semi-sync replicas write their relay logs without fsync (sync_relay_log=10000).
+* ``disk``: AFTER_SYNC; every acknowledged transaction is on the semi-sync replica's disk (sync_relay_log=1).
 
-They are changed at run time, by SET GLOBAL, between short samples in the order ABCABC..., and put back at the end.
+``memory_plain`` and ``disk_plain`` are the same without binlog transaction compression, so each transaction is five
+events instead of two. The load is single-row autocommit INSERTs sent directly to the primary, because without semi-sync
+the keeper correctly releases the VIP.
+
+The modes are switched with SET GLOBAL between short samples, in the order ABCABC..., and restored at the end.
 """
 
 from __future__ import annotations
@@ -33,7 +35,7 @@ NAME = "price_of_safety"
 CLIENTS = (1, 8, 32)
 SECONDS, QUICK_SECONDS = 3.0, 1.0
 CLIENT_LIMIT = 0.5
-"""Share of a core that the busiest client process may use; above that the figure may be the client's."""
+"""The share of a core that the busiest client process may use. Above it, the result may be client-bound."""
 
 
 @dataclass
@@ -55,7 +57,7 @@ def run(cluster: Cluster, runs: int, quick: bool) -> Sequence[Result]:
         for count in CLIENTS:
             with _connected(switch, member, cluster, count) as sets:
                 for clients in sets.values():
-                    clients.insert(seconds)  # the first sample would pay for cold caches
+                    clients.insert(seconds)  # warm up the caches
                 for number, mode in interleaved(MODES, runs):
                     switch.to(mode)
                     syncs = switch.syncs()
@@ -77,8 +79,10 @@ def run(cluster: Cluster, runs: int, quick: bool) -> Sequence[Result]:
 
 @contextmanager
 def _connected(switch: Switch, primary: Member, cluster: Cluster, count: int) -> Iterator[dict[bool, Clients]]:
-    """The clients that compress and those that do not: a session takes the value that is global when it begins, and
-    only an administrator changes it there."""
+    """Connect one set of clients with compression and one without.
+
+    A session takes the global value when it starts, and only an administrator can change it within the session.
+    """
     with ExitStack() as stack:
         sets = {}
         for compressed in (False, True):
@@ -119,7 +123,7 @@ def _result(mode: Mode, clients: int, one: _Measured, version: str, started_at: 
 
 @contextmanager
 def bench_table(cluster: Cluster, primary: Member) -> Iterator[None]:
-    """Made by the account that uses it, and gone afterwards."""
+    """Create the table with the account that uses it, and drop it afterwards."""
     session = Session.connect(
         primary.name, primary.host, primary.replication_port, cluster.access.writer, within=STATEMENT
     )

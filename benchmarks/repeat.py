@@ -1,4 +1,4 @@
-"""The same thing again and again, each time on a cluster that is whole; what was refused is said, not hidden."""
+"""Repeats a measurement, each time on a healthy cluster. Refusals are reported in the notes."""
 
 from __future__ import annotations
 
@@ -12,10 +12,10 @@ from harness.progress import say
 
 
 def repeat(cluster: Cluster, name: str, runs: int, once: Callable[[], str]) -> tuple[list[Condition], list[str]]:
-    """Call ``once``, which says what it measured in a line, until it has succeeded so many times.
+    """Call ``once``, which returns a progress line, until it has succeeded ``runs`` times.
 
     :returns: the machine's condition during each success, and a note for each failure.
-    :raises HaError: more than a quarter as many failures as runs.
+    :raises HaError: the failures exceed a quarter of the runs.
     """
     conditions: list[Condition] = []
     notes: list[str] = []

@@ -1,7 +1,7 @@
-"""Restores: how fast the stream is executed and searched, a backup is verified, and one table is back.
+"""Restore speed: replaying and searching the archived binlog, verifying a backup, and restoring a single table.
 
-The source is a server of its own on the lab's backup host, with the collection's settings; it is idle while anything is
-measured. The repository is compressed. Times are taken there, without Ansible.
+The source is a dedicated server on the lab's backup host, with the collection's settings, and is idle during
+measurements. The repository is compressed. Times are taken on that host, without Ansible.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from typing import Any
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server import schema
 
 from benchmarks.figures import HIGHER, LOWER, Series
-from benchmarks.interleave import there_and_back
+from benchmarks.interleave import alternating
 from benchmarks.result import Result
 from harness.backup_host import HOST, Backups, backed_up, install_mydumper, source
 from harness.cluster import Cluster
@@ -27,8 +27,8 @@ from harness.side_server import Server, running
 NAME = "restore"
 REPLAY_TARGET, VERIFICATION_TARGET, SEARCH_TARGET = 1.5, 180.0, 10.0
 _CLIENTS = 4
-_HASTY = {"sync_binlog": "0", "innodb_flush_log_at_trx_commit": "0", "innodb_doublewrite": "OFF"}
-"""Nobody kills the source."""
+_NOT_DURABLE = {"sync_binlog": "0", "innodb_flush_log_at_trx_commit": "0", "innodb_doublewrite": "OFF"}
+"""The source is never killed, so it needs no durability."""
 _TABLES = (
     *schema.CREATE,
     "CREATE DATABASE bench",
@@ -47,7 +47,7 @@ _TABLES = (
 
 @dataclass(frozen=True)
 class Sizes:
-    """Transactions that are executed; MB of log that is searched, of data that are verified, and around one table."""
+    """Transactions to replay; MB of binlog to search, of data to verify, and of data around the single table."""
 
     transactions: int
     log: int
@@ -64,12 +64,12 @@ class _Bench:
         self._conditions: list[Condition] = []
         self._started_at = time.time()
 
-    def _once(self, job: str, **said: Any) -> dict[str, Any]:
+    def _once(self, job: str, **options: Any) -> dict[str, Any]:
         with Watch() as watch:
-            found = self._backups.do(job, **said)
+            found = self._backups.do(job, **options)
         self._backups.do("remove")
         self._conditions.append(watch.condition)
-        say(f"{NAME}: {job} {said}: {found['seconds']:.1f} s {found.get('phases', '')}")
+        say(f"{NAME}: {job} {options}: {found['seconds']:.1f} s {found.get('phases', '')}")
         return found
 
     def _result(
@@ -87,7 +87,7 @@ class _Bench:
         return self._result(name, Series("s", tuple(each["seconds"] for each in found), LOWER), target, parts, note)
 
     def _fill(self, table: str, width: int, megabytes: int) -> None:
-        """Past the log: the next full backup has it."""
+        """Fill a table with binary logging off. The next full backup includes the rows."""
         rows, step = megabytes * 1_000_000 // width, 20_000_000 // width
         for first in range(0, rows, step):
             self._server.sql(
@@ -101,7 +101,7 @@ class _Bench:
             self._server.sql("CALL bench.log(20000)")
         self._server.sql("DROP TABLE bench.logged", "FLUSH BINARY LOGS", "CREATE DATABASE later")
         self._backups.catch_up(self._server)
-        # This one waits until the last file is compressed.
+        # This first search waits until the last file is compressed.
         self._backups.do("find", table="bench.logged")
 
         def once() -> Mapping[str, Any]:
@@ -123,10 +123,10 @@ class _Bench:
             )
         self._backups.catch_up(self._server)
         seconds: dict[str, list[float]] = {"relay_logs": [], "mysqlbinlog": []}
-        for _number, way in there_and_back(list(seconds), self._runs):
-            seconds[way].append(self._once("restore", replay=way)["phases"]["executing"])
+        for _number, method in alternating(list(seconds), self._runs):
+            seconds[method].append(self._once("restore", replay=method)["phases"]["executing"])
         ratios = tuple(plain / ours for ours, plain in zip(*seconds.values(), strict=True))
-        parts = {way: Series("s", tuple(samples)) for way, samples in seconds.items()}
+        parts = {method: Series("s", tuple(samples)) for method, samples in seconds.items()}
         note = f"{transactions} transactions of an INSERT and an UPDATE, by {_CLIENTS} clients"
         return self._result("replay", Series("1", ratios, HIGHER), REPLAY_TARGET, parts, note)
 
@@ -137,7 +137,7 @@ class _Bench:
         def once() -> Mapping[str, Any]:
             found = self._once("verify", backup=name)
             if found["verdict"] != "pass":
-                raise HarnessError(f"the backup was not verified: {found['verdict']}")
+                raise HarnessError(f"backup verification failed: {found['verdict']}")
             return found
 
         return self._timed("verification", VERIFICATION_TARGET, f"a clone of {megabytes} MB in rows of 256 bytes", once)
@@ -151,16 +151,16 @@ class _Bench:
         def once() -> Mapping[str, Any]:
             found = self._once("restore", tables=["bench.orders"])
             if not found["tables"]:
-                raise HarnessError("everything was restored")
+                raise HarnessError("the whole backup was restored instead of one table")
             return found
 
-        return self._timed("one_table", None, f"of a dump of {full['data_bytes'] // 1_000_000} MB", once)
+        return self._timed("one_table", None, f"from a dump of {full['data_bytes'] // 1_000_000} MB", once)
 
 
 def run(cluster: Cluster, runs: int, quick: bool) -> Iterator[Result]:
     sizes, hosts = QUICK_SIZES if quick else SIZES, cluster.hosts
     install_mydumper(hosts)
-    with running(hosts, HOST, "source", source(1, **_HASTY)) as server, backed_up(hosts, server) as backups:
+    with running(hosts, HOST, "source", source(1, **_NOT_DURABLE)) as server, backed_up(hosts, server) as backups:
         server.sql(*_TABLES)
         bench = _Bench(server, backups, runs)
         yield bench.search(sizes.log)

@@ -1,4 +1,4 @@
-"""One figure and everything that is needed to judge it: as a JSON file, and as a line of the table."""
+"""One benchmark result with the context needed to evaluate it, as a JSON file and as a table row."""
 
 from __future__ import annotations
 
@@ -18,9 +18,11 @@ HEADINGS = ("name", "unit", "runs", "median", "p90", "worst", "target", "met", "
 
 @dataclasses.dataclass
 class Result:
-    """``conditions``: of each sample, in their order. ``phases``: parts of the figure, or what explains it.
+    """One benchmark result.
 
-    ``target``: for nine of ten samples. ``target_median``: for the median (lower is better), where that has its own.
+    ``conditions``: the machine's condition during each sample. ``phases``: components of the result, or values that
+    explain it. ``target`` applies to the 90th percentile, and the optional ``target_median`` to the median (lower is
+    better). ``must``: missing the target fails the command.
     """
 
     name: str
@@ -36,7 +38,7 @@ class Result:
 
     @property
     def met(self) -> bool | None:
-        """None without a target, or without a sample. With a target for the median both count."""
+        """Return whether all targets are met, or None without a target or without samples."""
         if self.target is None or not self.series.samples:
             return None
         median_met = self.target_median is None or self.series.median <= self.target_median
@@ -44,7 +46,7 @@ class Result:
 
     @property
     def failed(self) -> bool:
-        """A promise was broken; where nothing ``must`` be met, a target that was missed is only said."""
+        """Return whether a mandatory (``must``) target was missed. Other missed targets are only reported."""
         return self.must and self.met is False
 
     def as_dict(self) -> dict[str, Any]:
@@ -63,7 +65,7 @@ class Result:
         }
 
     def write(self, directory: Path) -> Path:
-        """Replace the file as a whole: whoever reads it sees the old one or the new one."""
+        """Replace the result's file atomically."""
         directory.mkdir(parents=True, exist_ok=True)
         path = directory / f"{self.name}.json"
         fresh = path.with_suffix(f".{os.getpid()}.tmp")
@@ -73,14 +75,14 @@ class Result:
 
 
 def table(documents: Sequence[Mapping[str, Any]]) -> str:
-    """The results as lines of equal columns."""
+    """Format the results as a table with aligned columns."""
     rows = [HEADINGS, *(_cells(document) for document in documents)]
     widths = [max(len(row[column]) for row in rows) for column in range(len(HEADINGS))]
     return "\n".join("  ".join(_aligned(row, widths)).rstrip() for row in rows)
 
 
 def _aligned(row: Sequence[str], widths: Sequence[int]) -> list[str]:
-    """Words (the first two columns) to the left, numbers to the right."""
+    """Align the first two columns (text) left and the numbers right."""
     cells = list(zip(row, widths, strict=True))
     return [cell.ljust(width) for cell, width in cells[:2]] + [cell.rjust(width) for cell, width in cells[2:]]
 
@@ -100,7 +102,7 @@ def _cells(document: Mapping[str, Any]) -> tuple[str, ...]:
 
 
 def _targets(median: float | None, p90: float | None) -> str:
-    """One number, or that for the median and that for nine of ten."""
+    """Format the target, or the median and 90th percentile targets if there are both."""
     return _number(p90) if median is None else f"{_number(median)}/{_number(p90)}"
 
 

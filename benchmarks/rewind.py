@@ -1,11 +1,13 @@
-"""The old primary is rewound: from the moment its mysqld is told to start until the primary's table says ``verified``.
+"""Rewinding the old primary: the time from starting its mysqld until the primary's table shows ``verified``.
 
-Commits wait for their acknowledgement, the primary is killed (-9), another server is promoted; then the unit is
-started. In the figure: the restart gate (asking the peers, archiving, cutting), crash recovery, following the new
-primary, comparing the rows. At three sizes of data, the smallest first; ``rewind_growth`` is how much longer it takes
-with the most than with the least data. What waits is the same each time. The actors are those of the drill ``rewind``.
+While commits wait for their acknowledgement, the primary is killed (kill -9) and another server is promoted. The old
+primary's unit is then started. The result includes the pre-start check (polling the peers, archiving, truncating the
+binlog), crash recovery, replicating from the new primary and comparing the rows.
 
-    python -m benchmarks.rewind --sizes 500 2000 5000 --runs 10      # the issue's 5 GB
+It is measured at three data sizes, smallest first, with the same waiting commits. ``rewind_growth`` is the time at the
+largest size divided by that at the smallest. The steps are those of the ``rewind`` drill.
+
+    python -m benchmarks.rewind --sizes 500 2000 5000 --runs 10      # 5 GB
 """
 
 from __future__ import annotations
@@ -36,7 +38,7 @@ QUICK_SIZES = (20, 40, 80)
 """Megabytes."""
 TARGET = 6.0
 GROWTH = 1.25
-"""More than a machine's own spread between two medians, far less than what a copy of the data would take."""
+"""Above the machine's normal variation between two medians, and far below what copying the data would take."""
 WAITING = 20
 
 
@@ -52,7 +54,7 @@ def measure(cluster: Cluster, runs: int, sizes: Sequence[int]) -> Sequence[Resul
     started: dict[int, list[float]] = {}
     conditions: dict[int, list[Condition]] = {}
     started_at = time.time()
-    with manager.kept_out(cluster), ballast.gone_afterwards(cluster):
+    with manager.kept_out(cluster), ballast.dropped_afterwards(cluster):
         for size in sorted(sizes):
             ballast.fill(cluster, size)
             for number in range(runs):
@@ -85,18 +87,18 @@ def _growth(found: dict[int, list[float]], conditions: list[Condition], version:
         conditions,
         version,
         target=GROWTH,
-        notes=[f"medians, {max(found)} MB over {min(found)} MB"],
+        notes=[f"median at {max(found)} MB divided by median at {min(found)} MB"],
         started_at=started_at,
     )
 
 
 def growth(found: dict[int, list[float]]) -> tuple[float, ...]:
-    """The median of the largest over that of the smallest: one number. Pure."""
+    """Return the median at the largest size divided by that at the smallest, as a single sample. Pure."""
     return (statistics.median(found[max(found)]) / statistics.median(found[min(found)]),)
 
 
 def _sample(cluster: Cluster) -> tuple[float, float]:
-    """Seconds until verified, and until systemd said that mysqld is ready; from the order to start."""
+    """Return the seconds from the start command until verified, and until systemd reported mysqld as ready."""
     stage = Stage(cluster)
     try:
         stage.rows()
@@ -123,9 +125,9 @@ def main() -> int:
     parser.add_argument(
         "--sizes", type=int, nargs="+", default=list(SIZES), help=f"megabytes of data (default {SIZES})"
     )
-    parser.add_argument("--runs", type=int, default=5, help="of each size (default 5)")
+    parser.add_argument("--runs", type=int, default=5, help="samples per size (default 5)")
     options = parser.parse_args()
-    return benchmark_session.hold([lambda cluster: measure(cluster, options.runs, options.sizes)])
+    return benchmark_session.run_benchmarks([lambda cluster: measure(cluster, options.runs, options.sizes)])
 
 
 if __name__ == "__main__":

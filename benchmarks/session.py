@@ -1,4 +1,4 @@
-"""One session of benchmarks: on a cluster that is whole, with a table at the end, and everything put back."""
+"""A benchmark session: starts on a healthy cluster, prints a table at the end, and restores the cluster."""
 
 from __future__ import annotations
 
@@ -18,22 +18,21 @@ from lab.errors import LabError
 Benchmark = Callable[[Cluster], Iterable[Result]]
 
 
-def hold(benchmarks: Sequence[Benchmark]) -> int:
-    """Carry them out, one after the other. Returns an exit status: 1 when something could not be done, or a result
-    ``failed``."""
-    # A run that is told to end puts everything back, as on Ctrl-C.
+def run_benchmarks(benchmarks: Sequence[Benchmark]) -> int:
+    """Run the benchmarks in order. Return the exit status: 1 if one could not run or a result ``failed``."""
+    # SIGTERM restores the cluster, as Ctrl-C does.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
-        return _carry_out(benchmarks)
+        return _run_all(benchmarks)
     except (HarnessError, HaError, LabError) as error:
         say(f"{type(error).__name__}: {error}")
         return 1
     except KeyboardInterrupt:
-        say("interrupted; everything was put back")
+        say("interrupted; the cluster was restored")
         return 130
 
 
-def _carry_out(benchmarks: Sequence[Benchmark]) -> int:
+def _run_all(benchmarks: Sequence[Benchmark]) -> int:
     cluster = Cluster.open()
     documents: list[dict[str, Any]] = []
     failed: list[str] = []
@@ -44,7 +43,7 @@ def _carry_out(benchmarks: Sequence[Benchmark]) -> int:
                 documents.append(result.as_dict())
                 failed += [result.name] if result.failed else []
     except KeyboardInterrupt:
-        # In the middle of a measurement, and perhaps of putting its fault back.
+        # A measurement, or the healing of its fault, may have been interrupted.
         cluster.hosts.heal()
         raise
     finally:
@@ -52,5 +51,5 @@ def _carry_out(benchmarks: Sequence[Benchmark]) -> int:
             print(table(documents))
         cluster.mend()
     for name in failed:
-        say(f"{name} FAILED: see its file")
+        say(f"{name} FAILED: see its result file")
     return 1 if failed else 0

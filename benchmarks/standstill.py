@@ -1,9 +1,9 @@
-"""For how long what the manager watches stood still, tick by tick. Pure.
+"""Measures, tick by tick, how long the values that the manager monitors made no progress. Pure.
 
-Two measures of the same. *Counted*: what a verdict compares with its threshold, from the answer that showed the last
-progress to the question whose answer shows the same. A missing answer starts it anew, as it does for the manager.
-*Gap*: from the first answer that showed one state to the first that showed the next, so that no standstill was longer;
-a missing answer ends nothing.
+There are two measures. *Counted* is what a verdict compares with its threshold: the time from the response that showed
+the last progress to the latest poll that shows the same state. A missing response resets it, as in the manager. *Gap*
+is the time from the first response with one state to the first with the next, so it is an upper bound on the stall. A
+missing response does not end a gap.
 """
 
 from __future__ import annotations
@@ -21,8 +21,8 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.verdict 
 
 
 @dataclass
-class Standstill:
-    """Of one quantity of one member. Seconds."""
+class StallTracker:
+    """The stalls of one value on one member, in seconds."""
 
     counted: list[float] = field(default_factory=list)
     gaps: list[float] = field(default_factory=list)
@@ -39,20 +39,21 @@ class Standstill:
 
 
 @dataclass
-class Seen:
-    """``note`` each tick. ``answers``: seconds from question to answer; ``unanswered``: how many there were."""
+class Observations:
+    """All observations; call ``note`` on each tick. ``answers``: response times in seconds. ``unanswered``: a count."""
 
-    silence: dict[str, Standstill] = field(default_factory=dict)
-    heartbeat: Standstill = field(default_factory=Standstill)
+    silence: dict[str, StallTracker] = field(default_factory=dict)
+    heartbeat: StallTracker = field(default_factory=StallTracker)
     answers: list[float] = field(default_factory=list)
     lateness: list[float] = field(default_factory=list)
     verdicts: dict[str, int] = field(default_factory=dict)
     unanswered: int = 0
 
     def note(self, watched: ClusterState, verdict: str, lateness: float) -> None:
-        """
-        :param watched: after this tick was folded in.
-        :param lateness: of this tick, in seconds.
+        """Record one tick.
+
+        :param watched: the state after this tick was recorded.
+        :param lateness: this tick's delay in seconds.
         """
         self.lateness.append(lateness)
         self.verdicts[verdict] = self.verdicts.get(verdict, 0) + 1
@@ -64,7 +65,7 @@ class Seen:
         primary = primary_of(watched)
         for name, mark in reachable_semi_sync_replicas(watched).items():
             if name != primary and isinstance(mark.answer, Sample):
-                found = self.silence.setdefault(name, Standstill())
+                found = self.silence.setdefault(name, StallTracker())
                 found.note(mark.answer.progress, mark.answer.answered_at, mark.answer.asked_at - mark.quiet_from)
         self._heartbeat(watched.marks, primary)
 

@@ -1,7 +1,7 @@
-"""The stream's service, and how late each transaction was: ``python -m benchmarks.stream_lag --config PATH``.
+"""Runs the binlog archiver and records each transaction's lag: ``python -m benchmarks.stream_lag --config PATH``.
 
-From the moment in which the primary wrote it to its log, until it is on this disk: microseconds, a line for each,
-beside the configuration.
+The lag is the time from the primary writing the transaction to its binlog until it is on this disk. It is written in
+microseconds, one line per transaction, to a file next to the configuration.
 """
 
 from __future__ import annotations

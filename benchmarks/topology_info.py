@@ -1,11 +1,11 @@
-"""What it costs to ask many: the time for all answers together over the time of the slowest single answer.
+"""The cost of querying many members: the total time divided by the time of the slowest member.
 
-Both of the same look, with new connections, as ``mysql_topology_info`` does it. A single answer is all that is done for
-one member: connecting with TLS, logging in, the statements of ``read_state``. Asked side by side the ratio is near 1;
-asked one after the other it would be about the number of members.
+Both times come from the same observation, on new connections, as in ``mysql_topology_info``. One member's time covers
+the TLS connection, the login and the statements of ``read_state``. With parallel queries the ratio is close to 1; with
+sequential queries it would be about the number of members.
 
-``slowest_alone`` and ``over_slowest_alone`` compare with members asked while nobody else is: there the processor time
-of this process and of the servers shows, which on one small machine grows with the number of members.
+``slowest_alone`` and ``over_slowest_alone`` compare with members that are queried one at a time. They reveal the CPU
+time of this process and of the servers, which on one small machine grows with the number of members.
 """
 
 from __future__ import annotations
@@ -35,28 +35,28 @@ def names(count: int) -> str:
 
 
 def multiplied(members: Sequence[Member], count: int) -> tuple[Member, ...]:
-    """That many members: the given ones again and again, under names of their own."""
+    """Return ``count`` members by repeating the given ones under distinct names."""
     return tuple(dataclasses.replace(members[number % len(members)], name=f"m{number + 1}") for number in range(count))
 
 
 def over(count: int) -> Callable[[Cluster, int, bool], Sequence[Result]]:
-    """The benchmark over so many members."""
+    """Return the benchmark for ``count`` members."""
 
     def run(cluster: Cluster, runs: int, quick: bool) -> Sequence[Result]:
         members = multiplied(cluster.access.members, count)
         measured: dict[str, list[float]] = defaultdict(list)
         conditions: list[Condition] = []
         started_at = time.time()
-        _ask(cluster, members)  # the first one pays for imports
+        _query(cluster, members)  # warm-up: the first call pays for imports
         for _number in range(runs):
             with Watch() as watch:
-                alone = max(_ask(cluster, (member,)).elapsed for member in cluster.access.members)
-                look = _ask(cluster, members)
-            measured["ratio"].append(look.elapsed / look.slowest)
-            measured["elapsed"].append(look.elapsed * 1000)
-            measured["slowest"].append(look.slowest * 1000)
+                alone = max(_query(cluster, (member,)).elapsed for member in cluster.access.members)
+                timing = _query(cluster, members)
+            measured["ratio"].append(timing.elapsed / timing.slowest)
+            measured["elapsed"].append(timing.elapsed * 1000)
+            measured["slowest"].append(timing.slowest * 1000)
             measured["slowest_alone"].append(alone * 1000)
-            measured["over_slowest_alone"].append(look.elapsed / alone)
+            measured["over_slowest_alone"].append(timing.elapsed / alone)
             conditions.append(watch.condition)
         ratios = Series("ratio", tuple(measured.pop("ratio")))
         say(f"{names(count)}: {ratios.median:.2f}")
@@ -72,33 +72,33 @@ def over(count: int) -> Callable[[Cluster, int, bool], Sequence[Result]]:
 
 
 @dataclasses.dataclass(frozen=True)
-class _Look:
-    """Seconds: of all answers together, and of the slowest one, connecting included."""
+class _Timing:
+    """Seconds for all members together and for the slowest one, including connecting."""
 
     elapsed: float
     slowest: float
 
 
 class _Timed(Members):
-    """Notes when each member was first turned to."""
+    """Records when each member was first contacted."""
 
     def __init__(self, members: Sequence[Member], cluster: Cluster) -> None:
         super().__init__(members, cluster.access.monitor, connect_within=_WITHIN)
-        self.turned_to: dict[str, float] = {}
+        self.contacted_at: dict[str, float] = {}
 
     def session(self, name: str) -> Session:
-        self.turned_to.setdefault(name, time.monotonic())
+        self.contacted_at.setdefault(name, time.monotonic())
         return super().session(name)
 
 
-def _ask(cluster: Cluster, members: Sequence[Member]) -> _Look:
+def _query(cluster: Cluster, members: Sequence[Member]) -> _Timing:
     pool = _Timed(members, cluster)
     try:
         observation = pool.observe(within=_WITHIN)
     finally:
         pool.close()
-    silent = [name for name, answer in observation.answers.items() if not isinstance(answer, ServerState)]
-    if silent:
-        raise HarnessError(f"no answer from {', '.join(silent)}")
-    slowest = max(answer.answered_at - pool.turned_to[name] for name, answer in observation.answers.items())
-    return _Look(observation.elapsed, slowest)
+    unreachable = [name for name, answer in observation.answers.items() if not isinstance(answer, ServerState)]
+    if unreachable:
+        raise HarnessError(f"no response from {', '.join(unreachable)}")
+    slowest = max(answer.answered_at - pool.contacted_at[name] for name, answer in observation.answers.items())
+    return _Timing(observation.elapsed, slowest)

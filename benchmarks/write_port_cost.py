@@ -3,8 +3,8 @@
 Two sets of clients on the application host connect straight to the primary, one to each port, and take turns in the
 order ABBA. ``insert`` commits single rows. ``select`` runs ``SELECT 1``, where packets are most of the work.
 
-Single pairs vary by more than the target, so the figure is the loss over all pairs together, and ``phases`` has its
-standard error. The primary tracks connections for both ports, so the cost of connection tracking is not in the figure.
+Single pairs vary by more than the target, so the result is the loss over all pairs together, and ``phases`` has its
+standard error. The primary tracks connections for both ports, so the cost of connection tracking is not in the result.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from collections.abc import Iterator, Sequence
 
 from benchmarks.clients import Clients
 from benchmarks.figures import HIGHER, Series
-from benchmarks.interleave import there_and_back
+from benchmarks.interleave import alternating
 from benchmarks.price_of_safety import bench_table
 from benchmarks.result import Result
 from harness.cluster import Cluster
@@ -54,7 +54,7 @@ def run(cluster: Cluster, runs: int, quick: bool) -> Iterator[Result]:
             samples: dict[str, list[float]] = {name: [] for name in ports}
             conditions: list[Condition] = []
             for number in range(runs):
-                # New processes for every run: one set's luck with cores and threads must not count as the port's.
+                # Use new processes for every run, so that one set's scheduling luck is not attributed to the port.
                 with contextlib.ExitStack() as stack:
                     clients = {
                         name: stack.enter_context(Clients(member.host, port, access.writer, CLIENTS, network))
@@ -64,7 +64,7 @@ def run(cluster: Cluster, runs: int, quick: bool) -> Iterator[Result]:
                     for name in order:
                         clients[name].insert(WARM_UP_SECONDS, statement)
                     with Watch() as watch:
-                        for _pair, name in there_and_back(order, PAIRS_PER_RUN):
+                        for _pair, name in alternating(order, PAIRS_PER_RUN):
                             samples[name].append(clients[name].insert(SECONDS, statement).throughput)
                 conditions.append(watch.condition)
                 percent, error = loss(samples[MYSQL_PORT], samples[WRITE_PORT])

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Samples as they come; what failed is said and tried again, and does not go on for ever."""
+"""Collecting samples: a failed attempt is noted and retried, up to a limit."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from benchmarks.collected import Collected, told_at_the_end
+from benchmarks.collected import SampleCollector, deferred_errors
 from harness.errors import HarnessError
 from lab.errors import LabError
 
@@ -19,50 +19,50 @@ def outcomes(*values: float | Exception) -> Callable[[], tuple[float, str]]:
         value = next(left)
         if isinstance(value, Exception):
             raise value
-        return value, "said"
+        return value, "detail"
 
     return once
 
 
 def test_a_failure_is_noted_and_the_sample_taken_again() -> None:
-    one, whole = Collected("manager_kill", "s", 20), []
+    one, cleanups = SampleCollector("manager_kill", "s", 20), []
     once = outcomes(0.4, HarnessError("refused"), 0.6)
     for _number in range(2):
-        one.take(once, lambda: whole.append(True))
+        one.take(once, lambda: cleanups.append(True))
     assert (one.samples, one.notes, len(one.conditions)) == ([0.4, 0.6], ["not counted: refused"], 2)
-    assert len(whole) == 3
+    assert len(cleanups) == 3
 
 
-def test_more_than_a_quarter_of_failures_ends_it() -> None:
-    one = Collected("manager_kill", "s", 4)
+def test_collection_aborts_when_failures_exceed_a_quarter() -> None:
+    one = SampleCollector("manager_kill", "s", 4)
     with pytest.raises(LabError, match="second"):
         one.take(outcomes(HarnessError("first"), LabError("second"), 0.1), lambda: None)
     assert one.failures == 2 and not one.samples
 
 
-def test_a_cluster_that_does_not_become_whole_costs_the_sample() -> None:
-    one = Collected("manager_kill", "s", 8)
-    trouble: list[Exception] = [HarnessError("not lossless")]
+def test_sample_is_discarded_if_the_cluster_cannot_be_restored() -> None:
+    one = SampleCollector("manager_kill", "s", 8)
+    deferred: list[Exception] = [HarnessError("not lossless")]
 
-    def whole() -> None:
-        if trouble:
-            raise trouble.pop()
+    def cleanup() -> None:
+        if deferred:
+            raise deferred.pop()
 
-    one.take(outcomes(0.1, 0.2), whole)
+    one.take(outcomes(0.1, 0.2), cleanup)
     assert one.samples == [0.2]
 
 
-@pytest.mark.parametrize("whole", [None, LabError("the fault could not be healed")])
-def test_an_interruption_ends_it_after_everything_was_put_back_and_is_no_failed_sample(whole: Exception | None) -> None:
-    one, done = Collected("manager_kill", "s", 8), []
+@pytest.mark.parametrize("cleanup_error", [None, LabError("the fault could not be healed")])
+def test_interrupt_propagates_after_cleanup_and_is_not_a_failed_sample(cleanup_error: Exception | None) -> None:
+    one, done = SampleCollector("manager_kill", "s", 8), []
 
     def interrupted() -> tuple[float, str]:
         raise KeyboardInterrupt
 
     def afterwards() -> None:
         done.append("afterwards")
-        if whole:
-            raise whole
+        if cleanup_error:
+            raise cleanup_error
 
     with pytest.raises(KeyboardInterrupt):
         one.take(interrupted, afterwards)
@@ -70,7 +70,7 @@ def test_an_interruption_ends_it_after_everything_was_put_back_and_is_no_failed_
 
 
 def test_both_targets_count() -> None:
-    one = Collected("manager_kill", "s", 2, target=1.2, target_median=0.7)
+    one = SampleCollector("manager_kill", "s", 2, target=1.2, target_median=0.7)
     one.samples += [0.8, 0.9]
     assert one.result("9.7.4").met is False
     one.samples[:] = [0.6, 1.1, 0.6]
@@ -79,20 +79,20 @@ def test_both_targets_count() -> None:
     assert one.result("9.7.4").met is False
 
 
-@pytest.mark.parametrize("trouble", [HarnessError("no more"), KeyboardInterrupt()])
-def test_trouble_is_kept_until_what_there_is_was_written(trouble: BaseException) -> None:
-    with told_at_the_end() as troubles:
-        raise trouble
-    assert troubles == [trouble]
-    with told_at_the_end() as troubles:
+@pytest.mark.parametrize("deferred", [HarnessError("no more"), KeyboardInterrupt()])
+def test_error_is_deferred_until_the_results_are_written(deferred: BaseException) -> None:
+    with deferred_errors() as errors:
+        raise deferred
+    assert errors == [deferred]
+    with deferred_errors() as errors:
         pass
-    assert troubles == []
+    assert errors == []
 
 
-def test_an_interruption_is_not_said_as_trouble(capsys: pytest.CaptureFixture[str]) -> None:
-    with told_at_the_end():
+def test_interrupt_is_not_logged_as_an_error(capsys: pytest.CaptureFixture[str]) -> None:
+    with deferred_errors():
         raise KeyboardInterrupt
     assert "KeyboardInterrupt" not in "".join(capsys.readouterr())
-    with told_at_the_end():
+    with deferred_errors():
         raise HarnessError("no more")
     assert "no more" in "".join(capsys.readouterr())

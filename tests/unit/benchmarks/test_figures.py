@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Percentiles: of samples that were seen, and for figures where more is better the other way round."""
+"""Percentiles are actual samples, and are inverted where higher values are better."""
 
 from __future__ import annotations
 
@@ -21,20 +21,20 @@ def test_nearest_rank(count: int, share: float, expected: int) -> None:
 
 
 @pytest.mark.parametrize(("samples", "share"), [([], 0.5), ([1.0], 1.1), ([1.0], -0.1)])
-def test_nonsense_is_refused(samples: list[float], share: float) -> None:
+def test_invalid_percentile_arguments_are_rejected(samples: list[float], share: float) -> None:
     with pytest.raises(ValueError):
         percentile(samples, share)
 
 
 @given(SAMPLES, st.floats(0, 1))
-def test_a_percentile_was_seen_and_is_not_exceeded_by_that_share(samples: list[float], share: float) -> None:
+def test_percentile_is_a_sample_that_covers_the_share(samples: list[float], share: float) -> None:
     found = percentile(samples, share)
     assert found in samples
     assert sum(sample <= found for sample in samples) >= share * len(samples) - 1e-6
 
 
 @given(SAMPLES)
-def test_worse_is_never_better(samples: list[float]) -> None:
+def test_median_p90_and_worst_are_ordered(samples: list[float]) -> None:
     low, high = Series("s", tuple(samples)), Series("1/s", tuple(samples), HIGHER)
     assert low.p90 <= low.worst
     assert high.p90 >= high.worst
@@ -42,7 +42,7 @@ def test_worse_is_never_better(samples: list[float]) -> None:
     assert (high.p90, high.worst) == (-mirrored.p90, -mirrored.worst)
 
 
-def test_a_target_is_met_by_nine_of_ten() -> None:
+def test_target_applies_to_the_90th_percentile() -> None:
     series = Series("s", (0.1,) * 18 + (0.9, 0.9))
     assert series.meets(0.6)
     assert not Series("s", (0.1,) * 17 + (0.9,) * 3).meets(0.6)
@@ -50,5 +50,5 @@ def test_a_target_is_met_by_nine_of_ten() -> None:
 
 
 @pytest.mark.parametrize(("value", "expected"), [(0.0, 0.0), (0.123456, 0.1235), (1234567.0, 1234567), (99.999, 100.0)])
-def test_rounding_keeps_what_is_known(value: float, expected: float) -> None:
+def test_rounding_keeps_significant_digits(value: float, expected: float) -> None:
     assert rounded(value) == expected

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Clients of a group try its members in turn. In a process of its own: the program is one, with modules of its own."""
+"""A group's clients try its members in turn. Runs in a subprocess, because the program has its own import path."""
 
 from __future__ import annotations
 
@@ -34,20 +34,20 @@ def opens(host, port, access):
     return Session(host, serves[host])
 
 connect = group_writer.in_turn([("a", 1), ("b", 1), ("c", 1)], None, opens)
-assert connect().name == "a" and connect().name == "a", "it stays with the one that serves it"
+assert connect().name == "a" and connect().name == "a", "it stays with the writable member"
 serves["a"] = None
-said = []
+errors = []
 for _number in range(2):
     try: connect()
-    except (OSError, pymysql.err.OperationalError) as error: said.append(type(error).__name__)
-assert said == ["OSError", "OperationalError"], said
+    except (OSError, pymysql.err.OperationalError) as error: errors.append(type(error).__name__)
+assert errors == ["OSError", "OperationalError"], errors
 assert connect().name == "c"
 assert tried == ["a", "a", "a", "b", "c"] and closed == ["b"], (tried, closed)
 print("done")
 """
 
 
-def test_in_turn_past_those_that_are_gone_or_take_no_writes() -> None:
+def test_clients_skip_unreachable_and_read_only_members() -> None:
     command = [sys.executable, "-c", TRY, str(PROGRAM.parent)]
     done = subprocess.run(command, check=False, capture_output=True, text=True, timeout=60)
     assert done.stdout == "done\n", done.stderr

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Measurements side by side: whatever happens, and wherever it ends, it hits all variants alike."""
+"""Interleaved measurements treat all variants equally, wherever the session stops."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from benchmarks.interleave import interleaved
 
 
-def test_order() -> None:
+def test_interleaved_order() -> None:
     assert "".join(variant for _round, variant in interleaved("ABC", 3)) == "ABCABCABC"
 
 

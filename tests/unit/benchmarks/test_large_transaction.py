@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""How long nobody else could write while a large transaction was under way."""
+"""How long other writers stall during a large transaction."""
 
 from __future__ import annotations
 
@@ -14,6 +14,6 @@ MOMENTS = (0.0, 5.0, 5.1, 5.2, 7.2, 7.3, 11.3, 11.4)
     ("since", "until", "gap"),
     [(5.15, 7.25, 2.0), (6.0, 6.5, 2.0), (5.05, 5.15, 0.1), (7.25, 8.0, 4.0), (1.0, 11.4, 5.0)],
 )
-def test_a_gap_counts_when_it_reaches_into_the_time(since: float, until: float, gap: float) -> None:
+def test_gap_counts_if_it_overlaps_the_interval(since: float, until: float, gap: float) -> None:
     lines = [{"ended_wall": moment} for moment in MOMENTS]
     assert longest_gap(lines, since, until) == pytest.approx(gap)

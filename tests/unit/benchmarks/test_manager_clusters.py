@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What the entries of many clusters come to, and what a process has spent."""
+"""Detection latencies from history entries, and the CPU time of a process."""
 
 from __future__ import annotations
 
@@ -18,14 +18,14 @@ def test_latencies_are_sorted_milliseconds() -> None:
 
 
 @pytest.mark.parametrize(
-    ("entries", "said"),
+    ("entries", "message"),
     [
         ([[100.0, "would_act", "dead"]], "1 of 2"),
         ([[100.0, "would_act", "dead"], [100.0, "running", "dead"]], "running after dead"),
     ],
 )
-def test_a_cluster_without_an_entry_or_with_another_one_is_an_error(entries: list[list[object]], said: str) -> None:
-    with pytest.raises(HarnessError, match=said):
+def test_missing_or_unexpected_history_entry_is_an_error(entries: list[list[object]], message: str) -> None:
+    with pytest.raises(HarnessError, match=message):
         latencies(entries, 100.0, 2)
 
 
@@ -36,5 +36,5 @@ def test_processor_time_is_user_and_system_even_with_a_strange_name() -> None:
     assert processor_time(Path("/proc/self/stat").read_text()) > 0
 
 
-def test_as_many_as_the_issue_says() -> None:
+def test_benchmark_uses_the_specified_number_of_clusters() -> None:
     assert CLUSTERS == 300

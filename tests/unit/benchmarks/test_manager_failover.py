@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The faults, their targets, one run of it and the way back; on a cluster that is none."""
+"""The faults, their targets, one run and its cleanup, on a fake cluster."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from harness.errors import HarnessError
 from harness.keeper import Taking
 
 
-def test_targets_are_those_that_were_asked_for() -> None:
+def test_targets_are_as_specified() -> None:
     assert {kind.name: (kind.median, kind.p90, kind.unit) for kind in KINDS} == {
         "manager_kill": (0.7, 1.2, "s"),
         "manager_host_gone": (3.0, 4.0, "s"),
@@ -26,13 +26,13 @@ def test_targets_are_those_that_were_asked_for() -> None:
     }
 
 
-def test_of_a_host_that_is_gone_nothing_comes_any_more() -> None:
+def test_lost_host_is_isolated_first() -> None:
     gone = next(kind for kind in KINDS if kind.name == "manager_host_gone")
     assert gone.faults == ("isolate_all", "host_gone")
 
 
 class Stage:
-    """Hosts, cluster, manager and writer in one; ``did`` in order. Acknowledgements at 10 (old) and 10.4 (new)."""
+    """Fake hosts, cluster, manager and writer. ``did`` logs the calls. Acknowledgements at 10 (old), 10.4 (new)."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.did: list[str] = []
@@ -42,7 +42,7 @@ class Stage:
         self.hosts: Any = self
         for name in ("Manager", "Writer"):
             monkeypatch.setattr(manager_failover, name, lambda *_rest, **_more: self)
-        monkeypatch.setattr(manager_failover, "MOMENT", 0.0)
+        monkeypatch.setattr(manager_failover, "MAX_FAULT_DELAY", 0.0)
 
     # cluster
     def primary(self) -> Any:
@@ -120,7 +120,7 @@ def results(stage: Stage, name: str) -> Any:
     return outages.results()[0]
 
 
-def test_from_the_last_of_the_old_to_the_first_of_the_new_and_the_parts_add_up(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_outage_spans_last_old_to_first_new_acknowledgement_and_phases_add_up(monkeypatch: pytest.MonkeyPatch) -> None:
     stage = Stage(monkeypatch)
     result = results(stage, "manager_hang")
     assert result.series.samples == pytest.approx((0.4,))
@@ -129,7 +129,7 @@ def test_from_the_last_of_the_old_to_the_first_of_the_new_and_the_parts_add_up(m
     assert result.notes == []
 
 
-def test_the_deposed_primary_is_killed_before_anything_reaches_it(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_demoted_primary_is_killed_before_it_becomes_reachable(monkeypatch: pytest.MonkeyPatch) -> None:
     stage = Stage(monkeypatch)
     results(stage, "manager_isolated")
     assert stage.did == [
@@ -143,30 +143,30 @@ def test_the_deposed_primary_is_killed_before_anything_reaches_it(monkeypatch: p
     ]
 
 
-def test_a_switchover_is_asked_for_by_command_and_nobody_is_killed(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_switchover_is_requested_by_command_and_kills_no_server(monkeypatch: pytest.MonkeyPatch) -> None:
     stage = Stage(monkeypatch)
     result = results(stage, "manager_switchover")
     assert result.series.samples == pytest.approx((400,)) and "verdict" not in result.phases
     assert stage.did == ["ready db1", "switchover lab --by benchmarks", "end", "mend"]
 
 
-def test_what_was_refused_before_it_was_done_is_in_the_notes(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_refusal_before_the_promotion_is_in_the_notes(monkeypatch: pytest.MonkeyPatch) -> None:
     stage = Stage(monkeypatch)
     stage.outcomes = ["refused", "promoted"]
     assert "refused after dead: ['too few']" in results(stage, "manager_hang").notes[0]
 
 
-@pytest.mark.parametrize(("outcomes", "said"), [(["refused"], "0 promotions"), (["promoted"] * 2, "2 promotions")])
-def test_anything_but_one_promotion_is_no_sample(
-    monkeypatch: pytest.MonkeyPatch, outcomes: list[str], said: str
+@pytest.mark.parametrize(("outcomes", "message"), [(["refused"], "0 promotions"), (["promoted"] * 2, "2 promotions")])
+def test_sample_requires_exactly_one_promotion(
+    monkeypatch: pytest.MonkeyPatch, outcomes: list[str], message: str
 ) -> None:
     stage = Stage(monkeypatch)
     stage.outcomes = outcomes
-    with pytest.raises(HarnessError, match=said):
+    with pytest.raises(HarnessError, match=message):
         results(stage, "manager_hang")
 
 
-def test_a_failover_that_does_not_come_is_told_with_what_the_manager_did(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_failover_is_reported_with_the_manager_history(monkeypatch: pytest.MonkeyPatch) -> None:
     stage = Stage(monkeypatch)
     stage.silent, stage.outcomes = True, ["refused"]
     with pytest.raises(HarnessError, match=r"0 of 20 transactions; the manager: refused after dead"):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Where the time of a failover went: the parts add up to the whole."""
+"""The time breakdown of a failover: the phases add up to the total."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def test_parts_add_up() -> None:
     assert (found["promoted"], found["procedure"]) == (pytest.approx(250), pytest.approx(1700))
 
 
-def test_an_address_that_is_not_known_leaves_its_parts_out() -> None:
+def test_vip_phases_are_omitted_if_the_takeover_is_unknown() -> None:
     phases = Phases()
     phases.add(Report("run", "planned", promoted_at=1.1), began=1.0, ended=2.0, taking=None, first_at=1.5)
     assert not {"noticed", "address", "client"} & set(phases.series())
@@ -46,7 +46,7 @@ def test_blocked_is_from_block_to_term() -> None:
     assert blocked_ms(report) == 65
 
 
-def test_what_came_before_stands_first() -> None:
+def test_earlier_phases_are_listed_first() -> None:
     report = Report("run", "emergency", started_at=1.0, promoted_at=1.1)
     report.phases = [phase("observe", 5, 40)]
     phases = Phases()

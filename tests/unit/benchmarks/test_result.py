@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The shape of a figure's file, and the table."""
+"""The format of a result file, and the table."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def result(**changes: object) -> Result:
     return Result(**values)  # type: ignore[arg-type]
 
 
-def test_the_file_holds_what_is_promised(tmp_path: Path) -> None:
+def test_result_file_has_the_documented_fields(tmp_path: Path) -> None:
     path = result().write(tmp_path / "bench")
     assert path.name == "emergency_failover.json"
     found = json.loads(path.read_text())
@@ -70,7 +70,7 @@ def test_without_a_target_nothing_is_met_or_missed() -> None:
     assert result(target=None).as_dict()["met"] is None
 
 
-def test_the_table_says_whether_the_target_was_met() -> None:
+def test_table_shows_whether_the_target_was_met() -> None:
     price = result(name="price", series=Series("commits/s", (100.0, 90.0), HIGHER), target=None)
     lines = table([result().as_dict(), price.as_dict()]).splitlines()
     assert lines[0].split() == ["name", "unit", "runs", "median", "p90", "worst", "target", "met", "load", "steal"]
@@ -78,13 +78,13 @@ def test_the_table_says_whether_the_target_was_met() -> None:
     assert lines[2].split() == ["price", "commits/s", "2", "95", "90", "90", "-", "-", "2.5", "1.0%"]
 
 
-def test_a_target_for_the_median_stands_before_the_other() -> None:
+def test_median_target_is_shown_before_the_p90_target() -> None:
     both = result(series=Series("s", (0.4, 0.5, 0.6)), target_median=0.5)
     assert both.met is True
     assert table([both.as_dict()]).splitlines()[1].split()[6:8] == ["0.5/0.6", "yes"]
     assert result(series=Series("s", (0.4, 0.55, 0.6)), target_median=0.5).met is False
 
 
-def test_only_what_must_be_met_fails() -> None:
+def test_only_a_missed_mandatory_target_fails() -> None:
     assert result(must=True).failed and not result().failed
     assert not result(must=True, target=1.0).failed and not result(must=True, target=None).failed

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The figure that says whether a rewind takes longer with more data."""
+"""The result that shows whether a rewind takes longer with more data."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from benchmarks import rewind
 from benchmarks.figures import Series
 
 
-def test_growth_is_of_the_largest_over_the_smallest() -> None:
+def test_growth_is_largest_divided_by_smallest() -> None:
     assert rewind.growth({800: [3.0, 2.0, 9.0], 50: [2.0, 1.0, 2.0], 200: [7.0]}) == (1.5,)
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A session that is interrupted: one line, and everything put back before it."""
+"""An interrupted session restores the cluster and then logs one line."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from tests.unit.benchmarks.test_manager_failover import Stage
 
 
 class Cluster:
-    """Is whole until something is measured on it, and after it was mended."""
+    """A fake cluster that is healthy before a measurement and after a repair."""
 
     def __init__(self) -> None:
         self.did: list[str] = []
@@ -37,7 +37,7 @@ def cluster(monkeypatch: pytest.MonkeyPatch) -> Iterator[Cluster]:
     found = Cluster()
     monkeypatch.setattr(session.Cluster, "open", lambda: found)
     before = {number: signal.getsignal(number) for number in (signal.SIGTERM, signal.SIGINT)}
-    # Whoever started the tests in the background may have made them deaf to it.
+    # Tests started in the background may have inherited an ignored signal.
     signal.signal(signal.SIGINT, signal.default_int_handler)
     yield found
     for number, handler in before.items():
@@ -45,25 +45,25 @@ def cluster(monkeypatch: pytest.MonkeyPatch) -> Iterator[Cluster]:
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
-def test_an_interrupted_session_heals_mends_and_says_one_line(
+def test_interrupted_session_restores_the_cluster_and_logs_one_line(
     cluster: Cluster, capsys: pytest.CaptureFixture[str], number: signal.Signals
 ) -> None:
     def benchmark(_cluster: Any) -> Iterator[Result]:
         os.kill(os.getpid(), number)
         yield from ()
 
-    assert session.hold([benchmark]) == 130
+    assert session.run_benchmarks([benchmark]) == 130
     assert cluster.did == ["heal", "mend"]
-    said = "".join(capsys.readouterr()).splitlines()
-    assert len(said) == 1 and "interrupted; everything was put back" in said[0]
+    lines = "".join(capsys.readouterr()).splitlines()
+    assert len(lines) == 1 and "interrupted; the cluster was restored" in lines[0]
 
 
-def test_a_session_that_ends_by_itself_heals_nothing(cluster: Cluster) -> None:
-    assert session.hold([lambda _cluster: []]) == 0
+def test_session_that_ends_normally_heals_nothing(cluster: Cluster) -> None:
+    assert session.run_benchmarks([lambda _cluster: []]) == 0
     assert cluster.did == ["mend"]
 
 
-def test_results_are_there_while_the_cluster_is_not_whole(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_results_are_available_while_the_cluster_is_broken(monkeypatch: pytest.MonkeyPatch) -> None:
     stage: Any = Stage(monkeypatch)
     outages, group = Outages(stage, 1, KINDS), GroupOutages(stage, stage, 1)
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Standstills as the manager counts them, and the gaps themselves."""
+"""Stalls as the manager counts them, and the actual gaps."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.sample i
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager.verdict import ClusterState, Tick
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state import TIMED_OUT, Member, TermRow
 
-from benchmarks.standstill import Seen, Standstill
+from benchmarks.standstill import Observations, StallTracker
 
 UUIDS = {"db1": "uuid-1", "db2": "uuid-2", "db3": "uuid-3"}
 TERM = TermRow(1, 1, "uuid-1", tuple(Member(name, name, server_uuid=uuid) for name, uuid in UUIDS.items()), k=1)
@@ -38,19 +38,19 @@ def answer(name: str, at: float, progress: int = 0, beat: int = 0) -> Sample:
 class Watcher:
     def __init__(self) -> None:
         self.watched = ClusterState()
-        self.seen = Seen()
+        self.seen = Observations()
 
     def tick(self, at: float, beat: int, **progress: Any) -> None:
-        """``db2=None``: it does not answer."""
+        """Run one tick. ``db2=None`` means that db2 does not respond."""
         answers: dict[str, Any] = {"db1": answer("db1", at, beat=beat)}
         for name, value in progress.items():
-            silent = PollFailure(name, at, at + 0.4, TIMED_OUT, "no answer")
-            answers[name] = silent if value is None else answer(name, at, value)
+            failure = PollFailure(name, at, at + 0.4, TIMED_OUT, "no answer")
+            answers[name] = failure if value is None else answer(name, at, value)
         self.watched = verdict.record_tick(self.watched, Tick(at, at + 0.02, answers))
         self.seen.note(self.watched, "healthy", 0.003)
 
 
-def test_counted_is_what_a_verdict_compares_and_a_gap_is_never_shorter() -> None:
+def test_counted_stall_matches_the_verdict_and_never_exceeds_the_gap() -> None:
     watcher = Watcher()
     for number, (progress, beat) in enumerate([(1, 1), (2, 1), (2, 2), (2, 2), (3, 3)]):
         watcher.tick(10 + number * 0.5, beat, db2=progress, db3=number)
@@ -66,7 +66,7 @@ def test_counted_is_what_a_verdict_compares_and_a_gap_is_never_shorter() -> None
     assert watcher.seen.lateness == [0.003] * 5
 
 
-def test_a_missing_answer_starts_the_count_anew_and_ends_no_gap() -> None:
+def test_missing_response_resets_the_count_but_not_the_gap() -> None:
     watcher = Watcher()
     for number, progress in enumerate([1, 1, None, 1, 1, 2]):
         watcher.tick(10 + number * 0.5, number, db2=progress, db3=number)
@@ -77,7 +77,7 @@ def test_a_missing_answer_starts_the_count_anew_and_ends_no_gap() -> None:
 
 
 def test_the_first_state_begins_no_gap() -> None:
-    still = Standstill()
+    still = StallTracker()
     still.note("a", 1.0, 0.0)
     still.note("a", 2.0, -0.1)
     assert (still.counted, still.gaps) == ([0.0, 0.0], [])
