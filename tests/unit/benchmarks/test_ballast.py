@@ -13,7 +13,7 @@ _RANGE = re.compile(r"SELECT (\d+) UNION ALL .* i < (\d+)\)")
 
 
 @pytest.mark.parametrize(
-    ("there", "wanted"), [(0, 1), (0, 5000), (0, 5001), (4999, 5000), (5000, 17_321), (9, 9), (9, 3)]
+    ("existing", "target"), [(0, 1), (0, 5000), (0, 5001), (4999, 5000), (5000, 17_321), (9, 9), (9, 3)]
 )
 def test_every_missing_row_is_written_once(existing: int, target: int) -> None:
     written: list[int] = []

@@ -223,7 +223,7 @@ def unreachable_host() -> dict[str, Any]:
 
 def sample(tick: int, at: float) -> dict[str, Any]:
     """Return the sample `at` seconds after the writer's start: db1 dies, db2 takes over, db1 returns at 20 s."""
-    old_there, promoted = at < FAULT or at > 20, at > PROMOTED
+    old_reachable, promoted = at < FAULT or at > 20, at > PROMOTED
     holders = [OLD_MAC] if at < FAULT else [NEW_MAC] if promoted else []
     return {
         "type": "sample",
@@ -231,7 +231,7 @@ def sample(tick: int, at: float) -> dict[str, Any]:
         "monotonic": 500 + at,
         "wall": ORIGIN + at,
         "hosts": {
-            "db1": host(OLD, at < FAULT) if old_there else unreachable_host(),
+            "db1": host(OLD, at < FAULT) if old_reachable else unreachable_host(),
             "db2": host(NEW, promoted),
             "db3": host(THIRD, False),
         },

@@ -86,8 +86,8 @@ def test_compare_puts_every_id_in_the_right_list(logged: dict[int, str], present
     expected = {identifier(sequence): kind for sequence, kind in logged.items()}
     found = checker.compare(expected, [row(sequence) for sequence in present], ACCOUNTS)
 
-    def ids(kind: str, there: bool) -> set[int]:
-        return {identifier(s) for s, k in logged.items() if k == kind and (s in present) is there}
+    def ids(kind: str, is_present: bool) -> set[int]:
+        return {identifier(s) for s, k in logged.items() if k == kind and (s in present) is is_present}
 
     assert set(found.lost) == ids("acknowledged", False)
     assert set(found.present_unknown) == ids("unknown", True)

@@ -261,11 +261,11 @@ def test_mutant_changes_the_finding_and_the_verdict(name: str, change: Mutation,
 
 
 def test_every_check_has_a_failing_and_an_unobserved_mutant() -> None:
-    told = {(name, holds) for name, _change, holds in INVARIANTS + CONDITIONS}
+    covered = {(name, holds) for name, _change, holds in INVARIANTS + CONDITIONS}
     never_false = {"writes_resumed"}  # this check is either true or not observed
     for evaluate in (*findings.INVARIANTS, *findings.CONDITIONS):
-        assert (evaluate.__name__, None) in told
-        assert (evaluate.__name__, False) in told or evaluate.__name__ in never_false
+        assert (evaluate.__name__, None) in covered
+        assert (evaluate.__name__, False) in covered or evaluate.__name__ in never_false
 
 
 @pytest.mark.parametrize(
