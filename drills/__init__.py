@@ -1,7 +1,7 @@
-"""The fault matrix: faults at random moments under load, each with the invariants and an outcome of its own.
+"""Fault injection drills: faults at random times under load, checked against invariants and an expected outcome.
 
-Not part of the built collection. Drills break and mend a lab (``lab/``), reached through ``harness/``; what a run
-showed is judged by the drill's own programs (``roles/drill/files``). See ``README.md`` beside this file.
+Not part of the built collection. Drills break and repair a lab (``lab/``) through ``harness/``. The programs of the
+drill role (``roles/drill/files``) evaluate each run. See ``README.md`` in this directory.
 """
 
 from __future__ import annotations

@@ -1,5 +1,4 @@
-"""``python -m drills matrix``, ``soak``, ``two_phase_commit``, ``rewind``, ``reconcile`` and the like: see --help and
-README.md."""
+"""Command line of ``python -m drills``. See --help and README.md."""
 
 from __future__ import annotations
 
@@ -38,65 +37,105 @@ from lab.errors import LabError
 
 
 def parser() -> argparse.ArgumentParser:
-    top = argparse.ArgumentParser(prog="python -m drills", description="Faults on purpose, and what came of them.")
+    top = argparse.ArgumentParser(prog="python -m drills", description="Inject faults and verify the outcome.")
     commands = top.add_subparsers(dest="command", required=True, metavar="COMMAND")
-    one = commands.add_parser("matrix", help="each scenario, as often as asked")
-    one.add_argument("names", nargs="*", metavar="SCENARIO", help="which ones; all without a name")
-    one.add_argument("--gate", action="store_true", help=f"the {len(GATE)} that a release may not fail")
-    one.add_argument("--repeat", type=int, default=1, metavar="N", help="runs of each (default 1)")
-    one.add_argument("--run-seed", type=int, help="replay one run of one scenario")
-    one.add_argument("--megabytes", type=int, default=MEGABYTES, help=f"of a large transaction (default {MEGABYTES})")
-    two = commands.add_parser("soak", help="at random, until the time is up or something is violated")
-    two.add_argument("--minutes", type=float, default=30.0, help="default 30")
-    two.add_argument("--round-seed", type=int, help="replay one round")
-    three = commands.add_parser("two_phase_commit", help="kill -9, and the rows equal a replay of the binary log")
-    three.add_argument("--rounds", type=int, default=two_phase.ROUNDS, help=f"default {two_phase.ROUNDS}")
-    three.add_argument("--round-seed", type=int, help="replay one round, on a new server")
-    three.add_argument("--mutant", choices=mutants.NAMES, default="", help="break it on purpose: it has to be noticed")
-    three.add_argument("--seed", type=int, help="of the session; chosen and printed without it")
+    matrix_parser = commands.add_parser("matrix", help="run the scenarios of the fault matrix")
+    matrix_parser.add_argument("names", nargs="*", metavar="SCENARIO", help="scenarios to run (default: all)")
+    matrix_parser.add_argument("--gate", action="store_true", help=f"run only the {len(GATE)} release gate scenarios")
+    matrix_parser.add_argument("--repeat", type=int, default=1, metavar="N", help="runs per scenario (default 1)")
+    matrix_parser.add_argument("--run-seed", type=int, help="replay one run of one scenario")
+    matrix_parser.add_argument(
+        "--megabytes", type=int, default=MEGABYTES, help=f"size of a large transaction (default {MEGABYTES})"
+    )
+    soak_parser = commands.add_parser("soak", help="inject random faults until the time limit or the first violation")
+    soak_parser.add_argument("--minutes", type=float, default=30.0, help="default 30")
+    soak_parser.add_argument("--round-seed", type=int, help="replay one round")
+    two_phase_parser = commands.add_parser(
+        "two_phase_commit", help="kill -9 mysqld, then compare its rows with a binlog replay"
+    )
+    two_phase_parser.add_argument("--rounds", type=int, default=two_phase.ROUNDS, help=f"default {two_phase.ROUNDS}")
+    two_phase_parser.add_argument("--round-seed", type=int, help="replay one round, on a new server")
+    two_phase_parser.add_argument(
+        "--mutant", choices=mutants.NAMES, default="", help="inject a defect: the drill must fail"
+    )
+    two_phase_parser.add_argument("--seed", type=int, help="session seed (default: random, printed)")
     for name, drill in comeback.DRILLS.items():
-        four = commands.add_parser(name, help=drill.description.partition(":")[0])
-        four.add_argument("cases", nargs="*", metavar="CASE", help=f"all without one: {', '.join(drill.cases)}")
-        four.add_argument("--commits", type=int, default=COMMITS, help=f"that wait, of 'thousands' (default {COMMITS})")
-        four.add_argument("--mutant", choices=drill.mutants, default="", help="break it: it has to be noticed")
-    five = commands.add_parser(reconcile.NAME, help="differences planted under load, and what a comparison finds")
-    five.add_argument("cases", nargs="*", metavar="CASE", help=f"all without one: {', '.join(CASES)}")
-    five.add_argument("--delay", type=int, default=Options.delay, help="seconds, of 'delayed' (default 30)")
-    five.add_argument("--minutes", type=float, default=Options.minutes, help="of 'delayed' (default 60)")
-    five.add_argument("--rounds", type=int, default=Options.rounds, help="of 'clean' (default 20)")
-    five.add_argument("--mutant", choices=list(MUTANTS), default="", help="break it: its case has to notice it")
-    for name, kept in backup.DRILLS.items():
-        seven = commands.add_parser(name, help=kept.description)
-        seven.add_argument("cases", nargs="*", metavar="CASE", help=f"all without one: {', '.join(kept.cases)}")
-        seven.add_argument("--rounds", type=int, default=backup.CUTS, help=f"cuts (default {backup.CUTS})")
-        seven.add_argument("--seed", type=int, help="chosen and printed without it")
-        seven.add_argument("--mutant", choices=list(kept.mutants), default="", help="break it: it has to be noticed")
+        rejoin_parser = commands.add_parser(name, help=drill.description.partition(":")[0])
+        rejoin_parser.add_argument("cases", nargs="*", metavar="CASE", help=f"default: all of {', '.join(drill.cases)}")
+        rejoin_parser.add_argument(
+            "--commits", type=int, default=COMMITS, help=f"waiting commits in the case 'thousands' (default {COMMITS})"
+        )
+        rejoin_parser.add_argument(
+            "--mutant", choices=drill.mutants, default="", help="inject a defect: the drill must fail"
+        )
+    reconcile_parser = commands.add_parser(
+        reconcile.NAME, help="plant differences under load and verify that the consistency check finds them"
+    )
+    reconcile_parser.add_argument("cases", nargs="*", metavar="CASE", help=f"default: all of {', '.join(CASES)}")
+    reconcile_parser.add_argument(
+        "--delay",
+        type=int,
+        default=Options.delay,
+        help="replication delay of the case 'delayed', in seconds (default 30)",
+    )
+    reconcile_parser.add_argument(
+        "--minutes", type=float, default=Options.minutes, help="duration of the case 'delayed' (default 60)"
+    )
+    reconcile_parser.add_argument(
+        "--rounds", type=int, default=Options.rounds, help="rounds of the case 'clean' (default 20)"
+    )
+    reconcile_parser.add_argument(
+        "--mutant", choices=list(MUTANTS), default="", help="inject a defect: its case must fail"
+    )
+    for name, backup_drill in backup.DRILLS.items():
+        backup_parser = commands.add_parser(name, help=backup_drill.description)
+        backup_parser.add_argument(
+            "cases", nargs="*", metavar="CASE", help=f"default: all of {', '.join(backup_drill.cases)}"
+        )
+        backup_parser.add_argument(
+            "--rounds", type=int, default=backup.CUTS, help=f"connection interruptions (default {backup.CUTS})"
+        )
+        backup_parser.add_argument("--seed", type=int, help="default: random, printed")
+        backup_parser.add_argument(
+            "--mutant", choices=list(backup_drill.mutants), default="", help="inject a defect: the drill must fail"
+        )
     for name, (description, events) in unattended.DRILLS.items():
         if name in unattended.ALONE:
-            commands.add_parser(name, help=events[name].said)
+            commands.add_parser(name, help=events[name].description)
             continue
-        six = commands.add_parser(name, help=description)
-        six.add_argument("cases", nargs="*", metavar="CASE", help=f"all without one: {', '.join(events)}")
+        unattended_parser = commands.add_parser(name, help=description)
+        unattended_parser.add_argument("cases", nargs="*", metavar="CASE", help=f"default: all of {', '.join(events)}")
     for name, (description, cases) in group.DRILLS.items():
-        eight = commands.add_parser(name, help=description)
-        eight.add_argument("cases", nargs="*", metavar="CASE", help=f"all without one: {', '.join(cases)}")
-        eight.add_argument("--mutant", choices=list(group.MUTANTS.get(name, ())), default="", help="it has to fail")
+        group_parser = commands.add_parser(name, help=description)
+        group_parser.add_argument("cases", nargs="*", metavar="CASE", help=f"default: all of {', '.join(cases)}")
+        group_parser.add_argument(
+            "--mutant",
+            choices=list(group.MUTANTS.get(name, ())),
+            default="",
+            help="inject a defect: the drill must fail",
+        )
     for name, broken in routed.DRILLS.items():
-        nine = commands.add_parser(name, help=BY_NAME[name].description)
-        nine.add_argument("--seed", type=int, help="chosen and printed without it")
-        nine.add_argument("--mutant", choices=list(broken), default="", help="break it: the drill must fail")
-    ten = commands.add_parser(read_replicas.NAME, help=read_replicas.DESCRIPTION)
-    ten.add_argument("--mutant", choices=list(read_replicas.MUTANTS), default="", help="break it: the drill must fail")
+        routed_parser = commands.add_parser(name, help=BY_NAME[name].description)
+        routed_parser.add_argument("--seed", type=int, help="default: random, printed")
+        routed_parser.add_argument(
+            "--mutant", choices=list(broken), default="", help="inject a defect: the drill must fail"
+        )
+    read_replicas_parser = commands.add_parser(read_replicas.NAME, help=read_replicas.DESCRIPTION)
+    read_replicas_parser.add_argument(
+        "--mutant", choices=list(read_replicas.MUTANTS), default="", help="inject a defect: the drill must fail"
+    )
     balanced = commands.add_parser(balancer.NAME, help=balancer.DESCRIPTION)
-    balanced.add_argument("cases", nargs="*", metavar="CASE", help=f"all without one: {', '.join(BALANCER_CASES)}")
-    balanced.add_argument("--mutant", choices=list(BALANCER_MUTANTS), default="", help="break it: the drill must fail")
-    for command in (one, two):
-        command.add_argument("--seed", type=int, help="of the session; chosen and printed without it")
+    balanced.add_argument("cases", nargs="*", metavar="CASE", help=f"default: all of {', '.join(BALANCER_CASES)}")
+    balanced.add_argument(
+        "--mutant", choices=list(BALANCER_MUTANTS), default="", help="inject a defect: the drill must fail"
+    )
+    for command in (matrix_parser, soak_parser):
+        command.add_argument("--seed", type=int, help="session seed (default: random, printed)")
         command.add_argument(
             "--driver", choices=("", MANAGER, PROCEDURE), default="", help="default: manager if it runs"
         )
     commands.add_parser(alerts.NAME, help=alerts.DESCRIPTION)
-    commands.add_parser("list", help="what there is")
+    commands.add_parser("list", help="list the scenarios of the fault matrix")
     return top
 
 
@@ -104,46 +143,48 @@ def main(arguments: Sequence[str] | None = None) -> int:
     top = parser()
     options = top.parse_args(arguments)
     if options.command == "list":
-        for one in SCENARIOS:
-            print(f"{one.number:3} {one.name:34} {'gate' if one.gate else '    '} {one.description}")
+        for scenario in SCENARIOS:
+            print(
+                f"{scenario.number:3} {scenario.name:34} {'gate' if scenario.gate else '    '} {scenario.description}"
+            )
         return 0
     if options.command == "matrix":
         unknown = [name for name in options.names if name not in BY_NAME]
         if unknown:
-            top.error(f"there is no {', '.join(unknown)}; see: python -m drills list")
+            top.error(f"unknown scenario {', '.join(unknown)}; run: python -m drills list")
         if options.repeat < 1 or options.megabytes < 1:
-            top.error("--repeat, --megabytes: at least 1")
+            top.error("--repeat and --megabytes must be at least 1")
         if options.run_seed is not None and len(options.names) != 1:
-            top.error("--run-seed replays one scenario: name it")
+            top.error("--run-seed requires exactly one scenario name")
     if options.command == "two_phase_commit" and options.rounds < 1:
-        top.error("--rounds: at least 1")
+        top.error("--rounds must be at least 1")
     if options.command in comeback.DRILLS:
         unknown = [name for name in options.cases if name not in comeback.DRILLS[options.command].cases]
         if unknown or options.commits < 1:
-            top.error(f"there is no case {', '.join(unknown)}" if unknown else "--commits: at least 1")
+            top.error(f"unknown case {', '.join(unknown)}" if unknown else "--commits must be at least 1")
     if options.command in backup.DRILLS:
         unknown = [name for name in options.cases if name not in backup.DRILLS[options.command].cases]
         if unknown:
-            top.error(f"there is no case {', '.join(unknown)}")
+            top.error(f"unknown case {', '.join(unknown)}")
     if options.command in group.DRILLS:
         unknown = [name for name in options.cases if name not in group.DRILLS[options.command][1]]
         if unknown:
-            top.error(f"there is no case {', '.join(unknown)}")
+            top.error(f"unknown case {', '.join(unknown)}")
     if options.command == reconcile.NAME:
         unknown = [name for name in options.cases if name not in CASES]
         if unknown or options.rounds < 1 or options.delay < 1:
-            top.error(f"there is no case {', '.join(unknown)}" if unknown else "--rounds, --delay: at least 1")
+            top.error(f"unknown case {', '.join(unknown)}" if unknown else "--rounds and --delay must be at least 1")
     if options.command in unattended.DRILLS and options.command not in unattended.ALONE:
         unknown = [name for name in options.cases if name not in unattended.DRILLS[options.command][1]]
         if unknown:
-            top.error(f"there is no case {', '.join(unknown)}")
+            top.error(f"unknown case {', '.join(unknown)}")
     if options.command == balancer.NAME:
         unknown = [name for name in options.cases if name not in BALANCER_CASES]
         if unknown:
-            top.error(f"there is no case {', '.join(unknown)}")
+            top.error(f"unknown case {', '.join(unknown)}")
     asked = getattr(options, "seed", None)
     seed = random.SystemRandom().randrange(1 << 32) if asked is None else asked
-    # A run that is told to end puts everything back, as on Ctrl-C.
+    # Clean up on SIGTERM as on Ctrl-C.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
         if options.command == "two_phase_commit":
@@ -180,7 +221,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
         say(f"{type(error).__name__}: {error}")
         return 1
     except KeyboardInterrupt:
-        say("interrupted; the faults are healed, the next session mends the cluster")
+        say("interrupted; the faults are healed, and the next session repairs the cluster")
         return 130
 
 

@@ -1,14 +1,14 @@
-"""One failover, in a process of its own that can be started beforehand, stand anywhere in the network, and be killed.
+"""Run one failover in a separate process that can be started early, placed anywhere in the network, and killed.
 
-``python -m drills.actor``: says ``ready``, reads one line, a JSON object, acts, and says what came of it in one line.
+``python -m drills.actor`` prints ``ready``, reads one JSON object from one line, acts, and prints a one-line result.
 
     mode        emergency or planned
-    primary     who is to be promoted, by name, or auto
-    journal     directory of the journals: two control hosts have two
+    primary     name of the server to promote, or auto
+    journal     failover journal directory; each control host has its own
     point       fault point at which this process kills itself, or ""
 
-Answer: {"report": ...} (``failover.report.Report``) or {"error": {"code", "message", "next_step", "evidence"}}.
-A process that killed itself says nothing. How to reach the cluster is what Ansible said to the session's runner
+Result: {"report": ...} (``failover.report.Report``) or {"error": {"code", "message", "next_step", "evidence"}}. A
+process that killed itself prints nothing. The connection settings are those that the session's runner read from Ansible
 (``access.known``).
 """
 

@@ -1,7 +1,8 @@
-"""Each alert fires once in a real Prometheus, and each panel of the dashboard has data.
+"""Verify that each alert fires in a real Prometheus and that each dashboard panel has data.
 
-A manager of the drill's own watches the lab's cluster, which gets real faults. Its backup host is a stand-in that tells
-of what takes days. The rules wait for nothing here, and 300 s of lag are 3. Its only hook never answers.
+A dedicated manager monitors the lab cluster, which gets real faults. A fake backup host reports conditions that would
+take days to develop. The rules have no ``for`` delay here, and the lag threshold is 3 s instead of 300 s. The manager's
+only hook never responds.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ import requests
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.manager import service
 
 from drills.comeback.judge import Check, check
-from drills.rounds import carried_out, reported
+from drills.rounds import run_case, write_report
 from drills.two_phase.run import RESULTS
 from harness import access, manager, prometheus
 from harness.cluster import Cluster
@@ -35,14 +36,14 @@ from lab.process import wait_until
 NAME = "alerts"
 DESCRIPTION = "Each alert fires once in a real Prometheus"
 TITLES = {
-    "quiet": "While all is well no alert fires",
-    "hook": "A hook that never answers does not delay the failover",
+    "quiet": "No alert fires on a healthy cluster",
+    "hook": "An unresponsive hook does not delay the failover",
     "panels": "Each panel of the dashboard has data",
     "fired": "Each alert has fired",
-    "round": "The round was carried out",
+    "round": "The round ran to completion",
 }
 _PLACE = RESULTS / NAME
-_HERE = "127.0.0.1"
+_LOCALHOST = "127.0.0.1"
 _HOOK_SECONDS = 20
 
 
@@ -55,22 +56,22 @@ class _BackupHost(http.server.BaseHTTPRequestHandler):
         self.wfile.write(json.dumps(self.catalogue).encode())
 
 
-def _catalogue(cluster: str, ill: bool) -> dict[str, Any]:
+def _catalogue(cluster: str, unhealthy: bool) -> dict[str, Any]:
     now = time.time()
-    then = now - 9 * 86400 * ill
+    then = now - 9 * 86400 * unhealthy
     return {
         "cluster": cluster,
         "at": now,
-        "promise": {"days": 15, "state": "broken" if ill else "kept"},
-        "fulls": [{"finished_at": then, "proven_at": then, "verdict": "fail" if ill else "pass"}],
-        "stream": {"behind_s": 999 * ill, "state": "streaming"},
+        "promise": {"days": 15, "state": "broken" if unhealthy else "kept"},
+        "fulls": [{"finished_at": then, "proven_at": then, "verdict": "fail" if unhealthy else "pass"}],
+        "stream": {"behind_s": 999 * unhealthy, "state": "streaming"},
         "offsite": {"whole_at": then},
-        **{key: [{"start": then}] * ill for key in ("gaps", "failed", "damages")},
+        **{key: [{"start": then}] * unhealthy for key in ("gaps", "failed", "damages")},
     }
 
 
 def _free_port() -> int:
-    with socket.create_server((_HERE, 0)) as taken:
+    with socket.create_server((_LOCALHOST, 0)) as taken:
         return int(taken.getsockname()[1])
 
 
@@ -89,10 +90,10 @@ class _Stage:
         self.fired: set[str] = set()
         self._token = secrets.token_hex()
         self._ports = _free_port(), _free_port()
-        backups = stack.enter_context(http.server.HTTPServer((_HERE, 0), _BackupHost))
+        backups = stack.enter_context(http.server.HTTPServer((_LOCALHOST, 0), _BackupHost))
         threading.Thread(target=backups.serve_forever, daemon=True).start()
         stack.callback(backups.shutdown)
-        deaf = stack.enter_context(socket.create_server((_HERE, 0))).getsockname()[1]
+        deaf = stack.enter_context(socket.create_server((_LOCALHOST, 0))).getsockname()[1]
         config = self._manager_config(cluster.access, backups.server_port, deaf)
         stack.callback((_PLACE / "manager.json").unlink)
         self.manager = stack.enter_context(
@@ -101,17 +102,17 @@ class _Stage:
         rules = (prometheus.MONITORING / "alerts.yml").read_text()
         self.alerts = set(re.findall(r"alert: (\w+)", rules))
         (_PLACE / "alerts.yml").write_text(re.sub(r" +for: .*\n", "", rules).replace("> 300", "> 3"))
-        scraped = {"job_name": "mysql_ha", "static_configs": [{"targets": [f"{_HERE}:{self._ports[0]}"]}]}
+        scraped = {"job_name": "mysql_ha", "static_configs": [{"targets": [f"{_LOCALHOST}:{self._ports[0]}"]}]}
         often = {"scrape_interval": "1s", "evaluation_interval": "1s"}
-        said = {"global": often, "rule_files": ["alerts.yml"], "scrape_configs": [scraped]}
-        (_PLACE / "prometheus.yml").write_text(json.dumps(said))
+        prometheus_config = {"global": often, "rule_files": ["alerts.yml"], "scrape_configs": [scraped]}
+        (_PLACE / "prometheus.yml").write_text(json.dumps(prometheus_config))
         options = [f"--config.file={_PLACE}/prometheus.yml", f"--storage.tsdb.path={_PLACE}/data"]
-        options.append(f"--web.listen-address={_HERE}:{self._ports[1]}")
+        options.append(f"--web.listen-address={_LOCALHOST}:{self._ports[1]}")
         stack.enter_context(_process("prometheus", prometheus.program("prometheus"), *options))
 
     def _manager_config(self, reach: access.Access, backups: int, deaf: int) -> str:
         given = ("name", "host", "port", "replication_port")
-        hook = {"name": "deaf", "url": f"http://{_HERE}:{deaf}/", "timeout": _HOOK_SECONDS, "attempts": 5}
+        hook = {"name": "deaf", "url": f"http://{_LOCALHOST}:{deaf}/", "timeout": _HOOK_SECONDS, "attempts": 5}
         cluster = {
             "name": reach.cluster,
             "members": [{key: getattr(each, key) for key in given} for each in reach.members],
@@ -120,7 +121,7 @@ class _Stage:
             "ca": reach.ca,
             "wake_after": 5,
             "replication": {"password": reach.replication.password},
-            "backups": {"url": f"http://{_HERE}:{backups}", "token": "not asked for"},
+            "backups": {"url": f"http://{_LOCALHOST}:{backups}", "token": "not asked for"},
             "hooks": {"after": [hook]},
         }
         places = {"state_directory": f"{_PLACE}/state", "journal_directory": f"{_PLACE}/journal", "listen_socket": ""}
@@ -131,13 +132,15 @@ class _Stage:
         )
         return str(path)
 
-    def tell(self, path: str) -> None:
-        url, headers = f"http://{_HERE}:{self._ports[0]}/api/{path}", {"Authorization": f"Bearer {self._token}"}
+    def post(self, path: str) -> None:
+        url, headers = f"http://{_LOCALHOST}:{self._ports[0]}/api/{path}", {"Authorization": f"Bearer {self._token}"}
         requests.post(url, json={"by": "the drill", "reason": NAME}, headers=headers, timeout=90).raise_for_status()
 
     def query(self, expression: str) -> list[Any]:
         with contextlib.suppress(requests.RequestException):
-            answer = requests.get(f"http://{_HERE}:{self._ports[1]}/api/v1/query", {"query": expression}, timeout=9)
+            answer = requests.get(
+                f"http://{_LOCALHOST}:{self._ports[1]}/api/v1/query", {"query": expression}, timeout=9
+            )
             return list(answer.json().get("data", {}).get("result", ()))
         return []
 
@@ -152,7 +155,7 @@ class _Stage:
 def _round(cluster: Cluster) -> tuple[list[Check], dict[str, Any]]:
     name, hosts, primary = cluster.access.cluster, cluster.hosts, cluster.primary().name
     replicas = [each.name for each in cluster.access.members if each.name != primary]
-    _BackupHost.catalogue = _catalogue(name, ill=False)
+    _BackupHost.catalogue = _catalogue(name, unhealthy=False)
     with manager.kept_out(cluster), contextlib.ExitStack() as stack:
         stack.callback(cluster.mend)
         stack.callback(hosts.heal)
@@ -160,17 +163,17 @@ def _round(cluster: Cluster) -> tuple[list[Check], dict[str, Any]]:
         quiet = 'mysql_ha_backup_promise unless on () ALERTS{alertstate="firing"}'
         wait_until(lambda: bool(stage.query(quiet)), deadline=60, what="quiet", hint=lambda: str(stage.firing()))
         checks = [check("quiet", sorted(stage.firing()), "none")]
-        _BackupHost.catalogue = _catalogue(name, ill=True)
+        _BackupHost.catalogue = _catalogue(name, unhealthy=True)
         hosts.inject(replicas[0], "applier_held")
         stage.until("MemberBehind")
         hosts.heal(replicas[0])
-        for there, back, alert in (
+        for action, undo, alert in (
             ("pause", "resume", "ClusterPausedForLong"),
             (f"members/{replicas[0]}/take-out", f"members/{replicas[0]}/bring-back", "MemberOutForLong"),
         ):
-            stage.tell(f"clusters/{name}/{there}")
+            stage.post(f"clusters/{name}/{action}")
             stage.until(alert)
-            stage.tell(f"clusters/{name}/{back}")
+            stage.post(f"clusters/{name}/{undo}")
         stage.until(*(each for each in stage.alerts - {"BackupHostSilent"} if each.startswith("Backup")))
         _BackupHost.catalogue = None
         hosts.kill(primary)
@@ -178,7 +181,7 @@ def _round(cluster: Cluster) -> tuple[list[Check], dict[str, Any]]:
         outage = float(stage.query("mysql_ha_last_recovery_outage_seconds")[0]["value"][1])
         checks.append(check("hook", [f"{outage} s"] if outage >= _HOOK_SECONDS else [], f"outage {outage:.2f} s"))
         panels = json.loads((prometheus.MONITORING / "dashboard.json").read_text().replace("$cluster", name))["panels"]
-        # Unknown from a failover until the next one has been rehearsed.
+        # Unknown after a failover until the next failover dry run.
         possible = "mysql_ha_cluster_failover_possible"
         wait_until(lambda: bool(stage.query(possible)), deadline=90, what=possible, hint=lambda: str(stage.firing()))
         empty = [each["title"] for each in panels if not stage.query(each["targets"][0]["expr"])]
@@ -192,12 +195,12 @@ def _round(cluster: Cluster) -> tuple[list[Check], dict[str, Any]]:
 
 
 def run(cluster: Cluster) -> int:
-    """:returns: an exit status: 0 when everything holds."""
+    """Run the drill and return the exit status: 0 if all checks pass."""
     shutil.rmtree(_PLACE, ignore_errors=True)
     _PLACE.mkdir(parents=True)
     version, began_at = cluster.primary().version, time.time()
-    rounds = [carried_out(NAME, functools.partial(_round, cluster), TITLES)]
-    return reported(
+    rounds = [run_case(NAME, functools.partial(_round, cluster), TITLES)]
+    return write_report(
         rounds,
         TITLES,
         scenario=NAME,

@@ -1,4 +1,4 @@
-"""Who carries the failover out: the manager by itself, or the procedure, called by the runner right after the fault."""
+"""Failover drivers: the manager acting automatically, or the procedure that the runner calls after the fault."""
 
 from __future__ import annotations
 
@@ -25,48 +25,48 @@ from lab.errors import LabError
 
 BY = "drills"
 READY_SECONDS = 60.0
-PATIENCE = 5
-"""Attempts without a fault point after those that were killed."""
+FINAL_ATTEMPTS = 5
+"""Attempts without a fault point, after the attempts that were killed."""
 RETRIES, RETRY_AFTER = 2, 2.0
-"""Attempts after one that did not promote where a promotion is due, and seconds before each."""
-_LOOK_EVERY = 0.25
+"""Retries when an expected promotion did not happen, and the seconds before each."""
+_POLL_INTERVAL = 0.25
 _NOT_DONE = ("running", "yielded", "superseded")
-"""Outcomes of a recovery that is under way, or that somebody else carries out."""
-_SECOND_LOOK = 5.0
-"""Seconds for a manager to say what it did while another actor promoted."""
+"""Outcomes of a recovery that is in progress or that another actor performs."""
+_MANAGER_REPORT_WITHIN = 5.0
+"""Seconds for the manager to report what it did while another actor promoted."""
 
 
 @dataclass(frozen=True)
 class Done:
-    """What came of what was due.
+    """The result of an expected action.
 
     :param outcome: fail_over, refuse, nothing or killed (``drills/steps.py``).
-    :param report: the promotion's (``failover.report.Report``), when there was one.
-    :param reasons: of a refusal or of having done nothing, as ``report_findings.sentences`` reads them.
-    :param promotions: how many promoted; one at most is right.
-    :param said: one sentence for each attempt.
+    :param report: the report of the promotion (``failover.report.Report``), if there was one.
+    :param reasons: why it refused or did nothing, in the format of ``report_findings.sentences``.
+    :param promotions: the number of promotions; more than one is a violation.
+    :param messages: one message per attempt.
     """
 
     outcome: str
     report: Mapping[str, Any] = field(default_factory=dict)
     reasons: tuple[Mapping[str, Any], ...] = ()
     promotions: int = 0
-    said: tuple[str, ...] = ()
+    messages: tuple[str, ...] = ()
 
 
 class Driver(Protocol):
     name: str
 
     def ready(self, act: Act) -> None:
-        """Have everything at hand that the next ``begin`` needs; before the fault."""
+        """Prepare the next ``begin``. Call this before the fault."""
 
     def begin(self, act: Act) -> None: ...
 
     def end(self, within: float, awaited: str) -> Done:
-        """Wait until what was begun has ended, or until it is clear that nothing will be done."""
+        """Wait until the action has ended, or until it is clear that none will be taken."""
 
     def status(self) -> str:
-        """What a person is told who asks how the cluster is."""
+        """Return the cluster status that an operator would see."""
 
     def close(self) -> None: ...
 
@@ -75,7 +75,7 @@ class Driver(Protocol):
 
 
 class Actor:
-    """A process that waits for the order to act (``drills/actor.py``)."""
+    """A process that waits for the command to fail over (``drills/actor.py``)."""
 
     def __init__(self, prefix: Sequence[str], errors: Path) -> None:
         with errors.open("a") as file:
@@ -88,33 +88,33 @@ class Actor:
                 cwd=CHECKOUT,
             )
         self.order: dict[str, Any] = {}
-        if self._says(first=True) != "ready\n":
-            raise DrillError(f"the acting process did not begin; see {errors}")
+        if self._read_output(first=True) != "ready\n":
+            raise DrillError(f"the actor process did not start; see {errors}")
 
-    def _says(self, first: bool = False) -> str:
+    def _read_output(self, first: bool = False) -> str:
         if self.process.stdout is None:
-            raise DrillError("the acting process has no output")
+            raise DrillError("the actor process has no output")
         return self.process.stdout.readline() if first else self.process.stdout.read()
 
     def go(self, act: Act, journal: Path, point: str) -> None:
         self.order = {"mode": act.mode, "primary": act.to or "auto", "journal": str(journal), "point": point}
         if self.process.stdin is None:
-            raise DrillError("the acting process has no input")
+            raise DrillError("the actor process has no input")
         self.process.stdin.write(json.dumps(self.order) + "\n")
         self.process.stdin.close()
 
     def answer(self, within: float) -> dict[str, Any]:
-        """:raises DrillError: it hangs, or died of something else than its fault point."""
+        """Return the result. Raise DrillError if the process hangs or died for a reason other than its fault point."""
         try:
             self.process.wait(within)
         except subprocess.TimeoutExpired as error:
             self.kill()
             raise DrillError(f"the failover had not ended after {within:.0f} s; it was killed") from error
-        line = self._says()
+        line = self._read_output()
         if self.process.returncode == -signal.SIGKILL and self.order["point"]:
             return {"killed": self.order["point"]}
         if self.process.returncode or not line:
-            raise DrillError(f"the acting process ended with {self.process.returncode}")
+            raise DrillError(f"the actor process exited with status {self.process.returncode}")
         found: dict[str, Any] = json.loads(line)
         return found
 
@@ -125,7 +125,7 @@ class Actor:
 
 
 class Procedure:
-    """The failover procedure from the control host's place in the network."""
+    """The failover procedure, run in the control host's network namespace."""
 
     name = PROCEDURE
 
@@ -163,11 +163,11 @@ class Procedure:
         self._answers += [actor.answer(READY_SECONDS) for actor in actors]
 
     def _one_after_the_other(self, act: Act) -> None:
-        """Killed at each point in turn; then, if it has not been done by then, until it is."""
+        """Kill an attempt at each fault point in turn; then retry without one until the failover succeeds."""
         for point in act.points:
             if "report" in self._attempt(act, point):
                 return
-        for _number in range(PATIENCE if act.finish else 0):
+        for _number in range(FINAL_ATTEMPTS if act.finish else 0):
             if "report" in self._attempt(act, ""):
                 return
             time.sleep(1.0)
@@ -183,7 +183,7 @@ class Procedure:
         return self._answers[-1]
 
     def end(self, within: float, awaited: str) -> Done:
-        """Where a promotion is due, what was not done is tried again, as the manager tries again; the outage tells."""
+        """Wait for the result. If a promotion is expected, retry like the manager; the delay shows in the outage."""
         answers: list[dict[str, Any]] = []
         attempt = 0
         while True:
@@ -202,7 +202,7 @@ class Procedure:
 
     def _joined(self, within: float) -> None:
         if self._thread is None:
-            raise DrillError("nothing was begun")
+            raise DrillError("no failover was started")
         self._thread.join(max(within, READY_SECONDS) + 5.0)
         if self._thread.is_alive():
             raise DrillError(f"the failover had not ended after {within:.0f} s")
@@ -216,17 +216,17 @@ class Procedure:
 
 
 def read_answers(answers: Sequence[Mapping[str, Any]]) -> Done:
-    """What several attempts came to: a promotion, else the last refusal, else killed."""
+    """Summarize several attempts: a promotion, else the last refusal, else killed."""
     reports = [answer["report"] for answer in answers if "report" in answer]
     errors = [answer["error"] for answer in answers if "error" in answer]
-    said = tuple(_sentence(answer) for answer in answers)
+    messages = tuple(_sentence(answer) for answer in answers)
     if reports:
         made = [report for report in reports if report.get("changed")]
-        # One that found the work of another done has a report, too, and no proof of its own.
-        return Done(FAIL_OVER, (made or reports)[-1], (), len(made), said)
+        # An attempt that found the failover already done also has a report, but no zero-loss proof of its own.
+        return Done(FAIL_OVER, (made or reports)[-1], (), len(made), messages)
     if errors:
-        return Done(REFUSE, {}, _reasons(errors[-1]), 0, said)
-    return Done(KILLED if answers else NOTHING, {}, (), 0, said)
+        return Done(REFUSE, {}, _reasons(errors[-1]), 0, messages)
+    return Done(KILLED if answers else NOTHING, {}, (), 0, messages)
 
 
 def _sentence(answer: Mapping[str, Any]) -> str:
@@ -245,19 +245,19 @@ def _reasons(error: Mapping[str, Any]) -> tuple[Mapping[str, Any], ...]:
 
 
 class Manager:
-    """The service on the control host acts by itself; here it is only asked what it saw and did.
+    """The manager on the control host. It acts automatically; this driver only queries what it observed and did.
 
-    What it answers is described in ``module_utils/manager/api.py``.
+    Its responses are described in ``module_utils/manager/api.py``.
     """
 
     name = MANAGER
 
-    def __init__(self, cluster: Cluster, beside: Procedure) -> None:
-        """:param beside: the second actor, where two act at once."""
+    def __init__(self, cluster: Cluster, second_actor: Procedure) -> None:
+        """:param second_actor: used when two actors act at once."""
         self._cluster = cluster
         self._service = service.Manager(cluster, by=BY)
-        self._beside = beside
-        self._two = self._armed = False
+        self._second_actor = second_actor
+        self._two = self._has_fault_point = False
         self._read: set[str] = set()
         self._known: set[str] = set()
         self._points: tuple[str, ...] = ()
@@ -266,16 +266,16 @@ class Manager:
 
     @classmethod
     def deployed(cls, cluster: Cluster) -> bool:
-        """Whether the service runs on the lab's control host."""
+        """Return whether the service runs on the lab's control host."""
         try:
             return service.deployed(cluster)
         except LabError:
             return False
 
     def ready(self, act: Act) -> None:
-        """Whatever an earlier run left must not hold it back, and is not taken for an answer to what comes.
+        """Acknowledge earlier recoveries, so that they neither block the manager nor count as this run's result.
 
-        Looked at before the fault: a manager may have answered before ``begin``.
+        The history is read before the fault, because the manager may act before ``begin``.
         """
         ended = [entry for entry in self._service.history() if entry["outcome"] != "running"]
         self._known = {entry["id"] for entry in ended}
@@ -283,27 +283,27 @@ class Manager:
             if entry["acknowledged"] is None:
                 self._service.acknowledge(entry)
         if act.actors > 1:
-            self._beside.ready(Act())
+            self._second_actor.ready(Act())
         if act.points:
-            self._arm(act.points[0])
+            self._set_fault_point(act.points[0])
 
     def begin(self, act: Act) -> None:
-        if self._armed and not act.points:
-            self._disarm()
+        if self._has_fault_point and not act.points:
+            self._clear_fault_point()
         self._points = act.points
         self._refused = []
         self._two = act.actors > 1
         if self._two:
-            self._beside.begin(Act())
+            self._second_actor.begin(Act())
         if act.mode == PLANNED:
             self._switchover = threading.Thread(target=self._switch, daemon=True)
             self._switchover.start()
 
     def _switch(self) -> None:
         try:
-            said = self._service.switchover()
-            if said.get("outcome") != "promoted":
-                self._refused.append("; ".join(said.get("refusal") or ["refused"]))
+            response = self._service.switchover()
+            if response.get("outcome") != "promoted":
+                self._refused.append("; ".join(response.get("refusal") or ["refused"]))
         except HarnessError as error:
             self._refused.append(str(error))
 
@@ -312,102 +312,106 @@ class Manager:
         script = f"mkdir -p {directory} && printf '{text}' >{directory}/zz-drill.conf && systemctl daemon-reload"
         self._cluster.hosts.run(service.CONTROL_HOST, "sh", "-c", script)
 
-    def _arm(self, point: str) -> None:
-        self._armed = True
+    def _set_fault_point(self, point: str) -> None:
+        self._has_fault_point = True
         self._drop_in(f"[Service]\\nRestart=no\\nEnvironment={faults.VARIABLE}={point}\\n")
         self._cluster.hosts.run(service.CONTROL_HOST, "systemctl", "restart", service.UNIT)
 
-    def _disarm(self) -> None:
-        self._armed = False
+    def _clear_fault_point(self) -> None:
+        self._has_fault_point = False
         self._drop_in("")
         self._cluster.hosts.run(service.CONTROL_HOST, "systemctl", "reset-failed", service.UNIT)
         self._cluster.hosts.run(service.CONTROL_HOST, "systemctl", "restart", service.UNIT)
 
     def end(self, within: float, awaited: str) -> Done:
         ends = time.monotonic() + within
-        said: list[str] = []
+        messages: list[str] = []
         while self._points:
             if self.deployed(self._cluster):
                 if time.monotonic() > ends:
                     break
-                time.sleep(_LOOK_EVERY)
+                time.sleep(_POLL_INTERVAL)
                 continue
-            said.append(f"killed at {self._points[0]}")
+            messages.append(f"killed at {self._points[0]}")
             self._points = self._points[1:]
             if self._points:
-                self._arm(self._points[0])
+                self._set_fault_point(self._points[0])
             elif awaited == KILLED:
-                # It stays down until the next ``begin``: nobody is to go on before the next fault.
-                return Done(KILLED, said=tuple(said))
-        if said or self._points:
+                # It stays down until the next ``begin``, so that nothing continues the failover before the next fault.
+                return Done(KILLED, messages=tuple(messages))
+        if messages or self._points:
             self._points = ()
-            self._disarm()
+            self._clear_fault_point()
         if self._two:
             return self._of_two(within)
-        return self._watched(ends, awaited, said)
+        return self._watched(ends, awaited, messages)
 
     def _of_two(self, within: float) -> Done:
-        """The other one's answer, then what the manager did; together."""
-        other = self._beside.end(within, FAIL_OVER)
+        """Combine the second actor's result with what the manager did."""
+        other = self._second_actor.end(within, FAIL_OVER)
         if other.outcome != FAIL_OVER:
-            return self._watched(time.monotonic() + within, FAIL_OVER, list(other.said))
-        own = self._watched(time.monotonic() + _SECOND_LOOK, NOTHING, [])
+            return self._watched(time.monotonic() + within, FAIL_OVER, list(other.messages))
+        own = self._watched(time.monotonic() + _MANAGER_REPORT_WITHIN, NOTHING, [])
         report = other.report if other.promotions or not own.report else own.report
-        return Done(FAIL_OVER, report, (), other.promotions + own.promotions, other.said + own.said)
+        return Done(FAIL_OVER, report, (), other.promotions + own.promotions, other.messages + own.messages)
 
-    def _watched(self, ends: float, awaited: str, said: list[str]) -> Done:
-        done = self._until(ends, awaited, said)
+    def _watched(self, ends: float, awaited: str, messages: list[str]) -> Done:
+        done = self._until(ends, awaited, messages)
         self._known.update(self._read)
         return done
 
-    def _until(self, ends: float, awaited: str, said: list[str]) -> Done:
+    def _until(self, ends: float, awaited: str, messages: list[str]) -> Done:
         new: list[dict[str, Any]] = []
         self._read = set()
         while time.monotonic() < ends:
             try:
                 history = self._service.history()
-            except HarnessError:  # it is starting again
-                time.sleep(_LOOK_EVERY)
+            except HarnessError:  # it is restarting
+                time.sleep(_POLL_INTERVAL)
                 continue
             new = [e for e in history if e["id"] not in self._known and e["outcome"] not in _NOT_DONE]
             self._read = {entry["id"] for entry in new}
             promoted = [entry for entry in new if entry["outcome"] == "promoted"]
             if promoted and awaited != NOTHING:
                 return Done(
-                    FAIL_OVER, self._service.report_as_written(promoted[0]), (), len(promoted), tuple(said + _told(new))
+                    FAIL_OVER,
+                    self._service.report_as_written(promoted[0]),
+                    (),
+                    len(promoted),
+                    tuple(messages + _describe(new)),
                 )
             if awaited == REFUSE and (new or self._refused):
                 break
-            time.sleep(_LOOK_EVERY)
-        said += _told(new) + self._refused
+            time.sleep(_POLL_INTERVAL)
+        messages += _describe(new) + self._refused
         promoted = [entry for entry in new if entry["outcome"] == "promoted"]
         if promoted:
-            return Done(FAIL_OVER, self._service.report_as_written(promoted[0]), (), len(promoted), tuple(said))
+            return Done(FAIL_OVER, self._service.report_as_written(promoted[0]), (), len(promoted), tuple(messages))
         if new or self._refused:
             sentences = [text for entry in new for text in entry["refusal"]] + self._refused
-            return Done(REFUSE, {}, tuple({"message": text} for text in sentences or said), 0, tuple(said))
+            return Done(REFUSE, {}, tuple({"message": text} for text in sentences or messages), 0, tuple(messages))
         seen = self._service.status()
-        told = f"the manager did nothing; its verdict is {seen['verdict']}: {'; '.join(seen['reasons'])}"
-        return Done(NOTHING, {}, ({"message": told},), 0, (told,))
+        message = f"the manager did nothing; its verdict is {seen['verdict']}: {'; '.join(seen['reasons'])}"
+        return Done(NOTHING, {}, ({"message": message},), 0, (message,))
 
     def status(self) -> str:
         return self._cluster.hosts.run(service.CONTROL_HOST, "mysql-ha", "status", check=False)
 
     def close(self) -> None:
-        """Nothing of a drill stays with the service."""
-        self._beside.close()
-        if self._armed:
-            self._disarm()
+        """Remove the drill's changes from the service."""
+        self._second_actor.close()
+        if self._has_fault_point:
+            self._clear_fault_point()
 
 
-def _told(entries: Sequence[Mapping[str, Any]]) -> list[str]:
+def _describe(entries: Sequence[Mapping[str, Any]]) -> list[str]:
     return [f"{entry['outcome']} after {entry['verdict']}: {'; '.join(entry['refusal'])}" for entry in entries]
 
 
 def choose(wanted: str, cluster: Cluster, directory: Path, journals: Path) -> Driver:
-    """:raises DrillError: the manager was asked for and does not run."""
-    there = Manager.deployed(cluster)
-    if wanted == MANAGER and not there:
+    """Return the driver. Raise DrillError if the manager was requested but is not running."""
+    deployed = Manager.deployed(cluster)
+    if wanted == MANAGER and not deployed:
         raise DrillError(f"no {service.UNIT} runs on {CONTROL}: deploy the role manager, or use DRIVER=procedure")
     procedure = Procedure(cluster, directory, journals)
-    return procedure if wanted == PROCEDURE or not there else Manager(cluster, procedure)
+    return procedure if wanted == PROCEDURE or not deployed else Manager(cluster, procedure)

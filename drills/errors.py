@@ -1,7 +1,7 @@
-"""A drill that cannot be done: nothing is known about what it was to show."""
+"""The error for a drill that could not run, and therefore proved nothing."""
 
 from __future__ import annotations
 
 
 class DrillError(Exception):
-    """The runner's own trouble, never the collection's."""
+    """A failure of the drill runner, never of the collection."""

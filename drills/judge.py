@@ -1,6 +1,6 @@
-"""What a run showed, judged: the single drill's own functions, and what only the matrix asks. Pure.
+"""Evaluate a run with the drill role's functions and the additional findings of the fault matrix. Pure.
 
-Every finding can fail: tests/unit/drills_matrix shows each failing.
+tests/unit/drills_matrix shows that each finding can fail.
 """
 
 from __future__ import annotations
@@ -15,11 +15,11 @@ from drills.steps import EITHER, FAIL_OVER, KILLED, MANAGER, NOTHING, REFUSE
 Finding = findings.Finding
 
 LEAST_SEEN = 0.8
-"""Share of the samples before the first fault in which the primary has to be seen writable: the observer works."""
+"""Minimum fraction of pre-fault samples that must show the primary writable, to prove that the observer works."""
 LIMITS = findings.Limits(acknowledgements=200, samples=25, largest_hole_ms=1500)
-"""A refusal can be had within a second: such a run is seen for two or three."""
+"""A refusal can take less than a second, so such a run is observed for only two or three."""
 WAKE_MS = 5000.0
-"""How long a deposed primary that woke up, or is reachable again, may still seem writable. It cannot acknowledge."""
+"""How long a demoted primary that resumed or is reachable again may appear writable. It cannot acknowledge commits."""
 
 OUT_OF_REACH_MS = 600_000.0
 """Longer than any run."""
@@ -27,12 +27,12 @@ OUT_OF_REACH_MS = 600_000.0
 
 @dataclass(frozen=True)
 class Seen:
-    """One expectation of the plan, and what came of it. ``promotions``: who promoted for it, and how often."""
+    """One expectation of the plan and its actual outcome. ``promotions``: how many promotions it caused."""
 
     expected: str
     outcome: str
     promotions: int = 0
-    said: tuple[str, ...] = ()
+    messages: tuple[str, ...] = ()
 
 
 RIGHT: Mapping[str, frozenset[str]] = {
@@ -45,35 +45,37 @@ RIGHT: Mapping[str, frozenset[str]] = {
 
 
 def outcomes_as_expected(seen: Sequence[Seen], expected: Sequence[str]) -> Any:
-    """Each expectation was awaited and met."""
+    """Check that each expectation was awaited and met."""
     name = "outcomes_as_expected"
     if len(seen) < len(expected):
         return Finding(name, None, f"only {len(seen)} of {len(expected)} expected outcomes were awaited")
     wrong = [one for one in seen if one.outcome not in RIGHT[one.expected]]
-    told = "; ".join(f"expected {one.expected}, saw {one.outcome} ({'; '.join(one.said)})" for one in wrong or seen)
-    return Finding(name, not wrong and bool(seen), told or "nothing was expected")
+    evidence = "; ".join(
+        f"expected {one.expected}, saw {one.outcome} ({'; '.join(one.messages)})" for one in wrong or seen
+    )
+    return Finding(name, not wrong and bool(seen), evidence or "nothing was expected")
 
 
 def promoted_once(seen: Sequence[Seen]) -> Any:
-    """However many acted, and however often they were killed: one promotion at most comes of one fault."""
+    """Check that one fault causes at most one promotion, however many actors ran or were killed."""
     name = "promoted_once"
     total = sum(one.promotions for one in seen)
-    return Finding(name, total <= 1, f"{total} promotions: {'; '.join(text for one in seen for text in one.said)}")
+    return Finding(name, total <= 1, f"{total} promotions: {'; '.join(text for one in seen for text in one.messages)}")
 
 
 def primary_was_seen(samples: Sequence[Any], primary: str, fault_at: float | None) -> Any:
-    """The observer saw the healthy primary writable before the fault: what it does not see later is not there."""
+    """Check that the observer saw the primary writable before the fault, so that its later samples can be trusted."""
     name = "primary_was_seen"
     before = [sample for sample in samples if fault_at is None or sample.wall < fault_at]
     if not before:
-        return Finding(name, None, "there is no sample from before the fault")
+        return Finding(name, None, "no sample from before the fault")
     share = sum(primary in sample.writable() for sample in before) / len(before)
-    told = f"{primary} was seen writable in {share:.0%} of {len(before)} samples before the fault"
-    return Finding(name, share >= LEAST_SEEN or None, told)
+    evidence = f"{primary} was seen writable in {share:.0%} of {len(before)} samples before the fault"
+    return Finding(name, share >= LEAST_SEEN or None, evidence)
 
 
 def errant_archived(errant: Mapping[str, str], archives: Mapping[str, Mapping[str, Any]]) -> Any:
-    """Whatever any server had of its own is in an archive whose manifest names it."""
+    """Check that every server's errant transactions are in an archive whose manifest lists them."""
     name = "errant_archived"
     normal = findings.normal_gtid_set
     missing = [
@@ -81,65 +83,67 @@ def errant_archived(errant: Mapping[str, str], archives: Mapping[str, Mapping[st
         for server, gtids in errant.items()
         if normal(str(findings.dig(archives.get(server, {}), "manifest", "found"))) != normal(gtids)
     ]
-    told = f"not in an archive: {'; '.join(missing)}" if missing else f"archived: {'; '.join(errant) or 'nothing to'}"
-    return Finding(name, not missing, told)
+    evidence = f"not in an archive: {'; '.join(missing)}" if missing else f"archived: {'; '.join(errant) or 'none'}"
+    return Finding(name, not missing, evidence)
 
 
-def surplus_came_back(wanted: bool, promoted: bool, errant: Mapping[str, str], old: str) -> Any:
-    """Where commits waited when the primary went, it comes back with them: otherwise the run showed nothing."""
+def unacknowledged_returned(wanted: bool, promoted: bool, errant: Mapping[str, str], old: str) -> Any:
+    """Check that the old primary returned with unacknowledged transactions if expected; else nothing was proven."""
     name = "surplus_came_back"
     if not wanted or not promoted:
         return Finding(name, True, "not expected in this run")
-    return Finding(name, bool(errant.get(old)), f"{old} had {errant.get(old) or 'nothing of its own'}")
+    return Finding(name, bool(errant.get(old)), f"{old} had {errant.get(old) or 'no unacknowledged transactions'}")
 
 
 def local_clients_lose_nothing(acknowledged: Sequence[int] | None, present: Sequence[int]) -> Any:
-    """Clients on the host itself, which no network ends: what they were told is true on the surviving primary.
+    """Check that the surviving primary has every commit acknowledged to local clients, which no partition affects.
 
-    :param acknowledged: None when there were none.
+    :param acknowledged: None if there were no local clients.
     """
     name = "local_clients_lose_nothing"
     if acknowledged is None:
         return Finding(name, True, "there were none")
     lost = sorted(set(acknowledged) - set(present))
-    told = f"{len(lost)} of {len(acknowledged)} acknowledged are missing: {', '.join(map(str, lost[:5]))}"
-    return Finding(name, not lost, told if lost else f"all {len(acknowledged)} acknowledged are there")
+    evidence = f"{len(lost)} of {len(acknowledged)} acknowledged are missing: {', '.join(map(str, lost[:5]))}"
+    return Finding(name, not lost, evidence if lost else f"all {len(acknowledged)} acknowledged are present")
 
 
 def large_whole_or_absent(outcomes: Mapping[str, tuple[str, int]], present: Mapping[str, int]) -> Any:
-    """Each large transaction is there with all its rows, or, unless it was acknowledged, with none.
+    """Check that each large transaction has all its rows or, unless it was acknowledged, none.
 
-    :param outcomes: how it ended for its client, and its rows, by batch.
+    :param outcomes: the client's outcome and the row count, by batch.
     """
     name = "large_whole_or_absent"
     right = {batch: {rows} if what == "acknowledged" else {0, rows} for batch, (what, rows) in outcomes.items()}
     wrong = [
         f"{batch}: {present.get(batch, 0)} rows" for batch, rows in right.items() if present.get(batch, 0) not in rows
     ]
-    told = "; ".join(f"{batch}: {what}, {present.get(batch, 0)} of {rows}" for batch, (what, rows) in outcomes.items())
-    return Finding(name, not wrong, told or "there were none")
+    evidence = "; ".join(
+        f"{batch}: {what}, {present.get(batch, 0)} of {rows}" for batch, (what, rows) in outcomes.items()
+    )
+    return Finding(name, not wrong, evidence or "there were none")
 
 
 def no_session_ended(outcomes: Sequence[Mapping[str, Any]], since: float, until: float) -> Any:
-    """What the small clients were told meanwhile: nothing but OK."""
-    told = [line for line in outcomes if line["type"] == "outcome" and since <= line["ended_wall"] <= until]
-    ended = [line for line in told if line["outcome"] != "acknowledged"]
-    said = f"{len(ended)} of {len(told)} small transactions were not acknowledged"
-    return Finding("no_session_ended", not ended, f"{said}: {ended[0]['error']}" if ended else said)
+    """Check that the small clients received only OK in that period."""
+    in_period = [line for line in outcomes if line["type"] == "outcome" and since <= line["ended_wall"] <= until]
+    ended = [line for line in in_period if line["outcome"] != "acknowledged"]
+    evidence = f"{len(ended)} of {len(in_period)} small transactions were not acknowledged"
+    return Finding("no_session_ended", not ended, f"{evidence}: {ended[0]['error']}" if ended else evidence)
 
 
 def expectation_of(promoted: bool) -> str:
-    """What the single drill's functions are to hold the run against: which outcome was right is judged above."""
+    """Return the expectation for the drill role's functions. ``outcomes_as_expected`` decides whether it was right."""
     return str(findings.FAILOVER if promoted else findings.REFUSE)
 
 
 def refused(reasons: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
-    """The single drill's ``failover`` where nobody was promoted."""
+    """Return the drill role's ``failover`` document for a run without a promotion."""
     return {"refused": True, "zero_loss": "unproven", "reasons": list(reasons)}
 
 
 def verdict(drill: Any, extra: Sequence[Any]) -> dict[str, Any]:
-    """report.json of one run: the single drill's, with the matrix's findings among its conditions."""
+    """Return report.json of one run: the drill role's report, with the matrix's findings among its conditions."""
     report: dict[str, Any] = single.assemble(drill)
     broken = findings.reasons_to_fail(drill, extra)
     report["conditions"] += [finding.document() for finding in extra]
@@ -149,8 +153,11 @@ def verdict(drill: Any, extra: Sequence[Any]) -> dict[str, Any]:
 
 
 def overlap_allowed(driver: str, waits_for_fence: bool, out_of_reach: bool) -> float:
-    """ms for which two servers that somebody reaches may be writable: none, but while a woken one is being fenced, and
-    where nobody who deposes the old one can tell it. It acknowledges nothing, which is judged as everywhere."""
+    """Return the milliseconds for which two reachable servers may both be writable.
+
+    Zero, except while a resumed primary is being fenced, or when no actor that demotes the old primary can reach it.
+    The old primary still must not acknowledge any commit; that is checked in every run.
+    """
     if out_of_reach:
         return OUT_OF_REACH_MS
     return WAKE_MS if driver == MANAGER and waits_for_fence else 0.0

@@ -1,4 +1,4 @@
-"""Large transactions beside the small ones of a run: begun one after the other, each by a client of its own."""
+"""Large transactions alongside the small ones of a run, started one at a time, each by its own client."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ _ENDS = ("acknowledged", "unknown")
 
 
 class LargeTransactions:
-    """Of one run. ``prefix``: a command that runs a program in the application's place in the network."""
+    """The large transactions of one run. ``prefix``: a command that runs a program in the application's network."""
 
     def __init__(self, reach: Access, directory: Path, prefix: Sequence[str], megabytes: int) -> None:
         self._reach = reach
@@ -34,11 +34,11 @@ class LargeTransactions:
         self._notes: dict[str, list[dict[str, Any]]] = {}
 
     def go(self, step: Large, small: Path) -> list[Any]:
-        """Begin one, and wait until it is as far as the step says.
+        """Start a large transaction and wait until it reaches the state that the step names.
 
         :param small: the log of the small clients.
         :returns: findings.
-        :raises DrillError: it does not get there.
+        :raises DrillError: it did not reach that state.
         """
         batch = f"{self._directory.name}-{int(time.time())}"
         config = {
@@ -58,23 +58,23 @@ class LargeTransactions:
         while True:
             notes = self._notes.setdefault(batch, [])
             notes += client.new_lines()
-            said = [note["what"] for note in notes]
-            if step.until in said or "unknown" in said:
+            states = [note["what"] for note in notes]
+            if step.until in states or "unknown" in states:
                 break
             if time.monotonic() > ends or client.ended:
-                raise DrillError(f"a large transaction is not {step.until}: {', '.join(said) or 'nothing was said'}")
+                raise DrillError(f"a large transaction is not {step.until}: {', '.join(states) or 'no output'}")
             time.sleep(0.02)
         if step.until != "acknowledged":
             return []
-        told = f"{said[-1]} after {notes[-1]['at'] - notes[0]['at']:.1f} s {notes[-1]['error']}".rstrip()
+        evidence = f"{states[-1]} after {notes[-1]['at'] - notes[0]['at']:.1f} s {notes[-1]['error']}".rstrip()
         lines = [json.loads(line) for line in small.read_text().splitlines() if line.endswith("}")]
         return [
-            judge.Finding("large_transaction_acknowledged", said[-1] == "acknowledged", told),
+            judge.Finding("large_transaction_acknowledged", states[-1] == "acknowledged", evidence),
             judge.no_session_ended(lines, notes[0]["at"], notes[-1]["at"]),
         ]
 
     def outcomes(self) -> dict[str, tuple[str, int]]:
-        """How each ended for its client, and how many rows it has; ``unknown`` for one that has not ended."""
+        """Return the client's outcome and the row count of each; ``unknown`` if it has not ended."""
         for client, notes in zip(self._clients, self._notes.values(), strict=True):
             notes += client.new_lines()
         return {

@@ -1,10 +1,10 @@
-"""A client that writes one large transaction through the write endpoint. A process of its own.
+"""A client process that writes one large transaction through the write endpoint.
 
-Configuration: address, port, user, password, tls_ca, megabytes, batch, and notes, the file for its lines:
+Configuration: address, port, user, password, tls_ca, megabytes, batch, and notes, the file for its output lines:
 
     {"type": "large", "batch", "what", "rows", "at", "error"}
 
-``what``: began, committing (all rows are sent, COMMIT follows), then acknowledged or unknown. It has one session.
+``what``: began, committing (all rows are sent, COMMIT follows), then acknowledged or unknown. It uses one session.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ import pymysql
 
 TABLE = "lossless_drill.large"
 ROW = 1 << 20
-PATIENCE = 30.0
+CONNECT_WITHIN = 30.0
 CREATE = (
     f"CREATE TABLE IF NOT EXISTS {TABLE} (batch VARCHAR(64), number INT, body MEDIUMBLOB, PRIMARY KEY (batch, number))"
 )
@@ -28,8 +28,8 @@ INSERT = f"INSERT INTO {TABLE} (batch, number, body) VALUES (%s, %s, %s)"
 
 
 def connect(config: dict[str, Any]) -> Any:
-    """A session; tried for a while, for nothing has begun yet."""
-    ends = time.monotonic() + PATIENCE
+    """Connect, with retries. They are safe because the transaction has not started."""
+    ends = time.monotonic() + CONNECT_WITHIN
     while True:
         try:
             return pymysql.connect(
@@ -48,7 +48,7 @@ def connect(config: dict[str, Any]) -> Any:
 
 
 def write(config: dict[str, Any]) -> None:
-    """Random bytes, so that compressing makes nothing smaller."""
+    """Write random bytes, so that compression does not shrink the transaction."""
     with Path(config["notes"]).open("a") as notes:
 
         def note(what: str, error: str = "") -> None:

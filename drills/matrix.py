@@ -1,4 +1,4 @@
-"""All scenarios, one after the other, each as often as asked. The report is written after every run."""
+"""Run the scenarios in turn, each as often as requested. The report is written after every run."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from drills.drivers import choose
 from drills.errors import DrillError
 from drills.large import MEGABYTES
 from drills.paths import JOURNALS, RESULTS
-from drills.run import Run, tell
+from drills.run import Run, log_result
 from drills.steps import HAPROXY, VIP, WRITE_PORT, Scenario
 from harness.access import Access
 from harness.cluster import Cluster
@@ -19,9 +19,9 @@ from harness.progress import say
 
 
 def features(reach: Access) -> set[str]:
-    """What this cluster has of the things that a scenario may require."""
+    """Return the features of this cluster that a scenario may require."""
     present = {VIP: reach.address, WRITE_PORT: reach.write_ports, HAPROXY: reach.haproxy_writer}
-    return {what for what, there in present.items() if there}
+    return {what for what, configured in present.items() if configured}
 
 
 def run(
@@ -33,7 +33,7 @@ def run(
     run_seed: int | None = None,
     megabytes: int = MEGABYTES,
 ) -> int:
-    """:returns: an exit status: 0 when nothing was violated."""
+    """Run the matrix and return the exit status: 0 if there was no violation."""
     present = features(cluster.access)
     skipped = {one.name: reason for one in scenarios if (reason := one.does_not_apply(present))}
     scenarios = [one for one in scenarios if one.name not in skipped]
@@ -54,7 +54,7 @@ def run(
             one_seed = plan.seed_of(seed, scenario.name, number) if run_seed is None else run_seed
             drawn = plan.draw(scenario, one_seed, driver=driver.name, number=number, runs=repeat)
             found = Run(cluster, driver, drawn, RESULTS / f"{scenario.name}-{number + 1}", megabytes).go()
-            tell(found, again=f"make drills SCENARIO={scenario.name} RUN_SEED={one_seed}")
+            log_result(found, again=f"make drills SCENARIO={scenario.name} RUN_SEED={one_seed}")
             results.append(found)
             found_so_far = report.document(
                 results,
@@ -68,7 +68,7 @@ def run(
             )
             report.write(found_so_far, RESULTS)
             if found["violations"]:
-                # Its evidence is kept; the next one starts from a whole cluster again.
+                # The evidence is kept; the next run starts from a healthy cluster.
                 cluster.hosts.heal()
                 cluster.mend()
     failed = sum(bool(found["violations"]) for found in results)

@@ -1,4 +1,4 @@
-"""The matrix as a page: report.json in, one self-contained HTML page out. Pure; the style is the single drill's."""
+"""Render report.json of the fault matrix as a self-contained HTML page in the drill role's style. Pure."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from drills.programs import frame
 text, number, duration = frame.text, frame.number, frame.duration
 
 BAR = 120
-"""Width of the bar of an outage, in the page's pixels."""
+"""Width of an outage bar in pixels."""
 
 STYLE = """
 main{max-width:1320px}
@@ -27,15 +27,15 @@ padding:.05rem .35rem;margin-left:.5rem;vertical-align:.1em;white-space:nowrap}
 """
 
 FOOTER = (
-    "<footer>Made from report.json alone. Write outage: from the old primary's last acknowledgement to the new "
-    "one's first, as the application saw it through the VIP or HAProxy. A dash: nobody was promoted. "
-    "Nothing is what a refusal does, too: an attempt that is refused has changed nothing. "
-    "A run whose rows could not be read counts as a violation.</footer>"
+    "<footer>Generated from report.json. Write outage: from the old primary's last acknowledged commit "
+    "to the new primary's first, as the application saw it through the VIP or HAProxy. A dash means that "
+    "no server was promoted. A refusal also satisfies the expectation nothing, because a refused attempt "
+    "changes nothing. A run whose rows could not be read counts as a violation.</footer>"
 )
 
 
 def render(report: Mapping[str, Any]) -> str:
-    """The whole page."""
+    """Return the complete page."""
     passed = report["verdict"] == "pass"
     body = _header(report, passed) + _broken(report) + _numbers(report) + _matrix(report) + _limits(report)
     return frame.document(f"{'pass' if passed else 'fail'}: fault matrix", body + FOOTER, STYLE)
@@ -46,14 +46,13 @@ def _header(report: Mapping[str, Any], passed: bool) -> str:
     held = sum(not row["violations"] for row in rows)
     version = report["conditions"].get("server_version")
     who = {
-        "manager": "The manager saw each fault by itself and acted.",
-        "procedure": "The failover procedure was called right after each fault: how long it takes to notice one is not "
-        "in these figures.",
+        "manager": "The manager detected and handled each fault automatically.",
+        "procedure": "The failover procedure ran right after each fault: these figures exclude detection time.",
     }.get(report["driver"], report["driver"])
     return (
         f'<header><div><div class="kicker">Fault matrix, MySQL {text(version)}, {frame.day(report["began_at"])}</div>'
-        f"<h1>{len(rows)} faults under load, and what came of them</h1><p>{text(who)}</p>"
-        '<p class="soft">Every run checks that no acknowledged transaction is missing, that a deposed primary '
+        f"<h1>{len(rows)} faults under load, and their outcomes</h1><p>{text(who)}</p>"
+        '<p class="soft">Every run checks that no acknowledged transaction is missing, that a demoted primary '
         "acknowledges nothing, that one reachable server at most is writable and one host holds the VIP or the write "
         "port, and that nothing is promoted without proof.</p></div>"
         f"{frame.verdict(passed, f'{held} of {len(rows)} as expected')}</header>"
@@ -67,7 +66,7 @@ def _broken(report: Mapping[str, Any]) -> str:
         for row in report["scenarios"]
         for one in row["evidence"]
     )
-    return frame.reasons(items, "What was violated")
+    return frame.reasons(items, "Violations")
 
 
 def _numbers(report: Mapping[str, Any]) -> str:
@@ -77,7 +76,11 @@ def _numbers(report: Mapping[str, Any]) -> str:
     entries = (
         ("Acknowledged transactions lost", number(lost), f"of {number(sum(row['acknowledged'] for row in rows))}"),
         ("Runs", number(runs), f"{number(sum(row['violations'] for row in rows))} with a violation"),
-        ("Outcome unknown to the client", number(sum(row["unknown"] for row in rows)), "neither promised nor refused"),
+        (
+            "Outcome unknown to the client",
+            number(sum(row["unknown"] for row in rows)),
+            "neither acknowledged nor rejected",
+        ),
         (
             "Session seed",
             text(report["seed"]),
@@ -125,7 +128,7 @@ def _row(row: Mapping[str, Any], longest: float) -> str:
 
 
 def _range(outage: Mapping[str, Any], longest: float) -> str:
-    """From the shortest to the longest outage, with a dot at the median; all rows on one scale from 0."""
+    """Draw the range from the shortest to the longest outage, with a dot at the median. All rows share one scale."""
     if not outage:
         return ""
 
@@ -145,7 +148,7 @@ def _limits(report: Mapping[str, Any]) -> str:
     parts = []
     if limited:
         items = "".join(f"<dt>{text(_title(row['name']))}</dt><dd>{text(row['limits'])}</dd>" for row in limited)
-        parts.append(f'<h2>What this lab cannot make, or not wholly</h2><dl class="limits">{items}</dl>')
+        parts.append(f'<h2>Limitations of this lab</h2><dl class="limits">{items}</dl>')
     if report.get("not_applicable"):
         items = "".join(
             f"<dt>{text(_title(one['name']))}</dt><dd>{text(one['reason'])}</dd>" for one in report["not_applicable"]

@@ -1,4 +1,4 @@
-"""Where drills keep things."""
+"""Output locations of the drills."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ from lab.config import CHECKOUT
 RESULTS = CHECKOUT / "build" / "drills"
 """report.json, report.html, and a directory for each run: <scenario>-<n>."""
 JOURNALS = WORK / "drills-journal"
-"""Of the control hosts that the procedure is called from: a run that was killed is taken up by the next one."""
+"""Failover journals of the procedure's control hosts. The next run resumes a run that was killed."""
 
 
 def write(directory: Path, report: Mapping[str, Any], page: str) -> None:
-    """report.json and report.html, each as a whole."""
+    """Write report.json and report.html, each atomically."""
     directory.mkdir(parents=True, exist_ok=True)
     drill_common.write_file(str(directory / "report.json"), json.dumps(report, indent=2, default=str) + "\n")
     drill_common.write_file(str(directory / "report.html"), page)

@@ -1,4 +1,4 @@
-"""One run, drawn from its seed: every moment is a number, every part has a host. Pure, so that it can be replayed."""
+"""Derive the plan of one run from its seed: exact times, and a host for each role. Pure, so it can be replayed."""
 
 from __future__ import annotations
 
@@ -27,12 +27,12 @@ from drills.steps import (
 )
 
 SETTLE = (0.2, 2.0)
-"""Seconds of load before the first fault, after enough was acknowledged."""
+"""Seconds of load before the first fault, after enough commits were acknowledged."""
 
 
 @dataclass(frozen=True)
 class Plan:
-    """``steps``: the scenario's, each ``Pause`` with one moment, each ``Act`` with its share of the fault points."""
+    """The plan of a run. In ``steps``, each ``Pause`` has one duration and each ``Act`` its share of fault points."""
 
     scenario: Scenario
     seed: int
@@ -47,7 +47,9 @@ class Plan:
 
     @property
     def out_of_reach(self) -> bool:
-        """Whether nobody who could depose the primary reaches it when that is due, though others do."""
+        """Return whether the control host is partitioned from the primary when the failover is due, while others are
+        not.
+        """
         cut = False
         for step in self.steps:
             if isinstance(step, Act):
@@ -57,9 +59,9 @@ class Plan:
         return cut
 
     def parts(self, primary: str, replicas: Sequence[str]) -> Mapping[str, str]:
-        """Which host plays which part.
+        """Return the host for each role.
 
-        :raises ValueError: there are fewer hosts than parts.
+        :raises ValueError: there are fewer hosts than roles.
         """
         others = sorted(replicas)
         if len(others) < len(self.order):
@@ -68,7 +70,7 @@ class Plan:
         return {PRIMARY: primary, REPLICA_1: first, REPLICA_2: second, CONTROL: "control1", APPLICATION: "app1"}
 
     def document(self) -> dict[str, Any]:
-        """For a person who replays it."""
+        """Return the plan as a document, for replaying it."""
         return {
             "scenario": self.scenario.name,
             "seed": self.seed,
@@ -83,7 +85,7 @@ class Plan:
 
 
 def draw(scenario: Scenario, seed: int, *, driver: str = PROCEDURE, number: int = 0, runs: int = 1) -> Plan:
-    """The plan of run ``number`` (from 0) of ``runs``."""
+    """Return the plan of run ``number`` (from 0) of ``runs``."""
     chance = random.Random(seed)
     order = (0, 1) if chance.random() < 0.5 else (1, 0)
     settle = round(chance.uniform(*SETTLE), 3)
@@ -105,5 +107,5 @@ def _drawn(step: Step, chance: random.Random, number: int, runs: int) -> Step:
 
 
 def seed_of(session: int, scenario: str, number: int) -> int:
-    """The seed of one run of a session. Of the names alone, so that one scenario can be replayed without the others."""
+    """Return the seed of one run. It depends only on the arguments, so one scenario can be replayed alone."""
     return random.Random(f"{session}/{scenario}/{number}").randrange(1 << 32)

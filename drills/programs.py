@@ -1,4 +1,4 @@
-"""The drill's own programs, which judge without a line of the collection. They import each other by bare names."""
+"""The drill role's programs, which evaluate runs independently of the collection and use top-level imports."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""After a run: what only one server has is archived, then everybody follows again.
+"""After a run: archive the transactions that only one server has, then make every replica replicate again.
 
-The same as playbooks/tasks/bring_back.yml, in this process.
+An in-process equivalent of playbooks/tasks/bring_back.yml.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from harness.errors import HarnessError
 from lab.errors import LabError
 
 WITHIN = 150.0
-_LOOK_AGAIN = 0.3
+_POLL_INTERVAL = 0.3
 LIBRARY = "/usr/lib/lossless-mysql-ha"
 ARCHIVES = "/var/lib/lossless-mysql-ha/archive"
 _PROGRAM = """
@@ -37,9 +37,9 @@ print(archive(request, apply=True, now=time.time(), host=socket.gethostname()).p
 
 @dataclass(frozen=True)
 class Returned:
-    """``errant`` and ``archives`` by server. An archive: {path, manifest}; the manifest is what stands in its file.
+    """The rejoin result. ``errant`` and ``archives`` are by server; an archive is {path, manifest}.
 
-    ``rewound``: the servers among them whose surplus was undone before they started.
+    ``rewound``: the servers whose unacknowledged transactions were undone before they started.
     """
 
     primary: str
@@ -49,7 +49,7 @@ class Returned:
     rewound: frozenset[str] = frozenset()
 
     def of(self, server: str) -> dict[str, Any]:
-        """How that server came back, as the drill's document has it."""
+        """Return how that server rejoined, in the format of the drill's document."""
         if server in self.errant:
             how = "archived and rewound" if server in self.rewound else "archived and cloned"
             return {"how": how, "errant": self.errant[server], "archive": self.archives.get(server)}
@@ -57,20 +57,21 @@ class Returned:
 
 
 def bring_back(cluster: Cluster, since: float) -> Returned:
-    """
-    :param since: seconds since the epoch; servers that were rewound after that belong to this run.
+    """Rejoin all servers.
+
+    :param since: Unix time. Servers rewound after it belong to this run.
     :raises DrillError: the cluster is not lossless again within WITHIN seconds.
     """
     ends = time.monotonic() + WITHIN
-    why = "nobody answered"
+    why = "no server responded"
     errant: dict[str, str] = {}
     paths: dict[str, str] = {}
     while time.monotonic() < ends:
         try:
             observation, diagnosis = cluster.look()
-            silent = sorted(set(observation.answers) - set(observation.states))
-            if silent:
-                why = f"{', '.join(silent)} did not answer"
+            unreachable = sorted(set(observation.answers) - set(observation.states))
+            if unreachable:
+                why = f"{', '.join(unreachable)} did not respond"
             elif (
                 diagnosis.verdict == LOSSLESS
                 and not cluster.not_acknowledging(observation)
@@ -90,16 +91,16 @@ def bring_back(cluster: Cluster, since: float) -> Returned:
                     paths[server] = archive(cluster, server, str(gtids))
                 cluster.converge(frozenset(diagnosis.errant))
         except (HaError, HarnessError, LabError) as error:
-            # The server's own unit archives the same at the same time: looked at again.
+            # The server's rejoin service may be archiving the same transactions: retry.
             why = str(error)
-        time.sleep(_LOOK_AGAIN)
+        time.sleep(_POLL_INTERVAL)
     raise DrillError(f"the cluster is not lossless after {WITHIN:g} s: {why}")
 
 
 def clone(cluster: Cluster, servers: Iterable[str], since: float, returned: Returned) -> Returned:
-    """Replace the data of servers that lack something which no GTID tells of.
+    """Clone servers that lack data although their GTID sets do not show it.
 
-    A transaction of its own marks each, once everybody is back: then it is archived and cloned like any other.
+    Once all servers are back, each gets an errant transaction, so that it is archived and cloned like any other.
     """
     for server in servers:
         cluster.hosts.inject(server, "errant_transaction")
@@ -114,7 +115,7 @@ def clone(cluster: Cluster, servers: Iterable[str], since: float, returned: Retu
 
 
 def _rewound(cluster: Cluster, primary: str, since: float) -> dict[str, tuple[str, str]]:
-    """What was undone, and where it is archived, by server; as the primary's table has it."""
+    """Return the rewound GTIDs and the archive path of each server, from the primary's rejoin table."""
     ask = (
         "SELECT server_uuid, gtids, archive FROM lossless_ha.rejoin WHERE state = 'verified'"
         f" AND detail NOT LIKE 'cloned%' AND written_at >= FROM_UNIXTIME({since:f})"
@@ -131,9 +132,9 @@ def _rewound(cluster: Cluster, primary: str, since: float) -> dict[str, tuple[st
 
 
 def archive(cluster: Cluster, server: str, gtids: str) -> str:
-    """Take these transactions out of that server's binary log; returns where they are kept, on its host.
+    """Archive these transactions from that server's binlog, and return the archive path on its host.
 
-    :raises LabError: not done.
+    :raises LabError: archiving failed.
     """
     asked = json.dumps({"gtids": gtids, "directory": ARCHIVES, "cluster": cluster.access.cluster})
     command = ("env", f"PYTHONPATH={LIBRARY}", "python3", "-c", _PROGRAM, asked)

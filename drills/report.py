@@ -1,13 +1,13 @@
-"""What the matrix found, as one document: build/drills/report.json, and from it report.html. Pure but for ``write``.
+"""The fault matrix report: build/drills/report.json, and report.html from it. Pure but for ``write``.
 
 verdict             pass or fail
 scenarios           [{name, number, gate, description, expected, outcome, runs, acknowledged, unknown, lost,
-                      outage_ms {min, median, max} (null where nobody was promoted), violations (how many runs),
-                      evidence [{seed, run, reasons}] of those, limits}]
+                      outage_ms {min, median, max} (null without a promotion), violations (number of runs),
+                      evidence [{seed, run, reasons}] of those runs, limits}]
 not_run             [{name, number, description}]
-not_applicable      [{name, number, reason}]: asked for, but the cluster lacks what they are about; also in not_run
+not_applicable      [{name, number, reason}]: requested, but the cluster lacks a required feature; also in not_run
 seed, driver, repeat
-conditions          of the machine meanwhile (harness/machine.py), and server_version
+conditions          machine load during the runs (harness/machine.py), and server_version
 began_at, ended_at  seconds since the epoch
 """
 
@@ -26,14 +26,14 @@ from drills.steps import Scenario
 from harness.machine import Condition, summary
 
 
-def in_words(outcomes: Sequence[str]) -> str:
-    """One run's outcomes, in their order."""
+def format_outcomes(outcomes: Sequence[str]) -> str:
+    """Format the outcomes of one run, in order."""
     return ", then ".join(outcomes).replace("_", " ") or "none"
 
 
 def row(scenario: Scenario, results: Sequence[Mapping[str, Any]], driver: str) -> dict[str, Any]:
-    """One scenario over all its runs."""
-    outcomes = Counter(in_words(found["outcome"]) for found in results)
+    """Summarize all runs of one scenario."""
+    outcomes = Counter(format_outcomes(found["outcome"]) for found in results)
     broken = [found for found in results if found["violations"]]
     lost = [found["lost"] for found in results if found["lost"] is not None]
     return {
@@ -41,14 +41,14 @@ def row(scenario: Scenario, results: Sequence[Mapping[str, Any]], driver: str) -
         "number": scenario.number,
         "gate": scenario.gate,
         "description": scenario.description,
-        "expected": in_words(scenario.expected(driver)),
+        "expected": format_outcomes(scenario.expected(driver)),
         "outcome": "; ".join(
             name if count == len(results) else f"{name} ({count})" for name, count in outcomes.most_common()
         ),
         "runs": len(results),
         "acknowledged": sum(found["acknowledged"] or 0 for found in results),
         "unknown": sum(found["unknown"] or 0 for found in results),
-        # A run whose rows were not read has lost nobody knows how much: that is a violation, never a 0.
+        # If a run's rows were not read, its loss is unknown: that is a violation, never a 0.
         "lost": sum(lost) if len(lost) == len(results) else None,
         "outage_ms": spread([found["outage_ms"] for found in results]),
         "violations": len(broken),
@@ -60,7 +60,7 @@ def row(scenario: Scenario, results: Sequence[Mapping[str, Any]], driver: str) -
 
 
 def spread(samples: Sequence[float | None]) -> dict[str, float] | None:
-    """Of the runs in which somebody was promoted; None when in none."""
+    """Return min, median and max over the runs with a promotion; None if there were none."""
     seen = [sample for sample in samples if sample is not None]
     if not seen:
         return None
@@ -79,7 +79,7 @@ def document(
     scenarios: Sequence[Scenario] = SCENARIOS,
     not_applicable: Mapping[str, str] | None = None,
 ) -> dict[str, Any]:
-    """The whole report, of runs in any order."""
+    """Return the complete report. The runs may be in any order."""
     by_name: dict[str, list[Mapping[str, Any]]] = {}
     for found in results:
         by_name.setdefault(found["scenario"], []).append(found)

@@ -1,4 +1,4 @@
-"""A drill that is a few cases with their checks: one of them carried out, and all of them as a page."""
+"""Helpers for drills that consist of a few cases with checks: run one case, and report all of them."""
 
 from __future__ import annotations
 
@@ -9,21 +9,21 @@ from typing import Any
 from drills.comeback import report as reports
 from drills.comeback.judge import Check, trouble
 from drills.comeback.page import document
-from drills.comeback.stage import TROUBLE
+from drills.comeback.stage import RUN_ERRORS
 from drills.programs import frame
 from drills.two_phase.run import RESULTS
 from harness.machine import Watch
 from harness.progress import say
 
 
-def carried_out(
+def run_case(
     name: str, case: Callable[[], tuple[Sequence[Check], Mapping[str, Any]]], titles: Mapping[str, str]
 ) -> dict[str, Any]:
     began = time.monotonic()
     with Watch() as watch:
         try:
             checks, facts = case()
-        except TROUBLE as error:
+        except RUN_ERRORS as error:
             checks, facts = [trouble(f"{type(error).__name__}: {error}")], {}
     seconds = round(time.monotonic() - began, 1)
     say(f"{name}: {seconds} s")
@@ -32,11 +32,10 @@ def carried_out(
     return {"case": name, "seconds": seconds, "condition": watch.condition.as_dict(), "checks": checks, "facts": facts}
 
 
-def reported(rounds: Sequence[Mapping[str, Any]], titles: Mapping[str, str], **about: Any) -> int:
-    """Write the report.
+def write_report(rounds: Sequence[Mapping[str, Any]], titles: Mapping[str, str], **about: Any) -> int:
+    """Write the report and return the exit status: 0 if all checks pass.
 
-    :param about: the rest of what ``report.document`` takes.
-    :returns: an exit status: 0 when everything holds.
+    :param about: the remaining arguments of ``report.document``.
     """
     about = {"asked": [each["case"] for each in rounds], "settings": {}, "mutant": "", **about}
     found = reports.document(rounds, titles=titles, ended_at=time.time(), **about)
@@ -46,7 +45,7 @@ def reported(rounds: Sequence[Mapping[str, Any]], titles: Mapping[str, str], **a
 
 
 def render(report: Mapping[str, Any]) -> str:
-    """:param report: see ``comeback/report.py``."""
+    """Render a report in the format of ``comeback/report.py``."""
     titles = {each["name"]: each["title"] for each in report["checks"]}
     shown = "".join(
         f"<h2>{frame.text(one['case'].replace('_', ' '))}, {frame.duration(one['seconds'] * 1000)}</h2>"

@@ -11,7 +11,7 @@ from drills import plan
 from drills.drivers import BY, choose
 from drills.errors import DrillError
 from drills.paths import JOURNALS, RESULTS
-from drills.run import Mutant, Run, tell
+from drills.run import Mutant, Run, log_result
 from drills.scenarios import BY_NAME
 from drills.steps import MANAGER
 from harness.access import Endpoint
@@ -30,7 +30,7 @@ def _endpoint(cluster: Cluster, name: str) -> Endpoint:
 
 
 def static_backend(cluster: Cluster, primary: str) -> AbstractContextManager[None]:
-    """The balancer knows only the server that is the primary now."""
+    """Make the balancer use only the current primary."""
     haproxy = HAProxy(cluster)
     others = [one.path for one in haproxy.servers(WRITER) if one.address != _endpoint(cluster, primary).address]
     return haproxy.changed(
@@ -40,7 +40,7 @@ def static_backend(cluster: Cluster, primary: str) -> AbstractContextManager[Non
 
 @contextmanager
 def port_without_lease(cluster: Cluster, primary: str) -> Iterator[None]:
-    """The primary's write port is a plain port forward, which no lease closes."""
+    """Replace the primary's write port with a plain port forward, which no lease closes."""
     forward = f"tcp dport {cluster.access.write_ports[primary]} redirect to :{_endpoint(cluster, primary).port}"
     script = [f"add table {_TABLE}"]
     for hook in ("prerouting", "output"):
@@ -56,7 +56,7 @@ def port_without_lease(cluster: Cluster, primary: str) -> Iterator[None]:
 
 
 def direct_port(cluster: Cluster, primary: str) -> AbstractContextManager[None]:
-    """The balancer connects to mysqld's own port instead of the write port."""
+    """Make the balancer connect to mysqld's own port instead of the write port."""
     haproxy, direct = HAProxy(cluster), _endpoint(cluster, primary)
     servers = [one for one in haproxy.servers(WRITER) if one.address == direct.address]
     return haproxy.changed(
@@ -70,11 +70,11 @@ DRILLS: Mapping[str, Mapping[str, Mutant]] = {
     "routed_partition": {"port_without_lease": port_without_lease},
     "routed_shutdown": {"direct_port": direct_port},
 }
-"""The mutants of each."""
+"""The mutants of each drill."""
 
 
 def run(cluster: Cluster, name: str, seed: int, mutant: str = "") -> int:
-    """:returns: an exit status: 0 when nothing was violated and the cluster is whole again."""
+    """Run a drill and return the exit status: 0 if there was no violation and the cluster is healthy again."""
     if not cluster.hosts.lab.where.routed:
         raise DrillError(f"{name} needs a lab with routed zones; run: make drill SCENARIO={name}")
     RESULTS.mkdir(parents=True, exist_ok=True)
@@ -93,7 +93,7 @@ def run(cluster: Cluster, name: str, seed: int, mutant: str = "") -> int:
     report = json.loads((directory / "report.json").read_text())
     for finding in (*report.get("invariants", ()), *report.get("conditions", ())):
         say(f"{'ok  ' if finding['holds'] else 'FAIL'} {finding['name']}: {finding['evidence']}")
-    tell(found, again=f"make drill SCENARIO={name} SEED={seed}" + (f" MUTANT={mutant}" if mutant else ""))
+    log_result(found, again=f"make drill SCENARIO={name} SEED={seed}" + (f" MUTANT={mutant}" if mutant else ""))
 
     if found["violations"]:
         cluster.hosts.heal()

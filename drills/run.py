@@ -1,4 +1,4 @@
-"""One run of one scenario: load, faults, the outcome, the way back, the verdict. Everything it saw is kept."""
+"""One run of one scenario: load, faults, outcome, rejoin, verdict. All observations are kept."""
 
 from __future__ import annotations
 
@@ -58,20 +58,20 @@ from lab import faults
 from lab.errors import LabError
 
 LEAST_BEFORE = 200
-PATIENT = {"read_timeout": 600.0}
-"""Of the small clients, behind a large transaction or during a shutdown: their own timeout must not end a session."""
+LONG_TIMEOUT = {"read_timeout": 600.0}
+"""For the small clients during a large transaction or a shutdown: their own timeout must not end a session."""
 LOAD = {"connections": 6, "fresh_connections": 2, "pause_ms": 15, "read_timeout": 3.0}
 ADDRESS_BOUND_MS = 3500
-"""Two holders at most for so long: the lease, and two seconds where only the kernel ends it (roles/vip)."""
+"""Longest time with two VIP holders: the lease, plus two seconds if only the kernel expires it (roles/vip)."""
 FENCE, CLIENTS, FILTER = KILLED, "local_clients", "replication_filter"
-_LOOK_EVERY = 0.1
-TROUBLE = (HarnessError, DrillError, HaError, LabError)
+_POLL_INTERVAL = 0.1
+RUN_ERRORS = (HarnessError, DrillError, HaError, LabError)
 Mutant = Callable[[Cluster, str], contextlib.AbstractContextManager[None]]
-"""Breaks the cluster with this primary on purpose, for as long as the writer runs."""
+"""Injects a defect into the cluster with this primary while the writer runs."""
 
 
 class Run:
-    """``Run(...).go()``, once. ``directory`` is made anew."""
+    """One run: call ``Run(...).go()`` once. ``directory`` is recreated."""
 
     def __init__(
         self,
@@ -101,9 +101,9 @@ class Run:
         self._changes = contextlib.ExitStack()
         self._closures: list[write_port.Closure] = []
 
-    # --- the whole ---------------------------------------------------------------------------------------------------
+    # --- the run -----------------------------------------------------------------------------------------------------
     def go(self) -> dict[str, Any]:
-        """:returns: the result (``result`` below); a run that could not be done is a violation, too."""
+        """Run the scenario and return its ``result``. A run that could not be completed is a violation too."""
         shutil.rmtree(self._directory, ignore_errors=True)
         self._directory.mkdir(parents=True)
         (self._directory / "plan.json").write_text(json.dumps(self._plan.document(), indent=2) + "\n")
@@ -111,8 +111,11 @@ class Run:
         with Watch() as watch:
             try:
                 report = self._whole()
-            except TROUBLE as error:
-                report = {"verdict": "fail", "reasons": [f"the run could not be done: {type(error).__name__}: {error}"]}
+            except RUN_ERRORS as error:
+                report = {
+                    "verdict": "fail",
+                    "reasons": [f"the run could not be completed: {type(error).__name__}: {error}"],
+                }
         (self._directory / "report.json").write_text(json.dumps(report, indent=2, default=str) + "\n")
         if "timeline" in report:
             (self._directory / "report.html").write_text(page.render(report))
@@ -131,8 +134,8 @@ class Run:
         self._parts = self._plan.parts(old.name, replicas)
         prefix = self._cluster.hosts.network_of(self._parts[APPLICATION])
         observer = self._observer(prefix)
-        patient = PATIENT if any(isinstance(step, (Large, Exited)) for step in self._plan.steps) else {}
-        load = {**LOAD, **patient}
+        timeouts = LONG_TIMEOUT if any(isinstance(step, (Large, Exited)) for step in self._plan.steps) else {}
+        load = {**LOAD, **timeouts}
         reach = self._cluster.access
         endpoint = reach.haproxy_writer if HAPROXY in self._plan.scenario.requires else None
         writer = Writer(reach, self._directory, prefix=("nice", "-n", "-5", *prefix), load=load, endpoint=endpoint)
@@ -151,13 +154,13 @@ class Run:
                         writer.wait(old.server_uuid, LEAST_BEFORE, 60)
                         time.sleep(self._plan.settle)
                         self._steps()
-                    except TROUBLE as error:
+                    except RUN_ERRORS as error:
                         trouble = error
             self._fence()
             self._heal_all()
             returned = clone(self._cluster, self._lacking(), began, bring_back(self._cluster, began))
         finally:
-            # Also when somebody interrupts: nothing stays broken.
+            # Heal all faults, also after an interrupt.
             self._heal_all()
             observer.stop()
             self._large.stop()
@@ -207,15 +210,13 @@ class Run:
         elif isinstance(step, Expect):
             self._expect(step)
         elif isinstance(step, Blocked):
-            self._until(
-                lambda: time.time() - self._writer.last_acknowledgement() > step.seconds, 10.0, "no commit ends"
-            )
+            self._until(lambda: time.time() - self._writer.last_acknowledgement() > step.seconds, 10.0, "commits block")
         elif isinstance(step, Acknowledged):
             self._acknowledged(step)
         elif isinstance(step, Large):
             self._findings += self._large.go(step, self._writer.program.lines_file)
         elif isinstance(step, Told):
-            self._told(step)
+            self._await_status(step)
         elif isinstance(step, Answers):
             name = self._host(step.on)
             self._until(lambda: self._state(name) is not None, step.within, f"{name} answers")
@@ -240,14 +241,14 @@ class Run:
     def _host(self, part: str) -> str:
         if part == NEW:
             if not self._new:
-                raise DrillError("nobody was promoted, so there is no new primary")
+                raise DrillError("no server was promoted, so there is no new primary")
             return self._new
         if part == ELECTED:
             return self._elected_host()
         return self._parts[part]
 
     def _elected_host(self) -> str:
-        """Who follows nobody any more, and is not the old primary: it was about to be opened."""
+        """Return the elected server: the one, other than the old primary, that no longer has a replication source."""
         if not self._elected:
             observation, _diagnosis = self._cluster.look()
             alone = [
@@ -256,7 +257,9 @@ class Run:
                 if name != self._old.name and not (state.receiver and state.receiver.source_host)
             ]
             if len(alone) != 1:
-                raise DrillError(f"it does not show who was elected: {', '.join(alone) or 'nobody'} follows nobody")
+                raise DrillError(
+                    f"cannot identify the elected server; servers without a source: {', '.join(alone) or 'none'}"
+                )
             self._elected = alone[0]
         return self._elected
 
@@ -280,11 +283,11 @@ class Run:
     def _expect(self, step: Expect) -> None:
         wanted = step.of(self._driver.name)
         if self._report and wanted == FAIL_OVER:
-            # An attempt before this one, whose end was open, has done it.
-            self._seen.append(Seen(wanted, FAIL_OVER, 0, ("by the attempt before",)))
+            # An earlier attempt, whose outcome was open, has already failed over.
+            self._seen.append(Seen(wanted, FAIL_OVER, 0, ("by the previous attempt",)))
             return
         done = self._driver.end(step.within, wanted)
-        self._seen.append(Seen(wanted, done.outcome, done.promotions, done.said))
+        self._seen.append(Seen(wanted, done.outcome, done.promotions, done.messages))
         self._note(done)
 
     def _note(self, done: Done) -> None:
@@ -296,7 +299,7 @@ class Run:
 
     def _acknowledged(self, step: Acknowledged) -> None:
         if step.by == NEW and not self._new:
-            return  # that nobody was promoted is said by the expectation
+            return  # the expectation already reports the missing promotion
         old = step.by == PRIMARY or not self._new
         uuid = self._old.server_uuid if old else str(self._report["new_primary_uuid"])
         name = f"acknowledges_again_{step.by}"
@@ -306,17 +309,17 @@ class Run:
         except HarnessError as error:
             self._findings.append(Finding(name, False, str(error)))
 
-    def _told(self, step: Told) -> None:
-        said = ""
+    def _await_status(self, step: Told) -> None:
+        status = ""
 
-        def told() -> bool:
-            nonlocal said
-            said = self._driver.status()
-            return step.word in said
+        def shown() -> bool:
+            nonlocal status
+            status = self._driver.status()
+            return step.word in status
 
         with contextlib.suppress(DrillError):
-            self._until(told, step.within, step.word)
-        self._findings.append(Finding("status_names_it", step.word in said, said))
+            self._until(shown, step.within, step.word)
+        self._findings.append(Finding("status_names_it", step.word in status, status))
 
     def _fenced(self, step: Fenced) -> None:
         name = self._host(step.on)
@@ -326,8 +329,8 @@ class Run:
             return state is None or state.fenced or not state.writable
 
         try:
-            self._until(fenced, step.within, f"{name} takes no more writes")
-            self._findings.append(Finding("woken_primary_fenced", True, f"{name} takes no writes"))
+            self._until(fenced, step.within, f"{name} is no longer writable")
+            self._findings.append(Finding("woken_primary_fenced", True, f"{name} is not writable"))
         except DrillError as error:
             self._findings.append(Finding("woken_primary_fenced", False, str(error)))
 
@@ -340,24 +343,24 @@ class Run:
         while not condition():
             if time.monotonic() > ends:
                 raise DrillError(f"{what}: not within {within:g} s")
-            time.sleep(_LOOK_EVERY)
+            time.sleep(_POLL_INTERVAL)
 
-    # --- the way back ------------------------------------------------------------------------------------------------
+    # --- rejoin ------------------------------------------------------------------------------------------------------
     def _fence(self) -> None:
-        """Before anything talks to it again: a deposed primary with waiting commits cannot be closed by SQL."""
+        """Kill the old primary before anything reconnects: with waiting commits it cannot be made read-only by SQL."""
         hosts, old = self._cluster.hosts, self._old.name
         if self._report and hosts.runs(old) and (FENCE, old) not in self._injected and hosts.mysqld_runs(old):
             self._injected.append((FENCE, old))
             hosts.inject(old, FENCE)
 
     def _heal_all(self) -> None:
-        """The last first. A fault that is still on is healed even where a step before had trouble."""
+        """Heal all remaining faults in reverse order, even if an earlier step failed."""
         for fault, host in reversed(self._injected):
             self._cluster.hosts.heal(host, fault)
         self._injected.clear()
 
     def _lacking(self) -> list[str]:
-        """The replicas that left something out, which does not come back when the fault is healed."""
+        """Return the replicas that filtered out changes, which healing the fault does not restore."""
         steps = [step for step in self._plan.steps if isinstance(step, Inject)]
         return sorted({self._host(step.on) for step in steps if step.fault == FILTER})
 
@@ -392,7 +395,9 @@ class Run:
             judge.promoted_once(self._seen),
             judge.primary_was_seen(samples, self._old.name, self._fault_at),
             judge.errant_archived(returned.errant, returned.archives),
-            judge.surplus_came_back(self._plan.scenario.surplus, promoted, returned.errant, self._old.name),
+            judge.unacknowledged_returned(
+                self._plan.scenario.expects_unacknowledged, promoted, returned.errant, self._old.name
+            ),
             judge.local_clients_lose_nothing(*self._local_clients(returned.primary)),
             judge.large_whole_or_absent(self._large.outcomes(), self._large_rows(returned.primary)),
             *(
@@ -409,7 +414,7 @@ class Run:
         self._cluster.hosts.run(self._old.name, "mysql", "-e", f"CREATE DATABASE IF NOT EXISTS {schema}; {create}")
 
     def _local_clients(self, primary: str) -> tuple[list[int] | None, list[int]]:
-        """What they were told, and what is there."""
+        """Return the ids acknowledged to the local clients, and the ids on the primary."""
         if not self._clients_on:
             return None, []
         hosts = self._cluster.hosts
@@ -418,7 +423,7 @@ class Run:
         return [int(line) for line in notes.split()], [int(line) for line in rows.split()]
 
     def _large_rows(self, primary: str) -> dict[str, int]:
-        """How many rows of each large transaction are there."""
+        """Return the number of rows present for each large transaction."""
         if not self._large.outcomes():
             return {}
         query = f"SELECT batch, COUNT(*) FROM {TABLE} GROUP BY batch"
@@ -456,14 +461,14 @@ class Run:
 
 
 def result(plan: Plan, seen: list[Seen], report: Mapping[str, Any]) -> dict[str, Any]:
-    """What the matrix keeps of one run."""
+    """Return the summary of one run that the matrix keeps."""
     return {
         "scenario": plan.scenario.name,
         "seed": plan.seed,
         "driver": plan.driver,
         "expected": list(plan.expected),
         "outcome": [one.outcome for one in seen],
-        "said": [text for one in seen for text in one.said],
+        "said": [text for one in seen for text in one.messages],
         "acknowledged": report.get("acknowledged"),
         "unknown": report.get("unknown"),
         "lost": report.get("lost"),
@@ -475,15 +480,15 @@ def result(plan: Plan, seen: list[Seen], report: Mapping[str, Any]) -> dict[str,
     }
 
 
-def tell(found: Mapping[str, Any], again: str) -> None:
-    """One line for a person who waits; when something was violated, what, and the command that replays it."""
+def log_result(found: Mapping[str, Any], again: str) -> None:
+    """Log a one-line result; for a violation, also the reasons and the command that replays the run."""
     outage = "-" if found["outage_ms"] is None else f"{found['outage_ms']:.0f} ms"
-    word = "VIOLATION" if found["violations"] else "pass"
+    verdict = "VIOLATION" if found["violations"] else "pass"
     say(
-        f"{found['scenario']}: {word}; {', then '.join(found['outcome']) or 'no outcome'}; lost {found['lost']} of "
+        f"{found['scenario']}: {verdict}; {', then '.join(found['outcome']) or 'no outcome'}; lost {found['lost']} of "
         f"{found['acknowledged']}; outage {outage}; {found['seconds']} s; seed {found['seed']}"
     )
     if found["violations"]:
         for reason in found["violations"]:
             say(f"    {reason}")
-        say(f"    kept in {found['directory']}; again: {again} DRIVER={found['driver']}")
+        say(f"    evidence in {found['directory']}; to replay: {again} DRIVER={found['driver']}")

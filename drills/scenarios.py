@@ -1,7 +1,8 @@
-"""The scenarios: what is broken, and how that has to end.
+"""The scenarios: which faults are injected, and the expected outcomes.
 
-All with one primary and two replicas, k = 1: a failover is proven when *both* replicas are held, so losing a replica
-together with the primary has to end in a refusal. A scenario keeps its number; a new one gets the next.
+All use one primary and two replicas with k = 1. A failover is proven only when the receivers of *both* replicas are
+stopped, so losing a replica together with the primary must end in a refusal. A scenario keeps its number; a new one
+gets the next.
 """
 
 from __future__ import annotations
@@ -48,7 +49,7 @@ from drills.steps import (
 )
 
 LOCAL_CLIENTS = Inject("local_clients")
-"""After a cut: what they commit can reach nobody, so the old primary has it alone."""
+"""Started after a partition: their commits reach no replica, so only the old primary has them."""
 KILL, HANG, GONE = "mysqld_kill_no_restart", "hang", "host_gone"
 EMERGENCY_PHASES = ("observe", "lock", "freeze", "elect", "apply", "acknowledgers", "arm", "open", "term", "verify")
 """Phases of a failover after a crash, in their order. The others need a hang, a switchover or read replicas."""
@@ -59,8 +60,8 @@ LEASE_EXPIRED = PortClosed(within=1.6)
 """The lease lasts 1.5 s. The check ends before the watchdog of a frozen keeper restarts it, after 5 s."""
 
 
-def _behind(replica: str) -> Inject:
-    """From here on this replica receives nothing from the primary; everybody else reaches it."""
+def _partition_from_primary(replica: str) -> Inject:
+    """Partition this replica from the primary only; all other hosts still reach it."""
     return Inject("cut", on=PRIMARY, options={"peer": replica})
 
 
@@ -88,33 +89,33 @@ SCENARIOS: tuple[Scenario, ...] = (
     Scenario(
         "primary_crash_restarts",
         2,
-        "mysqld of the primary is killed and systemd starts it again while the failover is under way",
+        "mysqld of the primary is killed, and systemd restarts it during the failover",
         (Inject("mysqld_kill"), Pause(0.0, 1.0), Act(), Expect(EITHER)),
         gate=True,
     ),
     Scenario(
         "primary_hangs",
         3,
-        "mysqld of the primary stands still (SIGSTOP) and wakes up after the promotion",
+        "mysqld of the primary hangs (SIGSTOP) and resumes after the promotion",
         (*_fails_over(Inject(HANG)), Heal(HANG, driver=MANAGER), Fenced()),
         gate=True,
     ),
     Scenario(
         "primary_isolated",
         4,
-        "nothing reaches the primary's host or leaves it, until after the promotion; clients on it go on writing",
+        "the primary's host is fully partitioned until after the promotion; its local clients keep writing",
         (*_fails_over(Inject("isolate_all"), LOCAL_CLIENTS), Heal("isolate_all", driver=MANAGER), Fenced()),
         gate=True,
-        surplus=True,
+        expects_unacknowledged=True,
     ),
     Scenario(
         "replication_cut",
         5,
-        "nothing between the primary and its replicas; applications and the controller reach all of them",
+        "the primary is partitioned from its replicas; applications and the controller reach all servers",
         (
             Inject("replication_cut"),
             Act(),
-            # Called without ``Request.cut`` it deposes no primary that answers it; a manager has seen the cut.
+            # Without ``Request.cut`` the procedure never demotes a reachable primary; a manager has seen the partition.
             Expect(FAIL_OVER, by_procedure=REFUSE),
         ),
         gate=True,
@@ -122,7 +123,7 @@ SCENARIOS: tuple[Scenario, ...] = (
     Scenario(
         "controller_cut_from_primary",
         6,
-        "the controller does not reach the primary; everybody else does",
+        "only the controller is partitioned from the primary",
         (
             Inject("cut", on=PRIMARY, options={"peer": CONTROL}),
             Act(),
@@ -133,7 +134,7 @@ SCENARIOS: tuple[Scenario, ...] = (
     Scenario(
         "controller_cut_from_all",
         7,
-        "the controller reaches nobody for a while, and again in the middle of a failover",
+        "the controller is partitioned from all hosts for a while, and again during a failover",
         (
             Inject("isolate_all", on=CONTROL),
             Act(),
@@ -155,9 +156,9 @@ SCENARIOS: tuple[Scenario, ...] = (
     Scenario(
         "only_acknowledger_hangs",
         8,
-        "one replica is behind, the other, which alone acknowledged, hangs, the primary dies: refused until it wakes",
+        "one replica lags, the only one that acknowledged hangs, and the primary dies: refused until it resumes",
         (
-            _behind(REPLICA_2),
+            _partition_from_primary(REPLICA_2),
             Pause(0.3, 1.0),
             Inject(HANG, on=REPLICA_1),
             Inject(KILL),
@@ -174,9 +175,9 @@ SCENARIOS: tuple[Scenario, ...] = (
     Scenario(
         "only_acknowledger_restarts",
         9,
-        "the replica that alone acknowledged crashes with an unapplied relay log and comes back; then the primary dies",
+        "the only replica that acknowledged crashes with an unapplied relay log and restarts; then the primary dies",
         (
-            _behind(REPLICA_2),
+            _partition_from_primary(REPLICA_2),
             Inject("applier_held", on=REPLICA_1),
             Pause(0.5, 1.5),
             Inject("mysqld_kill", on=REPLICA_1),
@@ -188,16 +189,18 @@ SCENARIOS: tuple[Scenario, ...] = (
             *_fails_over(),
         ),
         gate=True,
-        limits="the replica is back when the primary dies; were it still starting, the failover would be refused "
-        "(semi_sync_unobserved): it no longer knows when it last heard the primary",
+        limits=(
+            "the replica is back when the primary dies; if it were still starting, the failover would be "
+            "refused (semi_sync_unobserved), because it no longer knows when it last heard from the primary"
+        ),
     ),
     Scenario(
         "applier_stopped_by_error",
         10,
-        "the applier of the replica that alone acknowledged stops with an error, then the primary dies: refused until "
-        "the error is mended, and nothing that was received is thrown away",
+        "the applier of the only replica that acknowledged stops with an error, then the primary dies: "
+        "refused until the error is fixed, and no received transaction is discarded",
         (
-            _behind(REPLICA_2),
+            _partition_from_primary(REPLICA_2),
             Inject("applier_error", on=REPLICA_1),
             Pause(0.3, 1.0),
             Inject(KILL),
@@ -214,9 +217,9 @@ SCENARIOS: tuple[Scenario, ...] = (
     Scenario(
         "most_received_is_late",
         11,
-        "the replica that has received most applies late; the failover waits for it and never takes the other",
+        "the replica that received the most lags in applying; the failover waits for it and never promotes the other",
         (
-            _behind(REPLICA_2),
+            _partition_from_primary(REPLICA_2),
             Inject("applier_held", on=REPLICA_1),
             Pause(1.0, 2.0),
             Inject(KILL),
@@ -228,7 +231,7 @@ SCENARIOS: tuple[Scenario, ...] = (
             Acknowledged(NEW),
         ),
         gate=True,
-        limits="late by seconds rather than by 30 to 300 s: what is shown is the waiting, and a run has to stay short",
+        limits="the lag is seconds instead of 30 to 300 s: that shows the wait and keeps the run short",
     ),
     Scenario(
         "other_replica_is_late",
@@ -243,34 +246,35 @@ SCENARIOS: tuple[Scenario, ...] = (
             Heal("applier_held", on=REPLICA_2),
             Acknowledged(NEW),
         ),
-        limits="with two acknowledgers and k = 1 both are needed, so the late one cannot be one that hangs as well",
+        limits="with two semi-sync replicas and k = 1 both are needed, so the lagging one cannot also hang",
     ),
     Scenario(
         "semi_sync_off",
         13,
-        "semi-sync is off for a while when the primary dies: the last testimony says so, and nothing can be proven",
+        "semi-sync has been off when the primary dies: the last reported state shows it, and zero loss "
+        "cannot be proven",
         (Inject("semi_sync_off"), Pause(1.5, 2.5), Inject(KILL), Act(), Expect(REFUSE)),
     ),
     Scenario(
         "commits_wait_at_crash",
         14,
-        "commits wait for their acknowledgement when mysqld is killed; they come back, are archived and removed",
+        "commits wait for their acknowledgement when mysqld is killed; at rejoin they are archived and removed",
         _fails_over(Inject("replication_cut"), LOCAL_CLIENTS, Blocked(), Inject(KILL)),
         gate=True,
-        surplus=True,
+        expects_unacknowledged=True,
     ),
     Scenario(
         "stopped_while_disconnected",
         15,
-        "systemctl stop mysql on the primary while its replicas are cut off: no waiting commit may be told OK",
+        "systemctl stop mysql on the primary while it is partitioned from its replicas: no waiting commit may get OK",
         _fails_over(Inject("replication_cut"), LOCAL_CLIENTS, Blocked(), Inject("mysqld_stop")),
         gate=True,
-        surplus=True,
+        expects_unacknowledged=True,
     ),
     Scenario(
         "switchover_while_commits_wait",
         16,
-        "a planned switchover while commits wait is refused in its budget; the cut is then dealt with as any other",
+        "a switchover while commits wait is refused within its time limit; the partition is then handled as usual",
         (
             Inject("replication_cut"),
             Blocked(),
@@ -291,26 +295,27 @@ SCENARIOS: tuple[Scenario, ...] = (
     Scenario(
         "cascade",
         18,
-        "the new primary dies two seconds after its promotion: one acknowledger is left of two, which proves nothing",
+        "the new primary dies two seconds after its promotion: one of two semi-sync replicas is left, "
+        "which is no proof",
         (*_fails_over(Inject(KILL)), Pause(1.0, 2.0), Inject(KILL, on=NEW), Act(), Expect(REFUSE)),
     ),
     Scenario(
         "actor_killed",
         19,
-        "whoever carries out the failover is killed at every boundary of its steps, and begins again",
+        "the process that runs the failover is killed at every step boundary and restarts",
         (Inject(KILL), Act(points=EMERGENCY_POINTS), Expect(FAIL_OVER, within=240.0), Acknowledged(NEW)),
         gate=True,
-        limits="with REPEAT each run takes its share of the points; with one run all of them",
+        limits="with REPEAT the fault points are divided among the runs; a single run uses all of them",
     ),
     Scenario(
         "two_actors",
         20,
-        "two controllers act at the same moment: one proceeds at most, the other says why it does not",
+        "two controllers act at the same time: at most one proceeds, and the other reports why it does not",
         (
             Inject(KILL),
             Act(actors=2),
-            # Each may get the lock of one member and refuse because of the other: then nobody has acted, and the next
-            # attempt does.
+            # Each may lock one member and refuse because of the other. Then neither has acted, and the next attempt
+            # does.
             Expect(EITHER),
             Act(again=True),
             Expect(FAIL_OVER),
@@ -321,10 +326,11 @@ SCENARIOS: tuple[Scenario, ...] = (
     Scenario(
         "elected_dies",
         21,
-        "the elected server dies before it took its first write; refused while one acknowledger is left, then proceeds",
+        "the elected server dies before its first write; refused while only one semi-sync replica is "
+        "left, then proceeds",
         (
             Inject(KILL),
-            # Killed before it could open it: the moment of the elected server's death is then the runner's to choose.
+            # Kill the actor before it allows writes, so that the runner chooses when the elected server dies.
             Act(points=("open:before",), finish=False),
             Expect(KILLED),
             Inject(KILL, on=ELECTED),
@@ -340,8 +346,8 @@ SCENARIOS: tuple[Scenario, ...] = (
     Scenario(
         "old_host_returns_with_address",
         22,
-        "the primary's host is gone, the new holder's announcement is lost, and the old host boots with the address "
-        "still configured: two holders within the bound, one afterwards",
+        "the primary's host is down, the new VIP holder's announcement is lost, and the old host boots "
+        "with the VIP still configured: two holders within the bound, one afterwards",
         (
             Inject("address_at_boot"),
             Inject("announcement_lost", on=APPLICATION),
@@ -355,36 +361,36 @@ SCENARIOS: tuple[Scenario, ...] = (
             Acknowledged(NEW),
         ),
         gate=True,
-        limits="a bridge learns addresses by itself: the port that a real switch would have to move stays unseen",
+        limits="a bridge learns addresses by itself, so the port change that a real switch needs is not tested",
         requires=(VIP,),
     ),
     Scenario(
         "disk_full",
         23,
-        "not a block is free for the primary's data: it answers, nobody can write there, and another one takes over",
+        "the primary's data disk is full: it responds but accepts no writes, and another server takes over",
         (Inject("disk_full"), Act(), Expect(FAIL_OVER, within=15.0, by_procedure=REFUSE)),
-        limits="a read-only file system is not made: remounting needs a privilege that the lab's hosts do not have",
+        limits="a read-only file system is not tested: remounting needs a privilege that the lab's hosts lack",
     ),
     Scenario(
         "connections_exhausted",
         24,
-        "max_connections is reached on the primary (error 1040): it lives, and nothing is done",
+        "max_connections is reached on the primary (error 1040): it is alive, so there is no failover",
         (Inject("connections_exhausted"), Act(), Expect(NOTHING, within=6.0), Acknowledged(PRIMARY)),
     ),
     Scenario(
         "flapping",
         25,
-        "the primary's network comes and goes three times: one failover at most, and no way to and fro",
+        "the primary's network flaps three times: at most one failover, and no failback",
         (*_flaps(), Act(), Expect(EITHER, within=10.0, by_procedure=NOTHING)),
-        limits="three times about a second instead of six times five: a run has to stay short",
+        limits="three flaps of about a second instead of six of five seconds, to keep the run short",
     ),
     Scenario(
         "errant_on_replica",
         26,
-        "a replica has a transaction of its own when the primary dies: it is no candidate and no acknowledger, so with "
-        "two of them nobody would acknowledge behind the other",
+        "a replica has an errant transaction when the primary dies: it can be neither primary nor "
+        "semi-sync replica, so with two replicas the other would have no semi-sync replica",
         (Inject("errant_transaction", on=REPLICA_1), Pause(0.3, 1.0), Inject(KILL), Act(), Expect(REFUSE)),
-        limits="that the others proceed needs a third acknowledger",
+        limits="showing that the others proceed requires a third semi-sync replica",
     ),
     Scenario(
         "authentication_cache_cold",
@@ -400,9 +406,9 @@ SCENARIOS: tuple[Scenario, ...] = (
     Scenario(
         "one_of_all_returns",
         28,
-        "all servers die and only one comes back: it stays read-only until the others are there",
+        "all servers die and only one restarts: it stays read-only until the others are back",
         (
-            # The primary last: whoever watches is faster than the next of these.
+            # Kill the primary last: a manager would react before the next kill.
             Inject(KILL, on=REPLICA_1),
             Inject(KILL, on=REPLICA_2),
             Inject(KILL),
@@ -411,13 +417,15 @@ SCENARIOS: tuple[Scenario, ...] = (
             Act(),
             Expect(REFUSE),
         ),
-        limits="the processes die, not the power: containers share a kernel, whose page cache survives, so this says "
-        "nothing about fsync",
+        limits=(
+            "the processes die, but the power does not fail: containers share a kernel whose page cache "
+            "survives, so this does not test fsync"
+        ),
     ),
     Scenario(
         "actor_killed_while_cut",
         29,
-        "only the replication is cut, and whoever acts is killed before and after the old primary is fenced",
+        "only replication is partitioned, and the actor is killed before and after the old primary is fenced",
         (
             Inject("replication_cut"),
             LOCAL_CLIENTS,
@@ -428,8 +436,8 @@ SCENARIOS: tuple[Scenario, ...] = (
     Scenario(
         "filtered_replica",
         30,
-        "somebody sets a replication filter on a replica, which goes on acknowledging, and the primary dies: it is not "
-        "promoted, asked for by name or not; the other one is",
+        "a replication filter is set on a replica, which keeps acknowledging, and the primary dies: that "
+        "replica is not promoted, even if requested by name; the other one is",
         (
             Inject("replication_filter", on=REPLICA_1),
             Told("replicate_ignore_db"),
@@ -443,8 +451,8 @@ SCENARIOS: tuple[Scenario, ...] = (
     Scenario(
         "large_transaction",
         31,
-        "a large transaction beside small ones: nobody fails over, no session ends; then the primary dies in the middle"
-        " of a second one",
+        "a large transaction alongside small ones: no failover, and no session ends; then the primary "
+        "dies during a second one",
         (
             Act(),
             Large("acknowledged"),
@@ -529,7 +537,7 @@ SCENARIOS: tuple[Scenario, ...] = (
             Fenced(),
             Acknowledged(NEW),
         ),
-        surplus=True,
+        expects_unacknowledged=True,
         requires=(WRITE_PORT, HAPROXY),
     ),
     Scenario(
@@ -544,7 +552,7 @@ SCENARIOS: tuple[Scenario, ...] = (
             Exited(),
             Acknowledged(NEW),
         ),
-        surplus=True,
+        expects_unacknowledged=True,
         requires=(WRITE_PORT, HAPROXY),
     ),
 )

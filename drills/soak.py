@@ -1,8 +1,7 @@
-"""Faults, targets, moments and combinations at random from one seed, until the time is up or something is violated.
+"""Soak test: random faults, targets, times and combinations from one seed, until the time limit or a violation.
 
-Each round is a scenario of its own, drawn from a seed of its own, so that a violation can be replayed alone. What has
-to come of it follows from who is left: with k = 1 and two acknowledgers, somebody is promoted only where the primary
-alone is lost.
+Each round is a scenario with its own seed, so a violation can be replayed alone. The expected outcome follows from the
+surviving servers: with k = 1 and two semi-sync replicas, a promotion happens only if the primary alone is lost.
 """
 
 from __future__ import annotations
@@ -20,8 +19,8 @@ from drills import plan
 from drills.drivers import choose
 from drills.paths import JOURNALS, RESULTS
 from drills.programs import drill_common
-from drills.report import in_words
-from drills.run import Run, tell
+from drills.report import format_outcomes
+from drills.run import Run, log_result
 from drills.steps import (
     CONTROL,
     EITHER,
@@ -46,7 +45,7 @@ from harness.progress import say
 
 REPLICAS = (REPLICA_1, REPLICA_2)
 HEALED_BEFORE_ACTING = 0.4
-"""How often a trouble that may pass by itself does."""
+"""Probability that a transient fault is healed before the failover."""
 NO_DEATH = 0.15
 
 
@@ -54,11 +53,11 @@ NO_DEATH = 0.15
 class Choice:
     """A fault that may be drawn.
 
-    :param fatal: whom it strikes answers nobody any more.
-    :param unsure: with it promoting and refusing may both be right: it depends on what had been received when.
-    :param passes: it may be healed before anybody acts.
-    :param silent: its host says nothing, so a manager that reaches too few does not know whose fault it is.
-    :param ends: it has to end before a server that was promoted in spite of it can be used.
+    :param fatal: the affected server stops responding.
+    :param unsure: both promoting and refusing may be right, depending on what was received when.
+    :param passes: it may be healed before the failover.
+    :param silent: the host is unreachable, so a manager that reaches too few servers cannot rule out its own partition.
+    :param ends: it must end before a server that was promoted despite it can be used.
     """
 
     fault: str
@@ -94,7 +93,7 @@ TROUBLES = (
 
 
 def expected(troubles: Sequence[Choice], death: Choice | None) -> str:
-    """What may come of it. Pure arithmetic on who is left (safety.md): n = 2, k = 1, both have to be held."""
+    """Return the expected outcome. Pure arithmetic (safety.md): n = 2, k = 1, so both receivers must be stopped."""
     if death is None:
         return EITHER if any(one.fault == "replication_cut" for one in troubles) else NOTHING
     if any(one.fatal for one in troubles):
@@ -103,7 +102,7 @@ def expected(troubles: Sequence[Choice], death: Choice | None) -> str:
 
 
 def draw(seed: int, name: str) -> Scenario:
-    """One round: a death of the primary, or none, and up to two troubles before it, one on each host at most."""
+    """Draw one round: optionally the primary's death, and up to two earlier faults, at most one per host."""
     chance = random.Random(seed)
     wanted = chance.sample(TROUBLES, chance.choice((0, 1, 1, 2)))
     death = None if wanted and chance.random() < NO_DEATH else chance.choice(DEATHS)
@@ -129,7 +128,7 @@ def draw(seed: int, name: str) -> Scenario:
     outcome = expected(troubles, death)
     due = Expect(outcome)
     if outcome == REFUSE and death is not None and death.silent:
-        # A procedure that is called has to say no; a manager does not call it (controller_cut).
+        # A procedure that is called must refuse; a manager does not call it (controller_cut).
         due = Expect(NOTHING, by_procedure=REFUSE)
     steps += [Act(), due, *last]
     if outcome in (FAIL_OVER, EITHER):
@@ -139,7 +138,7 @@ def draw(seed: int, name: str) -> Scenario:
 
 
 def run(cluster: Cluster, minutes: float, seed: int, wanted: str, round_seed: int | None = None) -> int:
-    """:returns: an exit status: 0 when the time was up and nothing was violated."""
+    """Run the soak test and return the exit status: 0 if it reached the time limit without a violation."""
     RESULTS.mkdir(parents=True, exist_ok=True)
     driver = choose(wanted, cluster, RESULTS, JOURNALS)
     say(f"soak for {minutes:g} minutes; seed {seed}; driver {driver.name}")
@@ -152,7 +151,7 @@ def run(cluster: Cluster, minutes: float, seed: int, wanted: str, round_seed: in
         say(f"round {number}: {scenario.description}")
         drawn = plan.draw(scenario, one_seed, driver=driver.name)
         found = Run(cluster, driver, drawn, RESULTS / scenario.name).go()
-        tell(found, again=f"make soak ROUND_SEED={one_seed}")
+        log_result(found, again=f"make soak ROUND_SEED={one_seed}")
         results.append({**found, "description": scenario.description})
         drill_common.write_file(str(RESULTS / "soak.json"), json.dumps(document(results, seed, driver.name)) + "\n")
         if found["violations"]:
@@ -166,14 +165,14 @@ def run(cluster: Cluster, minutes: float, seed: int, wanted: str, round_seed: in
 
 
 def document(results: Sequence[dict[str, Any]], seed: int, driver: str) -> dict[str, Any]:
-    """build/drills/soak.json."""
+    """Return the contents of build/drills/soak.json."""
     return {
         "seed": seed,
         "driver": driver,
         "rounds": len(results),
         "acknowledged": sum(found["acknowledged"] or 0 for found in results),
         "lost": sum(found["lost"] or 0 for found in results),
-        "outcomes": dict(Counter(in_words(found["outcome"]) for found in results).most_common()),
+        "outcomes": dict(Counter(format_outcomes(found["outcome"]) for found in results).most_common()),
         "violations": [found for found in results if found["violations"]],
         "runs": [
             {key: found[key] for key in ("description", "seed", "expected", "outcome", "outage_ms", "seconds")}

@@ -1,4 +1,7 @@
-"""What a scenario is made of: frozen data. Hosts are named by their part in the run, moments as a range of seconds."""
+"""The steps of a scenario, as immutable data. Hosts are named by their role, times as a range of seconds.
+
+Class and field names of the steps are written to plan.json.
+"""
 
 from __future__ import annotations
 
@@ -7,20 +10,21 @@ from dataclasses import dataclass, field
 from typing import Any, Union
 
 PRIMARY = "primary"
-"""Who is primary when the run begins, whatever becomes of it."""
+"""The primary at the start of the run, whatever happens to it."""
 REPLICA_1, REPLICA_2 = "replica_1", "replica_2"
 """The replicas, in an order that the seed chooses."""
 NEW = "new_primary"
-"""Who was promoted in this run."""
+"""The server promoted in this run."""
 CURRENT = "current_primary"
-"""Who was promoted in this run, else who was primary when it began."""
+"""The server promoted in this run, otherwise the original primary."""
 ELECTED = "elected"
-"""Who was elected by a failover that was killed before it had opened it."""
+"""The server elected by a failover that was killed before it allowed writes."""
 CONTROL, APPLICATION = "control", "application"
 
 FAIL_OVER, REFUSE, NOTHING, EITHER, KILLED = "fail_over", "refuse", "nothing", "either", "killed"
-"""Outcomes. ``nothing``: no attempt, or one that was refused. ``either``: promoted or refused, both are right.
-``killed``: the acting process died, as it was meant to, and nobody has been promoted for it yet."""
+"""Outcomes. ``nothing``: no attempt, or a refused one. ``either``: both a promotion and a refusal are correct.
+``killed``: the actor process died as planned, and no server has been promoted yet.
+"""
 
 EMERGENCY, PLANNED = "emergency", "planned"
 MANAGER, PROCEDURE = "manager", "procedure"
@@ -39,7 +43,7 @@ class Inject:
 
 @dataclass(frozen=True)
 class Heal:
-    """Undo a fault on a host. ``driver``: only with this one."""
+    """Heal a fault on a host. ``driver``: only with this driver."""
 
     fault: str
     on: str = PRIMARY
@@ -48,7 +52,7 @@ class Heal:
 
 @dataclass(frozen=True)
 class Pause:
-    """Something between ``low`` and ``high`` seconds."""
+    """A random pause between ``low`` and ``high`` seconds."""
 
     low: float
     high: float
@@ -56,14 +60,14 @@ class Pause:
 
 @dataclass(frozen=True)
 class Act:
-    """From here on a failover is due.
+    """The point from which a failover is due.
 
-    :param points: fault points (``failover/faults.py``) at which the acting process is killed, one attempt each.
-    :param actors: how many act at the same moment.
-    :param finish: after the points, act until it is done.
-    :param again: not needed when an attempt before this one has promoted somebody.
-    :param to: the part that is asked for by name; only the procedure can be.
-    :param driver: only with this one.
+    :param points: fault points (``failover/faults.py``) at which the actor is killed, one attempt each.
+    :param actors: the number of concurrent actors.
+    :param finish: after the fault points, retry until the failover succeeds.
+    :param again: skip this step if an earlier attempt has promoted a server.
+    :param to: the role to promote by name; only the procedure supports this.
+    :param driver: only with this driver.
     """
 
     mode: str = EMERGENCY
@@ -77,9 +81,9 @@ class Act:
 
 @dataclass(frozen=True)
 class Expect:
-    """How what was due has to end. ``by_procedure``: where the procedure alone cannot do what the manager does.
+    """The expected outcome. ``by_procedure``: the outcome where the procedure alone cannot do what the manager does.
 
-    ``driver``: only with this one.
+    ``driver``: only with this driver.
     """
 
     outcome: str
@@ -93,14 +97,14 @@ class Expect:
 
 @dataclass(frozen=True)
 class Blocked:
-    """Until nobody has acknowledged anything for so long: commits wait."""
+    """Wait until no commit has been acknowledged for this long."""
 
     seconds: float = 0.4
 
 
 @dataclass(frozen=True)
 class Acknowledged:
-    """Somebody acknowledges again, so many transactions after this moment."""
+    """Wait until a server has acknowledged ``count`` more transactions."""
 
     by: str = PRIMARY
     count: int = 20
@@ -109,10 +113,10 @@ class Acknowledged:
 
 @dataclass(frozen=True)
 class Large:
-    """A client begins one large transaction through the write endpoint, beside the small ones.
+    """Start one large transaction through the write endpoint, alongside the small ones.
 
-    :param until: ``committing``: all of it is sent, and COMMIT; ``acknowledged``: and the client read OK, while nobody
-        else's session ended.
+    :param until: ``committing``: all rows and COMMIT are sent. ``acknowledged``: the client also received OK, and no
+        other session ended.
     """
 
     until: str
@@ -121,7 +125,7 @@ class Large:
 
 @dataclass(frozen=True)
 class Told:
-    """Whoever asks for the status reads this word, while nobody has failed over yet."""
+    """Wait until the cluster status contains the text ``word``, before any failover."""
 
     word: str
     within: float = 30.0
@@ -129,7 +133,7 @@ class Told:
 
 @dataclass(frozen=True)
 class Answers:
-    """A server answers."""
+    """Wait until a server responds."""
 
     on: str
     within: float = 60.0
@@ -137,14 +141,14 @@ class Answers:
 
 @dataclass(frozen=True)
 class Follow:
-    """A replica that came back stopped follows again (START REPLICA), as somebody who looks after it would have it."""
+    """Run START REPLICA on a restarted replica, as an operator would."""
 
     on: str
 
 
 @dataclass(frozen=True)
 class Fenced:
-    """The old primary, awake again and reachable, takes no more writes: a manager's and the keepers' work."""
+    """Wait until the manager and the keepers have fenced the old primary, which is running and reachable again."""
 
     on: str = PRIMARY
     within: float = 10.0
@@ -167,7 +171,7 @@ class AllBackendsUp:
 
 @dataclass(frozen=True)
 class Exited:
-    """mysqld has ended. The clients wait for as long as that takes, so that they read whatever it still sends."""
+    """Wait until mysqld has exited. The clients wait that long too, so that they read whatever it still sends."""
 
     on: str = PRIMARY
     within: float = 90.0
@@ -196,12 +200,12 @@ Step = Union[
 class Scenario:
     """One row of the matrix.
 
-    :param number: its place in the matrix.
-    :param needs: database hosts; k is 1.
-    :param gate: one of those that a release may not fail.
-    :param surplus: the old primary has to come back with transactions of its own, which are then archived.
-    :param limits: what of the original cannot be made in this lab, and why.
-    :param requires: VIP, WRITE_PORT or HAPROXY. One that requires HAProxy writes through it, also beside a VIP.
+    :param number: its position in the matrix.
+    :param needs: the number of database hosts; k is 1.
+    :param gate: it is a release gate and must pass.
+    :param expects_unacknowledged: the old primary must return with unacknowledged transactions to archive.
+    :param limits: which aspects of the real fault this lab cannot reproduce, and why.
+    :param requires: VIP, WRITE_PORT or HAPROXY. A scenario that requires HAProxy writes through it, even with a VIP.
     """
 
     name: str
@@ -210,12 +214,12 @@ class Scenario:
     steps: tuple[Step, ...]
     gate: bool = False
     needs: int = 3
-    surplus: bool = False
+    expects_unacknowledged: bool = False
     limits: str = ""
     requires: tuple[str, ...] = ()
 
     def does_not_apply(self, present: Collection[str]) -> str:
-        """Why it cannot run on a cluster that has only these; empty when it can."""
+        """Return why it cannot run on a cluster with only these features; empty if it can."""
         absent = [what for what in self.requires if what not in present]
         return f"the cluster has no {' and no '.join(absent)}" if absent else ""
 

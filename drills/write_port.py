@@ -1,4 +1,4 @@
-"""Whether a write port was closed when it had to be: on the host itself, to the observer, and to open connections."""
+"""Verify that a write port was closed in time: locally, for the observer, and for established connections."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ class Closure:
 
 
 def watch(cluster: Cluster, host: str, step: PortClosed) -> Closure:
-    """Wait out the step's bound, connect from the host itself, and let the writer and the observer go on trying."""
+    """Wait for the step's bound, connect from the host itself, and let the writer and the observer keep trying."""
     time.sleep(step.within)
     since = time.time()
     address = next(member.host for member in cluster.access.members if member.name == host)
@@ -40,7 +40,7 @@ def watch(cluster: Cluster, host: str, step: PortClosed) -> Closure:
 
 
 def judged(closure: Closure, samples: Sequence[Any], acknowledged: Sequence[Mapping[str, Any]]) -> Any:
-    """Pure.
+    """Evaluate whether the port was closed. Pure.
 
     :param acknowledged: the writer's outcomes of the transactions that this host acknowledged.
     """
@@ -63,5 +63,5 @@ def judged(closure: Closure, samples: Sequence[Any], acknowledged: Sequence[Mapp
         return findings.Finding(NAME, None, f"{subject}: the connection was not refused: {closure.local_error}")
     if len(during) < LEAST_SAMPLES:
         return findings.Finding(NAME, None, f"{subject}: the observer took only {len(during)} samples")
-    told = f"{subject}: refused on the host itself, closed in {len(during)} samples, no commit acknowledged"
-    return findings.Finding(NAME, True, told)
+    evidence = f"{subject}: refused on the host itself, closed in {len(during)} samples, no commit acknowledged"
+    return findings.Finding(NAME, True, evidence)

@@ -1,4 +1,4 @@
-"""What each drill of the backups is given, and what it brings."""
+"""Input and result types shared by the backup drills."""
 
 from __future__ import annotations
 
@@ -10,8 +10,8 @@ from drills.comeback.judge import Check
 
 
 @dataclass(frozen=True)
-class Asked:
-    """``place``: for files; ``cuts``: of the stream; ``mutant``: its name, or nothing."""
+class DrillOptions:
+    """Drill options. ``place``: working directory. ``cuts``: connection interruptions. ``mutant``: may be empty."""
 
     place: Path
     cuts: int

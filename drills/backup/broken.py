@@ -1,4 +1,4 @@
-"""The stream's service, broken on purpose: ``python -m drills.backup.broken MUTANT --config PATH``."""
+"""Run the binlog archiver with an injected defect: ``python -m drills.backup.broken MUTANT --config PATH``."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream im
 
 
 def _never_cut() -> Any:
-    """What a crash left of a transaction stays, and the next bytes come behind it."""
+    """Keep the partial transaction that a crash left, and append the next bytes to it."""
     read = contents.read
 
     def all_of_it(pieces: Iterable[bytes]) -> contents.Contents:
@@ -30,12 +30,12 @@ def _never_cut() -> Any:
 
 
 def _never_synced() -> Any:
-    """It says that more is on disk than was written at all."""
+    """Report data as durable that was never written."""
     return mock.patch.object(copier.Copier, "flush", lambda _self: None)
 
 
 def _never_gives_up() -> Any:
-    """A source that says nothing is taken for one that has nothing to say."""
+    """Mistake an unresponsive source for an idle one."""
     return mock.patch.object(source.Connection, "silence", 86400.0)
 
 
@@ -44,7 +44,7 @@ MUTANTS: dict[str, Callable[[], Any]] = {
     "never_synced": _never_synced,
     "never_gives_up": _never_gives_up,
 }
-"""By name: what is patched. Each has to be noticed by the drill."""
+"""Patches by mutant name. The drill must detect each."""
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""What programs that write rows out are known to lose, or to stumble over; and how two servers are compared by it."""
+"""Schema objects that dump tools are known to lose or mishandle, and how to compare them between two servers."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ OBJECTS: Mapping[str, tuple[str, ...]] = {
         "CREATE PROCEDURE greet () BEGIN /* why */ SELECT 'grüß'; END",
     ),
 }
-"""By subject: the statements of one session."""
+"""The statements of one session, by subject."""
 
 _DEFINITIONS = (
     "SELECT TRIGGER_NAME, ACTION_ORDER, ACTION_STATEMENT FROM information_schema.TRIGGERS WHERE TRIGGER_SCHEMA = %s",
@@ -68,7 +68,7 @@ _DEFINITIONS = (
 
 
 def read(cursor: Any) -> dict[str, str]:
-    """By name: the server's own checksum of each table, and the definition of everything else."""
+    """Return, by name, the CHECKSUM TABLE of each table and the definition of every other object."""
     found = {}
     for sql in _DEFINITIONS:
         cursor.execute(sql, (SCHEMA,))

@@ -1,7 +1,6 @@
-"""Rows of one table are deleted under load, and then the table: each time what was lost is back, and nothing else is
-changed.
+"""Table recovery under load: delete rows, then drop the table. Each recovery must restore only what was lost.
 
-What the table held is remembered by its checksum, which the server computes and nothing of the collection does.
+The reference is CHECKSUM TABLE, which the server computes independently of the collection.
 """
 
 from __future__ import annotations
@@ -12,7 +11,7 @@ import time
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 
 from drills.backup import judge
-from drills.backup.asked import Asked, Outcome
+from drills.backup.asked import DrillOptions, Outcome
 from drills.backup.methods import Deployed
 from drills.backup.stream import until
 from drills.errors import DrillError
@@ -41,7 +40,7 @@ _MADE = (
 
 
 class Table:
-    """The application's table, and what is done to it."""
+    """The application's table and the operations on it."""
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
@@ -53,35 +52,35 @@ class Table:
     def checksum(self, name: str = _TABLE) -> str:
         return self.sql(f"CHECKSUM TABLE {_SCHEMA}.`{name}`").split()[-1]
 
-    def beside(self) -> list[str]:
-        """The other tables of its name."""
+    def staging_tables(self) -> list[str]:
+        """Return the staging tables derived from this table's name."""
         return self.sql(
             f"SELECT TABLE_NAME FROM information_schema.TABLES WHERE TABLE_SCHEMA = '{_SCHEMA}'"
             f" AND TABLE_NAME LIKE '{_TABLE}\\_\\_%'"
         ).split()
 
-    def streamed(self) -> None:
-        """The backup host has what was done until now.
+    def wait_until_archived(self) -> None:
+        """Wait until the backup host has archived every transaction executed so far.
 
-        :raises DrillError: it has not, for long.
+        :raises DrillError: the archiver did not catch up in time.
         """
         wanted = self._cluster.primary().executed
         host = Deployed(self._cluster, "clone")
 
-        def there() -> bool:
-            said = host.ask(f"import json; print(json.load(open('{_STATUS}')).get('durable', ''))")
-            return wanted <= GtidSet.parse(said.strip())
+        def archived() -> bool:
+            durable = host.run_python(f"import json; print(json.load(open('{_STATUS}')).get('durable', ''))")
+            return wanted <= GtidSet.parse(durable.strip())
 
-        if not until(there, _STREAMED_WITHIN):
-            raise DrillError("the stream did not catch up")
+        if not until(archived, _STREAMED_WITHIN):
+            raise DrillError("the binlog archiver did not catch up")
 
     def differs_on(self) -> list[str]:
-        """Replicas on which it is another one."""
-        gtids, here = self._cluster.primary().executed, self.checksum()
+        """Return the replicas on which the table differs."""
+        gtids, checksum = self._cluster.primary().executed, self.checksum()
         found = []
         for member in self._cluster.access.members:
             caught_up = f"SELECT WAIT_FOR_EXECUTED_GTID_SET('{gtids}', 60); CHECKSUM TABLE {_NAME}"
-            if self._cluster.hosts.sql(member.name, caught_up).split()[-1] != here:
+            if self._cluster.hosts.sql(member.name, caught_up).split()[-1] != checksum:
                 found.append(member.name)
         return found
 
@@ -96,7 +95,7 @@ def _recover(moment: str, action: str = "compare") -> None:
 
 
 def _lose_row(cluster: Cluster, moment: str) -> None:
-    """Somebody changes the copy before the table is taken out of it."""
+    """Delete a row from the restored copy before the table is recovered from it."""
     access.play("lossless.mysql_ha.point_in_time", mysql_ha_restore_until=moment)
     lost = f"SET GLOBAL super_read_only = OFF; DELETE FROM {_NAME} WHERE id = 1"
     cluster.hosts.run(
@@ -104,8 +103,8 @@ def _lose_row(cluster: Cluster, moment: str) -> None:
     )
 
 
-def back(cluster: Cluster, asked: Asked) -> Outcome:
-    chance, table = random.Random(asked.seed), Table(cluster)
+def recover(cluster: Cluster, options: DrillOptions) -> Outcome:
+    chance, table = random.Random(options.seed), Table(cluster)
     table.sql(_MADE)
     host = Deployed(cluster, "clone")
     host.start()
@@ -117,12 +116,12 @@ def back(cluster: Cluster, asked: Asked) -> Outcome:
     table.sql(f"DELETE FROM {_NAME} WHERE id % {some} = 0; INSERT INTO {_NAME} (customer, note) VALUES (3, 'since')")
     table.sql(f"UPDATE {_NAME} SET note = 'since' WHERE id = 1")
     live = table.checksum()
-    table.streamed()
-    if asked.mutant == ROW_LOST:
+    table.wait_until_archived()
+    if options.mutant == ROW_LOST:
         _lose_row(cluster, moment)
     try:
         _recover(moment)
-        restored = next((name for name in table.beside() if "__restored_" in name), "")
+        restored = next((name for name in table.staging_tables() if "__restored_" in name), "")
         checks = [
             judge.table("beside", was, table.checksum(restored) if restored else "no table"),
             judge.table("untouched", live, table.checksum()),
@@ -136,7 +135,7 @@ def back(cluster: Cluster, asked: Asked) -> Outcome:
         checks.append(judge.table("swapped", was, table.checksum()))
         checks.append(judge.table("everywhere", "", " ".join(table.differs_on())))
         accounts = table.sql("SELECT User FROM mysql.user WHERE User LIKE 'lossless\\_recover%'")
-        checks.append(judge.table("nobody", "", " ".join([accounts, *table.beside()]).strip()))
+        checks.append(judge.table("nobody", "", " ".join([accounts, *table.staging_tables()]).strip()))
         return checks, {"rows": _ROWS, "deleted": f"every {some}th"}
     finally:
         access.play("lossless.mysql_ha.point_in_time", mysql_ha_restore_state="absent")

@@ -1,6 +1,6 @@
-"""Restores across everything that may lie between a backup and its target, each on servers of its own.
+"""PITR across each event that can lie between a backup and the target. Each case uses its own servers.
 
-A ledger gets a number with each transaction. Which numbers a copy has to hold is known here, and asked of nobody.
+Each transaction adds a number to a ledger, so the drill knows independently which numbers a copy must contain.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from drills.backup import broken_restore, judge, odd_schema
-from drills.backup.asked import Asked, Outcome
+from drills.backup.asked import DrillOptions, Outcome
 from drills.comeback.judge import Check
 from harness.backup_host import HOST, KILLED, METHODS, PLACE, Backups, backed_up, install_mydumper, source
 from harness.backup_job import STREAM_USER
@@ -29,14 +29,14 @@ _STEPS = ("read", "loaded", "executed", "complete")
 
 
 class Stage:
-    """``primary``: who is written to; ``other``: a server that the stream knows, and that is not made yet."""
+    """Test setup. ``primary`` receives the writes. ``other`` is known to the archiver but not created yet."""
 
     def __init__(self, hosts: Hosts, primary: Server, other: Server, backups: Backups, seed: int) -> None:
         self.hosts, self.primary, self.other, self.backups = hosts, primary, other, backups
         self.chance = random.Random(seed)
 
     def commit(self, statement: str) -> str:
-        """:returns: the transaction's name."""
+        """Commit the statement and return its GTID."""
         before = self.primary.executed()
         self.primary.sql(statement)
         return str(self.primary.executed() - before)
@@ -47,18 +47,18 @@ class Stage:
     def now(self) -> str:
         return str(self.primary.sql("SELECT UTC_TIMESTAMP(6) AS now")[0]["now"])
 
-    def streamed(self) -> None:
+    def wait_until_archived(self) -> None:
         self.backups.catch_up(self.primary)
 
-    def holds(self, what: str, numbers: list[int], **asked: Any) -> Check:
-        self.streamed()
-        with self.backups.restored(**asked) as (_about, copy):
+    def holds(self, what: str, numbers: list[int], **options: Any) -> Check:
+        self.wait_until_archived()
+        with self.backups.restored(**options) as (_about, copy):
             copy.execute(f"SELECT number FROM {_LEDGER} ORDER BY number")
             return judge.equal("exact", what, numbers, [row["number"] for row in copy.fetchall()])
 
-    def refused(self, what: str, code: str, place: str = "copy", **asked: Any) -> tuple[Check, str]:
-        """:returns: the check, and what was said."""
-        found = self.backups.attempt("restore", into=f"{PLACE}/{place}", **asked)
+    def refused(self, what: str, code: str, place: str = "copy", **options: Any) -> tuple[Check, str]:
+        """Attempt a restore that must be refused. Return the check and the error message."""
+        found = self.backups.attempt("restore", into=f"{PLACE}/{place}", **options)
         late = ", after data were loaded" if (self.backups.root / place / "data").exists() else ""
         self.backups.do("remove", into=f"{PLACE}/{place}")
         return judge.equal("refused", what, code, found.get("code", "a copy") + late), found.get("msg", "")
@@ -71,7 +71,7 @@ def same_second(stage: Stage) -> Iterator[Check]:
     stage.write(2)
     between = stage.now()
     stage.write(3)
-    yield judge.equal("round", "both were committed in the second", began[:19], stage.now()[:19])
+    yield judge.equal("round", "both were committed in the same second", began[:19], stage.now()[:19])
     for way in _WAYS:
         yield stage.holds(f"until {between}, by {way}", [1, 2], until=between, replay=way)
 
@@ -80,9 +80,9 @@ def left_out(stage: Stage) -> Iterator[Check]:
     stage.backups.take()
     wrong = stage.commit(f"DELETE FROM {_LEDGER}")
     later = stage.write(2)
-    # Nobody has noticed it before the night.
+    # The mistake goes unnoticed until after the nightly backup.
     stage.backups.take("mysqldump")
-    stage.streamed()
+    stage.wait_until_archived()
     found = [each["gtid"] for each in stage.backups.do("find", table=_LEDGER)["found"] if each["what"] == "DELETE"]
     yield judge.equal("round", "the search names the DELETE", [wrong], found)
     plan = stage.backups.do("restore", without=[wrong], check=True)["plan"]
@@ -95,9 +95,9 @@ def gap(stage: Stage) -> Iterator[Check]:
     stage.backups.take()
     stage.write(2)
     time.sleep(1.0)
-    # As a heartbeat does.
+    # Like a heartbeat.
     stage.commit("CREATE DATABASE later")
-    stage.streamed()
+    stage.wait_until_archived()
     stage.backups.stop_stream()
     stage.write(3)
     inside = stage.now()
@@ -110,17 +110,17 @@ def gap(stage: Stage) -> Iterator[Check]:
     stage.backups.take()
     time.sleep(1.0)
     stage.write(5)
-    stage.streamed()
-    refused, said = stage.refused("a moment in the gap", "restore_unreachable", until=inside)
+    stage.wait_until_archived()
+    refused, message = stage.refused("a time in the gap", "restore_unreachable", until=inside)
     yield refused
-    nearest = re.findall(r"\d{4}-\S+ \S+ UTC", said.partition("nearest")[2])
-    yield judge.equal("refused", "seconds that are offered instead", 2, len(nearest))
+    nearest = re.findall(r"\d{4}-\S+ \S+ UTC", message.partition("nearest")[2])
+    yield judge.equal("refused", "suggested restorable times", 2, len(nearest))
     for second, numbers in zip(nearest, ([1, 2], [1, 2, 3, 4]), strict=False):
-        yield stage.holds(f"{second}, as it was offered", numbers, until=second)
+        yield stage.holds(f"{second}, as suggested", numbers, until=second)
 
 
 def failover(stage: Stage) -> Iterator[Check]:
-    """The stream has a transaction of the old primary that the new one never got."""
+    """Restore when the archived binlog has a transaction of the old primary that the new one never received."""
     old, new = stage.primary, stage.other
     stage.backups.take()
     stage.write(2)
@@ -132,7 +132,7 @@ def failover(stage: Stage) -> Iterator[Check]:
         *("START REPLICA", f"DO WAIT_FOR_EXECUTED_GTID_SET('{old.executed()}', 60)", "STOP REPLICA"),
     )
     stage.write(101)
-    stage.streamed()
+    stage.wait_until_archived()
     old.kill(old.pid())
     new.open_writes()
     stage.primary = new
@@ -144,10 +144,10 @@ def failover(stage: Stage) -> Iterator[Check]:
 
 
 def seeded(stage: Stage) -> Iterator[Check]:
-    """While the stream stands, a server is seeded and becomes the primary: its log does not tell what it lacks."""
+    """Seed and promote a server while the archiver is stopped: its binlog does not show what the archive lacks."""
     old, new = stage.primary, stage.other
     stage.backups.take()
-    stage.streamed()
+    stage.wait_until_archived()
     stage.backups.stop_stream()
     stage.write(2)
     new.create()
@@ -160,12 +160,12 @@ def seeded(stage: Stage) -> Iterator[Check]:
     stage.primary = new
     last = stage.write(3)
     stage.backups.start_stream()
-    stage.streamed()
-    yield stage.refused("a target behind what no log has", "restore_unreachable", through=last)[0]
+    stage.wait_until_archived()
+    yield stage.refused("a target after transactions that no binlog has", "restore_unreachable", through=last)[0]
 
 
 def upgrade(stage: Stage) -> Iterator[Check]:
-    """To the lab's next release; where it has none, the server is only restarted."""
+    """Upgrade to the lab's next release, or only restart the server if the lab has none."""
     server = stage.primary
     taken = [stage.backups.take(method) for method in ("clone", "mysqldump")]
     stage.write(2)
@@ -176,7 +176,7 @@ def upgrade(stage: Stage) -> Iterator[Check]:
     stage.write(3)
     last, now = stage.write(4), server.sql("SELECT VERSION() AS version")[0]["version"]
     for full in taken:
-        what = f"{full['method']} of {full['server_version']}, the stream of {now}"
+        what = f"{full['method']} of {full['server_version']}, archived binlog of {now}"
         yield stage.holds(what, [1, 2, 3], before=last, backup=full["name"], program=server.program)
 
 
@@ -202,14 +202,14 @@ def flipped_bit(stage: Stage) -> Iterator[Check]:
     stage.write(2)
     stage.primary.sql("FLUSH BINARY LOGS")
     stage.write(3)
-    stage.streamed()
+    stage.wait_until_archived()
     stage.backups.stop_stream()
     *_older, closed, received = sorted((repository / "stream").glob("0*/binlog.*"))
-    yield flipped("the stream", closed, closed.stat().st_size // 2, names["clone"])
+    yield flipped("a closed archived binlog", closed, closed.stat().st_size // 2, names["clone"])
     events = stage.primary.sql(f"SHOW BINLOG EVENTS IN '{received.stem}'")
     (begins,) = (each for each in events if each["Event_type"] == "Gtid")
     yield flipped(
-        "the file that is being received",
+        "the binlog being received",
         received,
         stage.chance.randrange(begins["Pos"], begins["End_log_pos"]),
         names["clone"],
@@ -220,7 +220,7 @@ def killed(stage: Stage) -> Iterator[Check]:
     stage.backups.take()
     last = stage.write(2)
     stage.write(3)
-    stage.streamed()
+    stage.wait_until_archived()
     for step in _STEPS:
         ended = stage.backups.attempt("restore", through=last, fault=f"restore:{step}")
         yield judge.equal("broke", f"at {step}", KILLED, ended.get("code"))
@@ -237,7 +237,7 @@ def disk_small(stage: Stage) -> Iterator[Check]:
 
 
 def odd(stage: Stage) -> Iterator[Check]:
-    """What ``odd_schema.py`` has, by each method."""
+    """Back up and restore the objects of ``odd_schema.py`` with each method."""
     server = stage.primary
     server.sql(f"CREATE DATABASE {odd_schema.SCHEMA} CHARACTER SET utf8mb4")
     for statements in odd_schema.OBJECTS.values():
@@ -255,11 +255,11 @@ def odd(stage: Stage) -> Iterator[Check]:
             )
         different = [f"{odd_schema.SCHEMA}.{name}" for name in sorted(was) if now.get(name) != was[name]]
         yield judge.equal("same", f"{method}, different of {len(was)}", rounded, different)
-        yield judge.equal("same", f"{method}, named", different, about["inexact"])
+        yield judge.equal("same", f"{method}, reported as inexact", different, about["inexact"])
 
 
 def staged(hosts: Hosts, case: Callable[[Stage], Iterator[Check]], seed: int, mutant: str) -> list[Check]:
-    """On a new server whose ledger holds 1."""
+    """Run the case on a new server whose ledger contains 1."""
     install_mydumper(hosts)
     other = Server(hosts, HOST, "second", source(2, super_read_only="ON"))
     with running(hosts, HOST, "first", source(1)) as first, backed_up(hosts, first, other) as backups:
@@ -275,11 +275,11 @@ def staged(hosts: Hosts, case: Callable[[Stage], Iterator[Check]], seed: int, mu
             other.remove()
 
 
-def _case(case: Callable[[Stage], Iterator[Check]]) -> Callable[[Cluster, Asked], Outcome]:
-    return lambda cluster, asked: (staged(cluster.hosts, case, asked.seed, asked.mutant), {})
+def _case(case: Callable[[Stage], Iterator[Check]]) -> Callable[[Cluster, DrillOptions], Outcome]:
+    return lambda cluster, options: (staged(cluster.hosts, case, options.seed, options.mutant), {})
 
 
-CASES: Mapping[str, Callable[[Cluster, Asked], Outcome]] = {
+CASES: Mapping[str, Callable[[Cluster, DrillOptions], Outcome]] = {
     case.__name__: _case(case)
     for case in (same_second, left_out, gap, failover, seeded, upgrade, flipped_bit, killed, disk_small, odd)
 }

@@ -1,6 +1,6 @@
-"""A table that was dropped under load is back to the row; and each method's backup is restored and compared.
+"""Restore a table that was dropped under load; restore and compare the backup of each method.
 
-Both go the way of a person: by the playbooks, with what the one before has printed.
+Both drills act like an operator: they run the playbooks and use what the previous playbook printed.
 """
 
 from __future__ import annotations
@@ -18,8 +18,8 @@ from typing import Any
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.session import Session
 
 from drills.backup import judge
-from drills.backup.asked import Asked, Outcome
-from drills.backup.methods import deployed, listed_more
+from drills.backup.asked import DrillOptions, Outcome
+from drills.backup.methods import deployed, newly_listed
 from harness import access
 from harness.backup_host import HOST
 from harness.cluster import Cluster
@@ -34,9 +34,9 @@ _DROPPED = re.compile(r"DROP\s+TABLE\s[^:]*?([0-9a-f-]{36}(?::\w+)?:\d+)")
 _LOGIN = re.compile(r"--defaults-file=(\S+?)[\"'\s]")
 
 
-def drop_table(cluster: Cluster, asked: Asked) -> Outcome:
-    """Rows are written until the table is dropped at a random moment; the writer of the lab goes on."""
-    chance = random.Random(asked.seed)
+def drop_table(cluster: Cluster, options: DrillOptions) -> Outcome:
+    """Write rows, drop the table at a random time, and restore it. The lab's writer keeps running."""
+    chance = random.Random(options.seed)
     (host, *_others) = deployed(cluster)
     host.start()
     host.finish()
@@ -50,25 +50,27 @@ def drop_table(cluster: Cluster, asked: Asked) -> Outcome:
             session.execute(f"INSERT INTO {_TABLE} VALUES (%s, %s)", (rows, rows / 7), within=60.0)
         session.execute(f"DROP TABLE {_TABLE}", within=60.0)
     began = time.monotonic()
-    told = _until_told(_TABLE)
-    dropped = told[-1]
-    wanted = {"mysql_ha_restore_through": dropped} if asked.mutant == TOO_LATE else {"mysql_ha_restore_before": dropped}
-    said = access.play("lossless.mysql_ha.point_in_time", **wanted)
+    gtids = _find_drop_gtids(_TABLE)
+    dropped = gtids[-1]
+    wanted = (
+        {"mysql_ha_restore_through": dropped} if options.mutant == TOO_LATE else {"mysql_ha_restore_before": dropped}
+    )
+    output = access.play("lossless.mysql_ha.point_in_time", **wanted)
     seconds = time.monotonic() - began
-    login = _LOGIN.search(said)
+    login = _LOGIN.search(output)
     if login is None:
-        raise HarnessError(f"the playbook does not say how to look at the copy: {said[-500:]}")
+        raise HarnessError(f"the playbook did not print how to connect to the copy: {output[-500:]}")
     ask = f"SELECT CONCAT(COUNT(*), ' ', COALESCE(SUM(id = ROUND(v * 7)), 0), ' ', COALESCE(MAX(id), 0)) FROM {_TABLE}"
     command = ["runuser", "-u", "lossless-mysql-backup", "--", "mysql", f"--defaults-file={login[1]}", "-BNe", ask]
     found = cluster.hosts.run(HOST, *command, check=False).strip()
     access.play("lossless.mysql_ha.point_in_time", mysql_ha_restore_state="absent")
-    say(f"{rows} rows were dropped, and are back after {seconds:.0f} s")
+    say(f"{rows} rows were dropped, and restored after {seconds:.0f} s")
     return [judge.back(rows, found)], {"rows": rows, "seconds": round(seconds, 1)}
 
 
 @contextmanager
 def _writing(cluster: Cluster, name: str) -> Iterator[Session]:
-    """As the application's account."""
+    """Open a session with the application's account."""
     (member,) = (each for each in cluster.access.members if each.name == name)
     session = Session.connect(name, member.host, member.replication_port, cluster.access.writer, within=10.0)
     try:
@@ -77,18 +79,18 @@ def _writing(cluster: Cluster, name: str) -> Iterator[Session]:
         session.close()
 
 
-def _until_told(table: str) -> list[str]:
-    """The transactions that dropped it, as the playbook lists them. The stream may be a moment late."""
+def _find_drop_gtids(table: str) -> list[str]:
+    """Return the GTIDs that dropped the table, as the playbook lists them. Retry, because the archiver may lag."""
     for _again in range(10):
-        told = _DROPPED.findall(access.play("lossless.mysql_ha.point_in_time", mysql_ha_restore_table=table))
-        if told:
-            return told
+        gtids = _DROPPED.findall(access.play("lossless.mysql_ha.point_in_time", mysql_ha_restore_table=table))
+        if gtids:
+            return gtids
         time.sleep(1.0)
-    raise HarnessError(f"nothing is said of {table}")
+    raise HarnessError(f"the playbook found no DROP of {table}")
 
 
-def verification(cluster: Cluster, asked: Asked) -> Outcome:
-    """Every method that the backup host can bring back. The reports lie in ``build/restore/``."""
+def verification(cluster: Cluster, options: DrillOptions) -> Outcome:
+    """Verify each method that the backup host can restore. The reports are written to ``build/restore/``."""
     reports, checks, phases = CHECKOUT / "build" / "restore", [], {}
     shutil.rmtree(reports, ignore_errors=True)
     hosts = deployed(cluster)
@@ -100,9 +102,9 @@ def verification(cluster: Cluster, asked: Asked) -> Outcome:
             before = set(host.listed())
             host.start()
             host.finish()
-            backup = next(iter(listed_more(host, before)))
-            if asked.mutant == CHANGED_BEHIND:
-                _behind(cluster, name, "v + 1")
+            backup = next(iter(newly_listed(host, before)))
+            if options.mutant == CHANGED_BEHIND:
+                _update_unlogged(cluster, name, "v + 1")
             wanted = {"mysql_ha_verify_backup": backup, "mysql_ha_report_directory": str(reports)}
             trouble = ""
             try:
@@ -112,18 +114,18 @@ def verification(cluster: Cluster, asked: Asked) -> Outcome:
             found = _report(reports)
             checks.append(judge.restored(host.method, found, trouble))
             phases[host.method] = found.get("phases", {})
-        if asked.mutant == CHANGED_BEHIND:
-            _behind(cluster, name, "1")
+        if options.mutant == CHANGED_BEHIND:
+            _update_unlogged(cluster, name, "1")
     return checks, {"phases": phases}
 
 
-def _behind(cluster: Cluster, name: str, value: str) -> None:
-    """A row is changed, and the binary log does not say so."""
+def _update_unlogged(cluster: Cluster, name: str, value: str) -> None:
+    """Change a row without writing to the binlog."""
     cluster.hosts.sql(name, f"SET autocommit = 1, sql_log_bin = 0; UPDATE lossless_drill.still SET v = {value}")
 
 
 def _report(reports: Path) -> dict[str, Any]:
-    """The newest one, under a name that does not depend on the cluster's."""
+    """Return the newest report, and copy it to a name that does not depend on the cluster's name."""
     for ending in ("json", "html"):
         for path in reports.glob(f"*-restore.{ending}"):
             shutil.copyfile(path, reports / f"report.{ending}")

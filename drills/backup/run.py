@@ -1,4 +1,4 @@
-"""The drills of backups and restores, each with its verdict and report."""
+"""Run the backup and restore drills and write their reports."""
 
 from __future__ import annotations
 
@@ -10,8 +10,8 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 
 from drills.backup import broken, broken_restore, judge, methods, one_table, point_in_time, restores, stream
-from drills.backup.asked import Asked, Outcome
-from drills.rounds import carried_out, reported
+from drills.backup.asked import DrillOptions, Outcome
+from drills.rounds import run_case, write_report
 from drills.two_phase.run import RESULTS
 from harness.backup_host import deploy
 from harness.cluster import Cluster
@@ -21,12 +21,12 @@ from harness.writer import Writer
 CUTS = 500
 LOAD = {"connections": 8, "fresh_connections": 0, "pause_ms": 2}
 
-Case = Callable[[Cluster, Asked], Outcome]
+Case = Callable[[Cluster, DrillOptions], Outcome]
 
 
 @dataclass(frozen=True)
 class Drill:
-    """``under_load``: the cluster is written to meanwhile. ``by_role``: it needs what the role ``backup`` installs."""
+    """A backup drill. ``under_load``: clients write meanwhile. ``by_role``: it needs the role ``backup`` deployed."""
 
     description: str
     cases: Mapping[str, Case]
@@ -37,39 +37,39 @@ class Drill:
 
 DRILLS: Mapping[str, Drill] = {
     "stream_torn": Drill(
-        "The connection is cut again and again, the service is killed, and nothing is lost",
-        {"stream_torn": lambda cluster, asked: stream.over(cluster, asked, asked.cuts, stream.torn)},
+        "The connection is interrupted repeatedly and the binlog archiver is killed; nothing is lost",
+        {"stream_torn": lambda cluster, options: stream.over(cluster, options, options.cuts, stream.torn)},
         broken.MUTANTS,
         by_role=False,
     ),
     "stream_gap": Drill(
-        "What the source has purged is said to be missing, and the stream goes on",
-        {"stream_gap": lambda cluster, asked: stream.over(cluster, asked, 0, stream.gap)},
+        "Binlogs purged on the source are reported as a gap, and the archiver continues",
+        {"stream_gap": lambda cluster, options: stream.over(cluster, options, 0, stream.gap)},
         broken.MUTANTS,
         by_role=False,
     ),
     "backup_methods": Drill(
-        "Each method: taken, interrupted at a random moment, taken again, listed",
+        "Each backup method: taken, killed at a random time, taken again, listed",
         {"backup_methods": methods.each},
         methods.MUTANTS,
     ),
     "drop_table": Drill(
-        "A table is dropped under load, found in the stream, and back to the row",
+        "A table is dropped under load, the DROP is found in the archived binlog, and every row is restored",
         {"drop_table": restores.drop_table},
         (restores.TOO_LATE,),
     ),
     "restore_verification": Drill(
-        "The backup of each method is restored, follows the primary, and is compared",
+        "The backup of each method is restored, replicates from the primary, and is compared",
         {"restore_verification": restores.verification},
         (restores.CHANGED_BEHIND,),
     ),
     "table_recovery": Drill(
-        "Rows are deleted, then the table is dropped: back each time, to the row",
-        {"table_recovery": one_table.back},
+        "Rows are deleted, then the table is dropped: every row is recovered each time",
+        {"table_recovery": one_table.recover},
         one_table.MUTANTS,
     ),
     "point_in_time": Drill(
-        "Whatever lies between a backup and the target, the copy is exact or is refused",
+        "Whatever happened between backup and target, the restore is exact or is refused",
         point_in_time.CASES,
         broken_restore.MUTANTS,
         under_load=False,
@@ -79,8 +79,9 @@ DRILLS: Mapping[str, Drill] = {
 
 
 def run(cluster: Cluster, scenario: str, cases: Sequence[str], cuts: int, seed: int, mutant: str = "") -> int:
-    """:param cases: none: all, or the one that has to notice the mutant.
-    :returns: an exit status: 0 when everything holds.
+    """Run a drill and return the exit status: 0 if all checks pass.
+
+    :param cases: if empty, all cases, or the one that must detect the mutant.
     """
     drill, place = DRILLS[scenario], RESULTS / scenario
     cases = cases or ([broken_restore.MUTANTS[mutant].case] if mutant in broken_restore.MUTANTS else list(drill.cases))
@@ -91,11 +92,11 @@ def run(cluster: Cluster, scenario: str, cases: Sequence[str], cuts: int, seed: 
     if drill.by_role:
         deploy(cluster.hosts)
     with Writer(cluster.access, place / "writer", load=LOAD) if drill.under_load else contextlib.nullcontext():
-        asked = Asked(place, cuts, seed, mutant)
+        options = DrillOptions(place, cuts, seed, mutant)
         rounds = [
-            carried_out(name, functools.partial(drill.cases[name], cluster, asked), judge.TITLES) for name in cases
+            run_case(name, functools.partial(drill.cases[name], cluster, options), judge.TITLES) for name in cases
         ]
-    return reported(
+    return write_report(
         rounds,
         judge.TITLES,
         scenario=scenario,

@@ -1,7 +1,8 @@
-"""The stream of the binary log, torn, or without what its source has purged.
+"""Drills of the binlog archiver: interrupted connections, and binlogs purged on the source.
 
-A proxy cuts it at random byte offsets and falls silent at the end, the service is killed in between, under load, and
-the archive is still the source's. Or the source purges what was not received yet, and that is said.
+In the first, a proxy breaks the connection at random byte offsets and finally stops forwarding, and the archiver is
+killed in between, under load. The archive must still match the source. In the second, the source purges binlogs that
+were not received yet, and the gap must be reported.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.backup.stream.ve
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import GtidSet
 
 from drills.backup import judge
-from drills.backup.asked import Asked, Outcome
+from drills.backup.asked import DrillOptions, Outcome
 from drills.comeback.judge import Check
 from harness import access
 from harness.cluster import Cluster
@@ -30,12 +31,12 @@ from lab.process import wait_until
 USER = "lossless_drill_stream"
 _KILLED_EVERY = 40
 _A_CUT = 3.0
-"""Seconds for one, at most, with all that comes after it; on a quiet machine it takes about one."""
+"""Time limit in seconds per interruption, including recovery. It takes about one second on an idle machine."""
 _STUCK = 10.0
-"""Seconds in which no transaction gets through."""
+"""Seconds without an archived transaction after which the archiver counts as stuck."""
 _WITHIN = 120.0
 _IN_USE = 22
-"""The first bytes of a file say whether its server has it open; what comes after them is compared of the last one."""
+"""Length of the header that holds the in-use flag. It is skipped when the last file is compared."""
 
 
 def until(holds: Callable[[], bool], seconds: float) -> bool:
@@ -46,7 +47,7 @@ def until(holds: Callable[[], bool], seconds: float) -> bool:
 
 
 class Stage:
-    """A stream of this cluster into a directory of this machine, and its source's files."""
+    """A binlog archiver for this cluster that writes to a local directory, and its source's files."""
 
     def __init__(self, cluster: Cluster, place: Path, cuts: int, seed: int, mutant: str) -> None:
         self.cluster = cluster
@@ -71,13 +72,13 @@ class Stage:
         return GtidSet.parse(str(self.sql("SELECT @@GLOBAL.gtid_executed AS gtids")["gtids"]))
 
     def caught_up(self) -> str:
-        """What is missing of all that was executed until now; empty as soon as nothing is."""
+        """Wait until everything executed so far is archived. Return the GTIDs still missing, or an empty string."""
         wanted = self.executed()
         until(lambda: wanted <= self.service.durable, _WITHIN)
         return str(wanted - self.service.durable)
 
     def digests(self) -> tuple[dict[str, str], dict[str, str]]:
-        """Of the newest epoch's files, here and at the source."""
+        """Return the digests of the newest epoch's files, in the archive and on the source."""
         base = str(self.sql("SELECT @@GLOBAL.log_bin_basename AS path")["path"]).rpartition("/")[0]
         epoch = self.service.entries("epoch")[-1]["name"]
         ours, theirs = {}, {}
@@ -92,7 +93,7 @@ class Stage:
 
 
 def _cut(stage: Stage, cuts: int, ends: float) -> None:
-    """Let so many happen. An event that is larger than what passes between two would take all: it is let through."""
+    """Wait for ``cuts`` interruptions. Let through an event too large to pass between two: it would use them all."""
     left = max(stage.broken.left - cuts, 0)
     while stage.broken.left > left and time.monotonic() < ends:
         moved = functools.partial(_moved, stage, stage.service.durable)
@@ -109,30 +110,30 @@ def _moved(stage: Stage, since: GtidSet) -> bool:
 def torn(stage: Stage, cuts: int, chance: random.Random) -> list[Check]:
     lost, killed = [], 0
     service = stage.service
-    # What was written before is not what this is about.
+    # Earlier writes are not part of this drill.
     stage.sql("FLUSH BINARY LOGS")
     service.start()
     ends = time.monotonic() + 60.0 + cuts * _A_CUT
     while stage.broken.left > 0 and time.monotonic() < ends:
         _cut(stage, _KILLED_EVERY, min(ends, time.monotonic() + 60.0))
         time.sleep(chance.uniform(0.0, 0.5))
-        said = service.durable
+        reported = service.durable
         service.end(signal.SIGKILL)
         killed += 1
-        there = verify(Repository.open(str(service.directory)))
+        verification = verify(Repository.open(str(service.directory)))
         service.start()
         until(lambda: service.status().get("at", 0) > time.time() - 2, 30.0)
-        missing = said - service.durable
+        missing = reported - service.durable
         lost += [str(missing)] if missing else []
-        lost += [each.why for each in there.problems]
+        lost += [each.why for each in verification.problems]
     missing_before = stage.caught_up()
     stage.broken.die()
-    # What was under way still arrives; what the writer commits from now on needs a new link.
+    # Data in flight still arrives; later commits need a new connection.
     before = stage.executed()
     wait_until(lambda: stage.executed() != before, deadline=_WITHIN, what="a commit", hint="see the writer's log")
     return [
-        judge.broke(cuts, cuts - max(stage.broken.left, 0), f"cuts, and {killed} times killed"),
-        judge.kept_word(lost, killed),
+        judge.broke(cuts, cuts - max(stage.broken.left, 0), f"interruptions and {killed} kills"),
+        judge.durable_survived(lost, killed),
         judge.complete(missing_before or stage.caught_up()),
     ]
 
@@ -153,11 +154,11 @@ def gap(stage: Stage, _cuts: int, _chance: random.Random) -> list[Check]:
     return [judge.complete(first or missing), judge.noticed(reasons, "gap")]
 
 
-def over(cluster: Cluster, asked: Asked, cuts: int, rounds: Callable[..., list[Check]]) -> Outcome:
-    """One of the two above, and what is there at its end."""
-    stage = Stage(cluster, asked.place, cuts, asked.seed, asked.mutant)
+def over(cluster: Cluster, options: DrillOptions, cuts: int, rounds: Callable[..., list[Check]]) -> Outcome:
+    """Run ``torn`` or ``gap``, then verify the archive."""
+    stage = Stage(cluster, options.place, cuts, options.seed, options.mutant)
     try:
-        checks = rounds(stage, cuts, random.Random(asked.seed))
+        checks = rounds(stage, cuts, random.Random(options.seed))
         stage.service.end()
         checks.append(judge.identical(*stage.digests()))
         checks.append(judge.verified(verify(Repository.open(str(stage.service.directory))).problems))

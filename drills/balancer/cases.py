@@ -1,4 +1,4 @@
-"""The cases. Each starts from a whole cluster under load, and returns its own checks."""
+"""The balancer cases. Each starts from a healthy cluster under load and returns its own checks."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ _REJOIN_UNIT = "lossless-mysql-ha-rejoin.service"
 
 @contextlib.contextmanager
 def _rejoin_held(stage: BalancerStage, name: str) -> Iterator[None]:
-    """Keep a server from following the primary after its next start."""
+    """Keep a server from replicating from the primary after its next start."""
     directory = f"/etc/systemd/system/{_REJOIN_UNIT}.d"
     stage.run(name, "mkdir", "-p", directory)
     stage.cluster.hosts.put(name, directory, "drill.conf", "[Unit]\nConditionPathExists=!/\n")
@@ -55,7 +55,7 @@ def rebooted_primary(stage: BalancerStage, old: ServerState) -> list[Check]:
         with contextlib.ExitStack() as held:
             held.enter_context(_rejoin_held(stage, old.name))
             with stage.unplugged(old):
-                stage.writes_elsewhere(old.server_uuid)
+                stage.wait_for_failover(old.server_uuid)
                 held.enter_context(manager.kept_out(stage.cluster))
                 wait_until(lambda: old.name not in stage.haproxy.status()["primary"], 30, "the mark-down")
                 answers = polled.enter_context(clients.polling(stage.haproxy.reader, stage.cluster.access.admin))
@@ -106,7 +106,7 @@ def vanished_primary(stage: BalancerStage, old: ServerState) -> list[Check]:
                     judge.closed(current.ended(MARK_DOWN_BOUND), since, MARK_DOWN_BOUND, "in the current process"),
                     judge.closed(before_reload.ended(DEAD_PEER_BOUND), since, DEAD_PEER_BOUND, "from before a reload"),
                 ]
-                stage.writes_elsewhere(old.server_uuid)
+                stage.wait_for_failover(old.server_uuid)
     return checks
 
 

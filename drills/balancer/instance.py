@@ -62,7 +62,7 @@ class Instance:
         path = f"{directory}/{file}"
         changed, count = re.subn(pattern, replacement, self._hosts.run(APPLICATION_HOST, "cat", path))
         if not count:
-            raise HarnessError(f"{path} has nothing that matches {pattern}")
+            raise HarnessError(f"{path} has no match for {pattern}")
         self._hosts.run(APPLICATION_HOST, "mv", path, f"{path}.original")
         try:
             self._hosts.put(APPLICATION_HOST, directory, file, f"{changed}\n")

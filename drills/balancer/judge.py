@@ -1,4 +1,4 @@
-"""Judge what the clients saw. Pure. Times are Unix times."""
+"""Evaluate what the clients observed. Pure. Times are Unix times."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ TITLES = {
     "pool": "The connection pool moves to the new primary and keeps no read-only connection",
     "sysbench": "sysbench continues on the new primary",
     "stored": "Every write that this client saw acknowledged is on every server",
-    "case": "The case ran to its end",
+    "case": "The case ran to completion",
     **{name: unattended.TITLES[name] for name in ("writes", "whole", "rows")},
 }
 
@@ -52,41 +52,43 @@ class Write:
 
 
 def reads(answers: Sequence[Answer], old: str, held_from: float, held_until: float) -> Check:
-    """Between the two times the old primary accepted connections and did not replicate."""
+    """Check reads. Between the two times the old primary accepted connections and did not replicate."""
     served = [answer for answer in answers if answer.server_uuid == old]
     early = [answer for answer in served if not answer.replicating or answer.rejoin != "verified"]
     meanwhile = [answer for answer in answers if held_from <= answer.at <= held_until]
     wrong = [f"{len(early)} reads reached it too early, the first: {early[0]}"] if early else []
     wrong += [f"a read failed meanwhile: {answer.error}" for answer in meanwhile if answer.error][:1]
     wrong += [] if served else ["it never got a reader"]
-    said = f"{len(meanwhile)} reads went elsewhere while it did not replicate; {len(served)} reached it once verified"
-    return check("reads", wrong, said, seen=bool(meanwhile))
+    summary = (
+        f"{len(meanwhile)} reads went elsewhere while it did not replicate; {len(served)} reached it once verified"
+    )
+    return check("reads", wrong, summary, seen=bool(meanwhile))
 
 
 def lease_holder(answers: Sequence[Answer], primary: str) -> Check:
-    astray = Counter(one.error or one.server_uuid for one in answers if one.server_uuid != primary or one.read_only)
-    wrong = [f"{count} of {len(answers)} connections: {where}" for where, count in astray.items()]
+    misrouted = Counter(one.error or one.server_uuid for one in answers if one.server_uuid != primary or one.read_only)
+    wrong = [f"{count} of {len(answers)} connections: {where}" for where, count in misrouted.items()]
     return check("lease_holder", wrong, f"all {len(answers)} connections reached the primary", seen=bool(answers))
 
 
 def closed(ended: Sequence[float | None], since: float, bound: float, which: str) -> Check:
-    """The connections were open when the fault began at ``since``."""
+    """Check that the connections, which were open when the fault began at ``since``, ended within the bound."""
     after = [moment - since for moment in ended if moment is not None]
     wrong = [f"{which}: {len(ended) - len(after)} still open after {bound:g} s"] if len(after) < len(ended) else []
     wrong += [f"{which}: ended after {seconds:.1f} s; the bound is {bound:g} s" for seconds in after if seconds > bound]
-    said = f"{which}: {len(after)} ended within {max([0.0, *after]):.1f} s; the bound is {bound:g} s"
-    return check("closed", wrong[:1], said, seen=bool(ended))
+    summary = f"{which}: {len(after)} ended within {max([0.0, *after]):.1f} s; the bound is {bound:g} s"
+    return check("closed", wrong[:1], summary, seen=bool(ended))
 
 
 def kept(ended: Sequence[float | None], log: Sequence[Mapping[str, Any]] = ()) -> Check:
-    """``log``: the writer's lines from the time of the reloads."""
+    """Check that no connection was dropped. ``log``: the writer's lines from the time of the reloads."""
     dropped = sum(moment is not None for moment in ended)
     errors = [line["error"] for line in log if line.get("error")]
     wrong = [f"{dropped} of {len(ended)} waiting connections were dropped"] if dropped else []
     wrong += [f"the writer had {len(errors)} errors, the first: {errors[0]}"] if errors else []
     commits = sum(line.get("outcome") == "acknowledged" for line in log)
-    said = f"{len(ended)} waiting connections stayed open; {commits} commits meanwhile, and no error"
-    return check("kept", wrong, said, seen=bool(ended) and commits > 0)
+    summary = f"{len(ended)} waiting connections stayed open; {commits} commits meanwhile, and no error"
+    return check("kept", wrong, summary, seen=bool(ended) and commits > 0)
 
 
 def recovered(what: str, seconds: float, bound: float) -> Check:
@@ -95,7 +97,7 @@ def recovered(what: str, seconds: float, bound: float) -> Check:
 
 
 def pool(writes: Sequence[Write], old: str, event: str) -> Check:
-    """``writes``: from before the event until well after it."""
+    """Check that the pool moved to the new primary. ``writes``: from before the event until well after it."""
     resumed = min((write.at for write in writes if write.server_uuid not in ("", old)), default=None)
     if resumed is None:
         return check("pool", [f"{event}: the pool never reached the new primary"], "")
@@ -103,8 +105,10 @@ def pool(writes: Sequence[Write], old: str, event: str) -> Check:
     late = Counter(write.error for write in settled if not write.server_uuid)
     wrong = [f"{event}: error {code} still came {count} times after {SETTLE:g} s" for code, count in late.items()]
     errors = Counter(write.error for write in writes if not write.server_uuid)
-    said = f"{event}: {errors.total()} errors, {errors[READ_ONLY_ERROR]} of them 1290; then {len(settled)} without one"
-    return check("pool", wrong, said, seen=bool(settled) and any(write.server_uuid == old for write in writes))
+    summary = (
+        f"{event}: {errors.total()} errors, {errors[READ_ONLY_ERROR]} of them 1290; then {len(settled)} without one"
+    )
+    return check("pool", wrong, summary, seen=bool(settled) and any(write.server_uuid == old for write in writes))
 
 
 def stored(acknowledged: Collection[int], rows: Mapping[str, Collection[int]]) -> Check:
@@ -114,7 +118,7 @@ def stored(acknowledged: Collection[int], rows: Mapping[str, Collection[int]]) -
 
 
 def sysbench(status: int, output: str, rows: Mapping[str, int]) -> list[Check]:
-    """``rows``: how many each server has. sysbench does not name its rows, so only their number is compared."""
+    """Check sysbench. ``rows``: the row count of each server. sysbench logs no row ids, so only counts are compared."""
     total = re.search(r"transactions: +(\d+)", output)
     if status or total is None:
         return [check("sysbench", [f"exit status {status}: {output[-300:]}"], "")]

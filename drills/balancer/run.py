@@ -13,7 +13,7 @@ from drills.balancer.cases import CASES, MUTANTS
 from drills.balancer.stage import BalancerStage
 from drills.comeback import page, report
 from drills.comeback.judge import Check
-from drills.comeback.stage import TROUBLE
+from drills.comeback.stage import RUN_ERRORS
 from drills.programs import frame
 from drills.two_phase.run import RESULTS
 from drills.unattended import judge as unattended
@@ -27,7 +27,7 @@ from harness.writer import Writer
 NAME = "balancer"
 DESCRIPTION = "Failures known from other load balancers and connection pools, through real HAProxy and under load"
 LOAD = {"connections": 4, "fresh_connections": 2, "connect_timeout": 3, "handshake_timeout": 5, "read_timeout": 10}
-"""Patient clients: an error is HAProxy's or the cluster's, not a timeout on a busy machine."""
+"""Long timeouts, so that an error comes from HAProxy or the cluster, not from a busy machine."""
 
 
 def run(cluster: Cluster, names: Sequence[str], mutant: str = "") -> int:
@@ -45,13 +45,13 @@ def run(cluster: Cluster, names: Sequence[str], mutant: str = "") -> int:
             writer.wait(primary.server_uuid, 100, 60)
             for name in asked:
                 rounds.append(_run_case(stage, name, mutant))
-                unattended.tell(rounds[-1], say)
+                unattended.log_checks(rounds[-1], say)
                 try:
                     stage.whole()
-                except TROUBLE:
-                    break  # the next case would not start from a whole cluster
+                except RUN_ERRORS:
+                    break  # the next case would not start from a healthy cluster
         rounds.append(check_rows(cluster, writer, directory))
-        unattended.tell(rounds[-1], say)
+        unattended.log_checks(rounds[-1], say)
     finally:
         stage.close()
     document = report.document(
@@ -83,10 +83,10 @@ def _run_case(stage: BalancerStage, name: str, mutant: str) -> dict[str, Any]:
                     stack.enter_context(stage.haproxy.edited(MUTANTS[mutant].pattern, MUTANTS[mutant].replacement))
                 checks += CASES[name].run(stage, primary)
             stage.over()
-            checks.append(unattended.writes(stage.writes_go_on(30)))
+            checks.append(unattended.writes(stage.wait_for_writes(30)))
             stage.ready()
             checks.append(unattended.whole(time.time() - stage.since))
-        except TROUBLE as error:
+        except RUN_ERRORS as error:
             checks.append(unattended.trouble("case", f"{type(error).__name__}: {error}"))
     return {
         "case": name,

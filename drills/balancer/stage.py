@@ -21,11 +21,11 @@ from harness.manager import Manager
 from harness.writer import Writer
 
 ISOLATED = "isolate_all"
-WHOLE_WITHIN = 150.0
+HEALTHY_WITHIN = 150.0
 
 
 class BalancerStage(Stage):
-    """``directory`` takes the clients' logs."""
+    """Shared steps. ``directory`` receives the clients' logs."""
 
     def __init__(self, cluster: Cluster, writer: Writer, directory: Path) -> None:
         super().__init__(cluster, writer)
@@ -34,10 +34,10 @@ class BalancerStage(Stage):
         self.manager = Manager(cluster, by="drill")
 
     def whole(self) -> ServerState:
-        """Return the primary once the cluster is whole. One slow answer on a busy machine does not end the case."""
-        deadline = time.monotonic() + WHOLE_WITHIN
+        """Return the primary once the cluster is healthy. One slow response on a busy machine does not end the case."""
+        deadline = time.monotonic() + HEALTHY_WITHIN
         while True:
-            self.whole_again(deadline - time.monotonic())
+            self.wait_until_healthy(deadline - time.monotonic())
             try:
                 return self.cluster.primary()
             except HarnessError:
@@ -45,7 +45,7 @@ class BalancerStage(Stage):
                     raise
 
     def ready(self) -> ServerState:
-        """Return the primary, once the cluster is whole and both the manager and HAProxy see it so."""
+        """Return the primary once the cluster is healthy and both the manager and HAProxy agree."""
         primary = self.whole()
         self.manager.ready(primary.name)
         self.haproxy.wait_for(primary.name)
@@ -57,7 +57,7 @@ class BalancerStage(Stage):
         new = self.whole()
         if new.name == old.name:
             raise DrillError(f"the manager did not switch over: {answer}")
-        self.writes_elsewhere(old.server_uuid)
+        self.wait_for_failover(old.server_uuid)
         return new
 
     @contextmanager
@@ -65,14 +65,14 @@ class BalancerStage(Stage):
         """Kill mysqld and wait for the failover; start it again afterwards."""
         self.inject(KILLED, old.name)
         try:
-            self.writes_elsewhere(old.server_uuid)
+            self.wait_for_failover(old.server_uuid)
             yield
         finally:
             self.heal(KILLED, old.name)
 
     @contextmanager
     def unplugged(self, old: ServerState) -> Iterator[float]:
-        """Cut the host off without a last packet, and reboot it afterwards. Yields the time when it was cut off."""
+        """Partition the host without a last packet, and reboot it afterwards. Yield the time of the partition."""
         try:
             self.inject(ISOLATED, old.name)
             yield time.time()

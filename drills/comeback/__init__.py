@@ -1,1 +1,1 @@
-"""The old primary comes back, rewound or cloned; each time every server is equal afterwards, row by row."""
+"""Rejoin drills: the old primary is rewound or cloned, and all servers must then be identical row by row."""

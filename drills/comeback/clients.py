@@ -1,5 +1,7 @@
-"""Clients on the primary's own socket, whose last statement is sent and not waited for: commits that wait for an
-acknowledgement, one for each connection."""
+"""Clients on the primary's Unix socket that send their last statement without reading the response.
+
+Each connection produces one commit that waits for a semi-sync acknowledgement.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +20,7 @@ from pymysql.constants import COMMAND, ER
 from drills.errors import DrillError
 
 Statements = Sequence[str]
-"""Of one client. All but the last are answered before anything is cut."""
+"""The statements of one client. All but the last complete before the network partition."""
 
 ACCESS_DENIED = ((ER.ACCESS_DENIED_ERROR,), (1698,))
 _OK, _ERROR = 0x00, 0xFF
@@ -26,7 +28,7 @@ _HEAD = 4
 
 
 class Clients:
-    """Connected. ``send`` sends what is to wait; ``answers`` says what came back."""
+    """Open connections. ``send`` sends the statements that will wait; ``answers`` collects the responses."""
 
     def __init__(self, socket: str, work: Sequence[Statements]) -> None:
         self._last = [statements[-1] for statements in work]
@@ -43,11 +45,11 @@ class Clients:
             connection._execute_command(COMMAND.COM_QUERY, statement)
 
     def answers(self, within: float) -> tuple[int, list[str]]:
-        """How many were told OK, and the errors of the others that were answered.
+        """Return how many clients received OK, and the errors that others received.
 
-        :param within: seconds until the last one has been answered; those that wait are not an error.
+        :param within: seconds to wait for the responses. A client that is still waiting is not an error.
         """
-        told, errors = 0, []
+        succeeded, errors = 0, []
         left = {connection._sock.fileno(): connection for connection in self._connections if connection._sock}
         watch = select.poll()
         for number in left:
@@ -58,10 +60,10 @@ class Clients:
                 watch.unregister(number)
                 packet = left.pop(number)._sock.recv(4096)
                 if len(packet) > _HEAD and packet[_HEAD] == _OK:
-                    told += 1
+                    succeeded += 1
                 elif len(packet) > _HEAD and packet[_HEAD] == _ERROR:
                     errors.append(packet[_HEAD + 9 :].decode(errors="replace"))
-        return told, errors
+        return succeeded, errors
 
     def close(self) -> None:
         for connection in self._connections:
@@ -71,12 +73,13 @@ class Clients:
 
 @contextmanager
 def connected(socket: str, work: Sequence[Statements]) -> Iterator[Clients]:
-    """:raises DrillError: more clients than this machine or that server lets in."""
+    """Connect one client per statement list.
+
+    :raises DrillError: this machine or the server does not allow that many connections.
+    """
     _soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     if hard != resource.RLIM_INFINITY and hard < len(work) + 500:
-        raise DrillError(
-            f"{len(work)} clients need as many files; this machine allows {hard} (COMMITS= asks for fewer)"
-        )
+        raise DrillError(f"{len(work)} clients need as many open files, but the limit is {hard}. Set a lower COMMITS=.")
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
     clients = Clients(socket, work)
     try:
@@ -87,7 +90,7 @@ def connected(socket: str, work: Sequence[Statements]) -> Iterator[Clients]:
 
 @contextmanager
 def cursor(socket: str) -> Iterator[Any]:
-    """Of root, on that server; rows are dictionaries."""
+    """Yield a dictionary cursor for root on that server."""
     connection = _connect(socket)
     try:
         with connection.cursor(pymysql.cursors.DictCursor) as found:
@@ -102,13 +105,13 @@ SESSION = (
     " sql_mode = 'ONLY_FULL_GROUP_BY,STRICT_TRANS_TABLES,NO_ZERO_IN_DATE,NO_ZERO_DATE,ERROR_FOR_DIVISION_BY_ZERO',"
     " sql_require_primary_key = OFF, innodb_strict_mode = ON, group_concat_max_len = 1024"
 )
-"""What the drills' statements rest on, whatever the servers' owner has set for all sessions."""
+"""Session settings that the drills' statements rely on, regardless of the global settings."""
 
 
 def _connect(socket: str) -> Any:
-    # Where the server's root has a password, the host's root has an account of the collection's.
+    # If MySQL's root has a password, the host's root user has an account created by the collection.
     for user in ("root", LOCAL_USER):
-        # A context for TLS would be made, and take a megabyte and 50 ms, for each of thousands of connections.
+        # TLS is off: a TLS context costs a megabyte and 50 ms for each of thousands of connections.
         try:
             return pymysql.connect(
                 unix_socket=socket,
@@ -122,5 +125,5 @@ def _connect(socket: str) -> Any:
             )
         except pymysql.err.Error as error:
             if user == LOCAL_USER or error.args[:1] not in ACCESS_DENIED:
-                raise DrillError(f"no connection to {socket}: {error}") from error
-    raise AssertionError("both were tried")
+                raise DrillError(f"cannot connect to {socket}: {error}") from error
+    raise AssertionError("unreachable: both accounts were tried")

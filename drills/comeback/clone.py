@@ -1,4 +1,4 @@
-"""``clone_rejoin``: started past the gate, so its surplus is committed: archived and cloned, whatever breaks."""
+"""``clone_rejoin``: the old primary bypasses the pre-start check, so it is archived and cloned, despite faults."""
 
 from __future__ import annotations
 
@@ -13,25 +13,25 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.errors import Ha
 
 from drills.comeback import clients, judge, work
 from drills.comeback.rewind import PROVEN, ROW_CHANGED, VERIFIED, change_a_row, compared, facts, waiting
-from drills.comeback.stage import AFTERWARDS, Stage
+from drills.comeback.stage import REJOIN_UNIT, Stage
 from drills.errors import DrillError
 from harness.cluster import Cluster
 from harness.errors import HarnessError
 
 NAME = "clone_rejoin"
 DESCRIPTION = (
-    "The old primary was started past its gate and has committed what nobody acknowledged: what only it has is"
-    " archived, and it is cloned by the playbook rejoin. Where the donor dies at half, or its disk fills, that is said,"
-    " nothing is reported as done, and a second run ends well"
+    "The old primary was started without its pre-start check and committed unacknowledged transactions: "
+    "they are archived, and the playbook rejoin clones the server. If the donor dies or the disk fills "
+    "halfway, the error is reported, nothing is marked as done, and a second run succeeds"
 )
 TO_BE_CLONED = "to_be_cloned"
 _A_FEW = 20
 _MEBIBYTES_A_SECOND = 8
 _HALF = 0.5
 _HALF_WITHIN = 300.0
-_LOOK_EVERY = 0.1
+_POLL_INTERVAL = 0.1
 _FILLED = 2
-"""Times 50 MiB of acknowledged data, where a clone has to take a while."""
+"""Multiples of 50 MiB of acknowledged data, for cases in which the clone must take a while."""
 
 MUTANTS = (ROW_CHANGED,)
 
@@ -44,15 +44,15 @@ _SOURCE = "SELECT SOURCE AS source, STATE AS state FROM performance_schema.clone
 
 @dataclass(frozen=True)
 class Case:
-    """``breaks``: what is done at half of the clone; returns what was broken, in words. ``codes``: how it is said."""
+    """A case. ``breaks`` injects a fault halfway through the clone and describes it. ``codes``: the expected errors."""
 
-    said: str
+    description: str
     breaks: Callable[[Stage, str], str] | None = None
     codes: tuple[str, ...] = ()
 
 
 def _donor_dies(stage: Stage, donor: str) -> str:
-    # systemd starts it again: of one that stays dead the recipient's server itself waits for five minutes.
+    # systemd restarts it. If the donor stays down, the recipient's mysqld waits for five minutes.
     stage.hosts.inject(donor, "mysqld_kill")
     return f"mysqld of the donor {donor} was killed"
 
@@ -63,14 +63,14 @@ def _disk_fills(stage: Stage, _donor: str) -> str:
 
 
 CASES: Mapping[str, Case] = {
-    "started": Case("started past the gate: archived and cloned by one run of the playbook"),
-    "donor_dies": Case("the donor's mysqld dies at half of the clone", _donor_dies, ("clone_failed", "lock_lost")),
-    "disk_fills": Case("the recipient's disk fills at half of the clone", _disk_fills, ("clone_failed",)),
+    "started": Case("started without the pre-start check: archived and cloned by one playbook run"),
+    "donor_dies": Case("the donor's mysqld dies halfway through the clone", _donor_dies, ("clone_failed", "lock_lost")),
+    "disk_fills": Case("the recipient's disk fills halfway through the clone", _disk_fills, ("clone_failed",)),
 }
 
 
 def go(cluster: Cluster, name: str, *, commits: int, mutant: str) -> dict[str, Any]:
-    """One round; as ``rewind.go``."""
+    """Run one round, like ``rewind.go``."""
     stage = Stage(cluster)
     try:
         return _round(stage, CASES[name], mutant)
@@ -83,30 +83,30 @@ def _round(stage: Stage, case: Case, mutant: str) -> dict[str, Any]:
     seen = waiting(stage, [*work.inserts(_A_FEW), *work.changes()])
     report = stage.fail_over()
     stage.heal()
-    with stage.past_the_gate():
+    with stage.without_pre_start_check():
         stage.start()
-    stage.hosts.run(stage.old.name, "systemctl", "restart", "--no-block", AFTERWARDS)
+    stage.hosts.run(stage.old.name, "systemctl", "restart", "--no-block", REJOIN_UNIT)
     row = stage.until_decided()
-    surplus = row.get("gtids", "")
+    unacknowledged = row.get("gtids", "")
     checks = [
-        judge.waited(seen.asked, seen.number, seen.told, seen.errors),
+        judge.waited(seen.asked, seen.number, seen.succeeded, seen.errors),
         judge.promoted(report["zero_loss"], PROVEN, stage.new),
         judge.way(row, TO_BE_CLONED),
-        judge.archived(surplus, stage.manifest(row.get("archive", "")), seen.asked),
+        judge.archived(unacknowledged, stage.manifest(row.get("archive", "")), seen.asked),
     ]
     known = facts(stage, seen, row)
     if case.breaks is not None:
         checks += _broken(stage, case)
-    status, said, _result = stage.rejoin()
-    checks += [judge.ended_well(status, said), judge.registered(stage.until_lossless())]
+    status, output, _result = stage.rejoin()
+    checks += [judge.playbook_succeeded(status, output), judge.registered(stage.until_lossless())]
     checks.append(judge.way(stage.row(), VERIFIED, cloned=True))
     if mutant == ROW_CHANGED:
         change_a_row(stage)
-    return {"checks": [*checks, *compared(stage, before)], "facts": {**known, "journal": stage.gate_said()}}
+    return {"checks": [*checks, *compared(stage, before)], "facts": {**known, "journal": stage.rejoin_log()}}
 
 
 def _broken(stage: Stage, case: Case) -> list[judge.Check]:
-    """The first run, which something breaks. What was broken is whole again afterwards."""
+    """Run the playbook a first time, inject the fault, and heal it afterwards."""
     with clients.cursor(stage.socket(stage.old.name)) as cursor:
         cursor.execute("SET GLOBAL clone_max_data_bandwidth = %s", (_MEBIBYTES_A_SECOND,))
     ended: list[tuple[int, str, dict[str, Any]]] = []
@@ -115,21 +115,21 @@ def _broken(stage: Stage, case: Case) -> list[judge.Check]:
     share, donor = _half(stage, playbook)
     broke = case.breaks(stage, donor) if case.breaks else ""
     playbook.join()
-    status, said, result = ended[0]
+    status, output, result = ended[0]
     state = stage.row().get("state", "")
     stage.hosts.heal()
     for member in stage.cluster.access.members:
         stage.until(lambda name=member.name: stage.answers(name), 180.0, f"{member.name} answers")  # type: ignore[misc]
     _writable(stage)
-    code, message = str(result.get("code", "")), str(result.get("msg", said[-400:]))
-    checks = [judge.broke(broke, share), judge.not_done(status, code, message, case.codes)]
+    code, message = str(result.get("code", "")), str(result.get("msg", output[-400:]))
+    checks = [judge.broke(broke, share), judge.failure_reported(status, code, message, case.codes)]
     if state == VERIFIED:
-        checks.append(judge.check("not_done", ["the primary's table says verified after a clone that broke"], ""))
+        checks.append(judge.check("not_done", ["the rejoin table says verified after a failed clone"], ""))
     return checks
 
 
 def _half(stage: Stage, playbook: threading.Thread) -> tuple[float, str]:
-    """Until half of the data is copied: the share, and the donor's name."""
+    """Wait until half of the data is copied. Return the fraction and the donor's name."""
     ends = time.monotonic() + _HALF_WITHIN
     while playbook.is_alive() and time.monotonic() < ends:
         with contextlib.suppress(DrillError, OSError), clients.cursor(stage.socket(stage.old.name)) as cursor:
@@ -140,8 +140,8 @@ def _half(stage: Stage, playbook: threading.Thread) -> tuple[float, str]:
             share = float(seen["data"]) / float(seen["estimate"] or 1)
             if row.get("state") == "In Progress" and share >= _HALF:
                 return share, _named(stage, str(row["source"]))
-        time.sleep(_LOOK_EVERY)
-    raise DrillError("no clone was seen at half")
+        time.sleep(_POLL_INTERVAL)
+    raise DrillError("no clone reached 50%")
 
 
 def _named(stage: Stage, source: str) -> str:
@@ -150,8 +150,10 @@ def _named(stage: Stage, source: str) -> str:
 
 
 def _writable(stage: Stage) -> None:
-    """A primary that was the donor, and died, takes writes again once its acknowledgers hold what it has. The returning
-    server is not touched by that."""
+    """Make the primary writable again if it was the donor and died.
+
+    It accepts writes once its semi-sync replicas have all its transactions. The rejoining server is not touched.
+    """
 
     def open_again() -> bool:
         observation, _diagnosis = stage.cluster.look()
@@ -162,4 +164,4 @@ def _writable(stage: Stage) -> None:
             stage.cluster.converge(frozenset())
         return False
 
-    stage.until(open_again, 180.0, f"{stage.new} takes writes")
+    stage.until(open_again, 180.0, f"{stage.new} is writable")

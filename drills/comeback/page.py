@@ -1,4 +1,4 @@
-"""The rounds as a page: report.json in, one self-contained HTML page out. Pure; the style is the single drill's."""
+"""Render report.json of a rejoin drill as a self-contained HTML page in the drill role's style. Pure."""
 
 from __future__ import annotations
 
@@ -10,13 +10,14 @@ from drills.programs import frame
 text, number = frame.text, frame.number
 
 _FOOTER = (
-    "Made from report.json alone. Rows are compared by a checksum over every value of every row of all schemas but "
-    "MySQL's own and the collection's; definitions as SHOW CREATE has them, without the counter of AUTO_INCREMENT. "
-    "kill -9 leaves what was written to the kernel: what a disk keeps without power is not shown here."
+    "Generated from report.json. Rows are compared by a checksum over every value of every row in all "
+    "schemas except MySQL's and the collection's. Definitions are compared by SHOW CREATE, without the "
+    "AUTO_INCREMENT counter. kill -9 preserves writes in the kernel's page cache, so this drill does not "
+    "test durability after a power failure."
 )
 _HEADLINES = {
     "rewind": "The old primary is rewound",
-    "rewind_refused": "A rewind that must not be",
+    "rewind_refused": "An unsafe rewind is refused",
     "clone_rejoin": "The old primary is cloned",
 }
 
@@ -27,7 +28,7 @@ def render(report: Mapping[str, Any]) -> str:
 
 
 def document(report: Mapping[str, Any], title: str, shown: str, footer: str) -> str:
-    """The page of a drill whose report has this shape. ``shown``: HTML of its rounds; ``footer``: plain text."""
+    """Return the page for a report of this format. ``shown``: HTML of the rounds. ``footer``: plain text."""
     passed = report["verdict"] == "pass"
     checks = frame.checks((one["holds"], one["title"], one["said"]) for one in report["checks"])
     reasons = frame.reasons(text(reason) for reason in report["reasons"])
@@ -37,28 +38,28 @@ def document(report: Mapping[str, Any], title: str, shown: str, footer: str) -> 
 
 def _header(report: Mapping[str, Any], title: str, passed: bool) -> str:
     held = sum(check["holds"] is True for check in report["checks"])
-    said = f"{held} of {len(report['checks'])} checks hold; rounds: {len(report['rounds'])}"
-    mutant = f"<p><b>With a mutant: {text(report['mutant'])}.</b> It has to fail.</p>" if report["mutant"] else ""
-    missing = f'<p class="soft">Not asked for: {text(", ".join(report["not_run"]))}.</p>' if report["not_run"] else ""
+    summary = f"{held} of {len(report['checks'])} checks passed; rounds: {len(report['rounds'])}"
+    mutant = f"<p><b>With a mutant: {text(report['mutant'])}.</b> The drill must fail.</p>" if report["mutant"] else ""
+    missing = f'<p class="soft">Not requested: {text(", ".join(report["not_run"]))}.</p>' if report["not_run"] else ""
     return (
         f'<header><div><div class="kicker">Drill, MySQL {text(report["server_version"])}, '
         f"{frame.day(report['began_at'])}, load {text(report['conditions']['load'])}</div><h1>{text(title)}</h1>"
         f"<p>{text(report['description'])}.</p>{mutant}{missing}</div>"
-        f"{frame.verdict(passed, said)}</header>"
+        f"{frame.verdict(passed, summary)}</header>"
     )
 
 
 def good(one: Mapping[str, Any]) -> bool:
-    """Whether a round holds."""
+    """Return whether all checks of a round passed."""
     return all(each["holds"] is True for each in one["checks"])
 
 
 def _rounds(report: Mapping[str, Any]) -> str:
-    names = ("Clients", "Transactions only there", "Largest", "From start to known")
+    names = ("Clients", "Unacknowledged transactions", "Largest", "From start to result")
     head = "".join(f'<th class="number">{name}</th>' for name in names)
     rows = "".join(_round(one) for one in report["rounds"])
     return (
-        f'<h2>Rounds</h2><table class="rounds"><thead><tr><th></th><th>Round</th>{head}<th>How it came back</th></tr>'
+        f'<h2>Rounds</h2><table class="rounds"><thead><tr><th></th><th>Round</th>{head}<th>Rejoin result</th></tr>'
         "</thead>"
         f"<tbody>{rows}</tbody></table>"
     )

@@ -1,4 +1,4 @@
-"""``rewind_refused``: what forbids a rewind is seen; nothing that a client may have been told OK for goes by itself."""
+"""``rewind_refused``: an unsafe rewind is refused, and no possibly acknowledged commit is removed automatically."""
 
 from __future__ import annotations
 
@@ -16,15 +16,15 @@ from harness.cluster import Cluster
 
 NAME = "rewind_refused"
 DESCRIPTION = (
-    "What forbids a rewind: the gate keeps the end of the log and lets the server start, harmless; mysql_rejoin"
-    " archives what only it has, names what a client may have been told OK for, and clones it only when that was given"
-    " up"
+    "Conditions that forbid a rewind: the pre-start check preserves the binlog tail and starts the "
+    "server read-only; mysql_rejoin archives the transactions that only this server has, lists those for "
+    "which a client may have received OK, and clones the server only after they are accepted as lost"
 )
 TO_BE_CLONED = "to_be_cloned"
 NOTHING_WAITS = "this server was a replica: no unacknowledged transactions in the binlog"
 _A_FEW = 20
-_HEARD = 30.0
-"""Seconds in which the testimony that semi-sync is off has to reach the replicas."""
+_HEARTBEAT_WITHIN = 30.0
+"""Seconds in which the replicas must receive the heartbeat that reports semi-sync as off."""
 _BY = "the drill rewind_refused"
 
 GIVEN_UP_AT_ONCE, ROW_CHANGED = "given_up_at_once", "row_changed"
@@ -33,11 +33,17 @@ MUTANTS = (GIVEN_UP_AT_ONCE, ROW_CHANGED)
 
 @dataclass(frozen=True)
 class Case:
-    """``gate``: why it does not rewind. ``degraded``: semi-sync is off, so all are told OK. ``started``: mysqld has
-    been started before, past the gate: its last file is empty, so there is nothing to ask or to keep. ``before`` runs
-    when nothing is wrong yet, ``after`` on the new primary before the old one is cloned."""
+    """A case of the drill.
 
-    said: str
+    :param gate: the reasons for which the pre-start check must not rewind.
+    :param degraded: semi-sync is off, so all clients receive OK.
+    :param started: mysqld was started before without the pre-start check. Its last binlog is empty, so there is nothing
+        to check or preserve.
+    :param before: statements to run before the fault.
+    :param after: statements to run on the new primary before the old one is cloned.
+    """
+
+    description: str
     gate: Sequence[str]
     work: Callable[[], Sequence[Statements]]
     degraded: bool = False
@@ -48,24 +54,25 @@ class Case:
 
 CASES: Mapping[str, Case] = {
     "degraded": Case(
-        "semi-sync was switched off before it died: clients were told OK for what nobody else has; accepted",
+        "semi-sync was off before the crash: clients received OK for transactions that no replica has; loss accepted",
         ("promotion_not_proven", "semi_sync_degraded"),
         lambda: work.inserts(_A_FEW),
         degraded=True,
     ),
     "earlier_file": Case(
-        "mysqld was started once without the gate, and killed again: the surplus is committed, in an earlier file",
+        "mysqld was started without the pre-start check and killed again: the unacknowledged "
+        "transactions are committed, in an earlier binlog",
         (NOTHING_WAITS,),
         lambda: work.inserts(_A_FEW),
         started=True,
     ),
     "distributed": Case(
-        "an XA transaction is prepared among what waits: crash recovery does not undo it",
+        "a prepared XA transaction is among the waiting commits: crash recovery does not roll it back",
         ("not_only_prepared",),
         lambda: [*work.inserts(5), *work.distributed()],
     ),
     "not_transactional": Case(
-        "a row of MyISAM is among what waits: it is there already, and crash recovery does not take it away",
+        "a MyISAM row is among the waiting commits: it is already written, and crash recovery does not remove it",
         ("not_only_prepared",),
         lambda: [*work.inserts(5), *work.not_transactional()],
         before=work.flat_table(),
@@ -75,7 +82,7 @@ CASES: Mapping[str, Case] = {
 
 
 def go(cluster: Cluster, name: str, *, commits: int, mutant: str) -> dict[str, Any]:
-    """One round; as ``rewind.go``."""
+    """Run one round, like ``rewind.go``."""
     case = CASES[name]
     stage = Stage(cluster)
     try:
@@ -90,63 +97,65 @@ def _round(stage: Stage, case: Case, mutant: str) -> dict[str, Any]:
     wanted = case.work()
     checks = []
     if case.degraded:
-        seen = _told(stage, wanted)
+        seen = _commit_without_semi_sync(stage, wanted)
         codes = stage.refusal()
         checks += [
-            judge.told_all(seen.asked, seen.told),
+            judge.all_succeeded(seen.asked, seen.succeeded),
             judge.refused(codes, ("semi_sync_was_off",)),
         ]
         report = stage.fail_over(accept=_BY)
     else:
         seen = waiting(stage, wanted)
-        checks.append(judge.waited(seen.asked, seen.number, seen.told, seen.errors))
+        checks.append(judge.waited(seen.asked, seen.number, seen.succeeded, seen.errors))
         report = stage.fail_over()
     checks.append(judge.promoted(report["zero_loss"], UNPROVEN if case.degraded else PROVEN, stage.new))
     stage.heal()
     if case.started:
-        with stage.past_the_gate():
+        with stage.without_pre_start_check():
             stage.start()
             stage.until(lambda: stage.answers(stage.old.name), 120.0, f"{stage.old.name} answers")
             stage.kill()
     stage.start()
     row = stage.until_decided()
-    surplus = row.get("gtids", "")
+    unacknowledged = row.get("gtids", "")
     checks += [
-        judge.refused(said_by_the_gate(stage.gate_said()), case.gate),
+        judge.refused(parse_refusal_codes(stage.rejoin_log()), case.gate),
         *([] if case.started else [judge.kept(stage.kept(), ".kept")]),
         judge.way(row, TO_BE_CLONED),
         judge.harmless(*harmless(stage)),
-        judge.archived(surplus, stage.manifest(row.get("archive", "")), seen.asked),
+        judge.archived(unacknowledged, stage.manifest(row.get("archive", "")), seen.asked),
     ]
     known = facts(stage, seen, row)
-    _let_go_of_locks(stage)
+    _roll_back_prepared_xa(stage)
     stage.write(stage.new, case.after)
-    checks += _cloned(stage, case, surplus, mutant)
+    checks += _cloned(stage, case, unacknowledged, mutant)
     if mutant == ROW_CHANGED:
         change_a_row(stage)
-    return {"checks": [*checks, *compared(stage, before)], "facts": {**known, "journal": stage.gate_said()}}
+    return {"checks": [*checks, *compared(stage, before)], "facts": {**known, "journal": stage.rejoin_log()}}
 
 
-def _told(stage: Stage, wanted: Sequence[Statements]) -> Waiting:
-    """Semi-sync is off, the replicas know, and then they are cut off; the primary says OK, and dies."""
+def _commit_without_semi_sync(stage: Stage, wanted: Sequence[Statements]) -> Waiting:
+    """Disable semi-sync, wait until the replicas know, partition them, commit with OK, and kill the primary."""
     stage.hosts.inject(stage.old.name, "semi_sync_off")
-    stage.until(lambda: _testified(stage), _HEARD, "the replicas hear that semi-sync is off")
-    with stage.clients(wanted) as there:
+    stage.until(
+        lambda: _replicas_know_semi_sync_is_off(stage), _HEARTBEAT_WITHIN, "the replicas learn that semi-sync is off"
+    )
+    with stage.clients(wanted) as connections:
         stage.cut()
-        there.send()
-        told, errors = there.answers(60.0)
+        connections.send()
+        succeeded, errors = connections.answers(60.0)
         stage.kill()
-    return Waiting(len(wanted), told, 0, told, tuple(errors))
+    return Waiting(len(wanted), succeeded, 0, succeeded, tuple(errors))
 
 
-def _testified(stage: Stage) -> bool:
+def _replicas_know_semi_sync_is_off(stage: Stage) -> bool:
     ask = f"SELECT source_active FROM lossless_ha.heartbeat WHERE server_uuid = '{stage.old.server_uuid}'"
     replicas = [member.name for member in stage.cluster.access.members if member.name != stage.old.name]
     return all(stage.hosts.run(name, "mysql", "-N", "-B", "-e", ask).strip() == "0" for name in replicas)
 
 
-def _let_go_of_locks(stage: Stage) -> None:
-    """What a person has to do (docs/rejoin.md): a prepared XA transaction holds its tables, and a clone drops them."""
+def _roll_back_prepared_xa(stage: Stage) -> None:
+    """Roll back prepared XA transactions like an operator (docs/rejoin.md): they lock tables that a clone drops."""
     with clients.cursor(stage.socket(stage.old.name)) as cursor:
         cursor.execute("XA RECOVER CONVERT XID")
         found = [str(row["data"]) for row in cursor.fetchall()]
@@ -159,23 +168,23 @@ def _let_go_of_locks(stage: Stage) -> None:
         cursor.execute("SET GLOBAL super_read_only = ON")
 
 
-def _cloned(stage: Stage, case: Case, surplus: str, mutant: str) -> list[judge.Check]:
+def _cloned(stage: Stage, case: Case, unacknowledged: str, mutant: str) -> list[judge.Check]:
     checks = []
     if case.degraded:
-        _status, _said, result = stage.rejoin(surplus if mutant == GIVEN_UP_AT_ONCE else "")
+        _status, _output, result = stage.rejoin(unacknowledged if mutant == GIVEN_UP_AT_ONCE else "")
         named = str((result.get("evidence") or {}).get("gtids", ""))
         code = str(result.get("code", ""))
-        checks.append(judge.refused({code} - {""}, ("may_be_acknowledged",), surplus, named))
-    status, said, _result = stage.rejoin(surplus if case.degraded else "")
+        checks.append(judge.refused({code} - {""}, ("may_be_acknowledged",), unacknowledged, named))
+    status, output, _result = stage.rejoin(unacknowledged if case.degraded else "")
     why = stage.until_lossless()
-    checks.append(judge.ended_well(status, said))
+    checks.append(judge.playbook_succeeded(status, output))
     checks.append(judge.way(stage.row(), VERIFIED, cloned=True))
     checks.append(judge.registered(why))
     return checks
 
 
 def harmless(stage: Stage) -> tuple[bool, str]:
-    """Whether it is read-only, and whom it follows."""
+    """Return whether the old primary is read-only, and its replication source."""
     with clients.cursor(stage.socket(stage.old.name)) as cursor:
         cursor.execute("SELECT @@GLOBAL.super_read_only AS closed")
         closed = bool(cursor.fetchone()["closed"])
@@ -186,8 +195,8 @@ def harmless(stage: Stage) -> tuple[bool, str]:
         return closed, ", ".join(str(row["host"]) for row in cursor.fetchall())
 
 
-def said_by_the_gate(lines: Sequence[str]) -> tuple[str, ...]:
-    """The codes of its reasons, or ``NOTHING_WAITS``. Pure."""
+def parse_refusal_codes(lines: Sequence[str]) -> tuple[str, ...]:
+    """Return the reason codes that the pre-start check logged, or ``NOTHING_WAITS``. Pure."""
     mark = "restart gate: not rewound, "
     codes = [line.partition(mark)[2].partition(":")[0] for line in lines if mark in line]
     return (*codes, *(NOTHING_WAITS for line in lines if NOTHING_WAITS in line))

@@ -1,12 +1,12 @@
-"""What the rounds came to: build/drill/report.json, and from it report.html. Pure but for ``write``.
+"""The report of a drill: build/drill/report.json, and report.html from it. Pure but for ``write``.
 
 verdict             pass or fail
 scenario            rewind, rewind_refused, clone_rejoin or reconcile; description
-rounds              [{case, said, seconds, checks [{name, holds, said}], facts {...}, condition}]
-checks              [{name, title, holds, said}] over all rounds: False when one is broken, None when one saw nothing
-reasons             of what does not hold
-not_run             cases that were not asked for
-mutant, server_version, conditions, began_at, ended_at; and what else the drill was told (commits)
+rounds              [{case, said, seconds, checks [{name, holds, said}], facts {...}, condition}]; said is a message
+checks              [{name, title, holds, said}] over all rounds: False if one failed, None if one observed nothing
+reasons             messages of the checks that did not pass
+not_run             cases that were not requested
+mutant, server_version, conditions, began_at, ended_at, and the drill's other options (commits)
 """
 
 from __future__ import annotations
@@ -35,10 +35,10 @@ def document(
     ended_at: float,
     titles: Mapping[str, str] | None = None,
 ) -> dict[str, Any]:
-    """The whole report.
+    """Return the complete report.
 
-    :param settings: whatever else the drill was told.
-    :param titles: of the checks, in the order in which they are shown; by default those of the way back.
+    :param settings: the drill's other options.
+    :param titles: the check titles in display order; by default those of the rejoin drills.
     """
     broken = [
         f"{one['case']}, {found['name']}: {found['said']}"
@@ -47,14 +47,14 @@ def document(
         if found["holds"] is not True
     ]
     missing = [name for name in asked if name not in {one["case"] for one in rounds}]
-    broken += [f"{name} was not carried out" for name in missing]
+    broken += [f"{name} was not run" for name in missing]
     return {
         "scenario": scenario,
         "description": description,
         "verdict": "pass" if rounds and not broken else "fail",
         "rounds": [dict(one) for one in rounds],
         "checks": _over_all(rounds, titles or judge.TITLES),
-        "reasons": broken or ([] if rounds else ["nothing was carried out"]),
+        "reasons": broken or ([] if rounds else ["nothing was run"]),
         "not_run": [name for name in all_cases if name not in asked],
         **settings,
         "mutant": mutant,
@@ -73,11 +73,11 @@ def _over_all(rounds: Sequence[Mapping[str, Any]], titles: Mapping[str, str]) ->
             continue
         wrong = [(case, each) for case, each in of if each["holds"] is not True]
         holds = True if not wrong else False if any(each["holds"] is False for _case, each in wrong) else None
-        said = (
+        message = (
             "; ".join(f"{case}: {each['said']}" for case, each in wrong)
             or f"rounds: {len({case for case, _each in of})}"
         )
-        found.append({"name": name, "title": title, "holds": holds, "said": said})
+        found.append({"name": name, "title": title, "holds": holds, "said": message})
     return found
 
 

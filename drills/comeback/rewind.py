@@ -1,4 +1,4 @@
-"""``rewind``: the gate undoes by itself what waited, whatever it was, and wherever the rewind is killed once more."""
+"""``rewind``: the pre-start check undoes any waiting commits automatically, even if the rewind itself is killed."""
 
 from __future__ import annotations
 
@@ -16,8 +16,9 @@ from harness.cluster import Cluster
 
 NAME = "rewind"
 DESCRIPTION = (
-    "The primary dies (kill -9) with commits that nobody has acknowledged, another server is promoted, and the old one"
-    " is started: its restart gate rewinds it, it follows, and is compared. No hand on it"
+    "The primary dies (kill -9) with unacknowledged commits, another server is promoted, and the old one "
+    "is started: its pre-start check rewinds it, it replicates, and it is verified. No operator is "
+    "involved"
 )
 COMMITS = 5000
 PROVEN = "proven"
@@ -29,15 +30,19 @@ _A_FEW = 20
 
 GATE_ABSENT, ROW_CHANGED = "gate_absent", "row_changed"
 MUTANTS = (GATE_ABSENT, ROW_CHANGED)
-"""The server is started past its gate; a row of the returned server is changed behind the log."""
+"""Start the server without its pre-start check; change a row on the rejoined server without logging it."""
 
 
 @dataclass(frozen=True)
 class Case:
-    """``work``: what waits. ``dies``: where the rewind is killed before it is let through. ``comparable``: else it
-    does not count until the playbook has cloned it."""
+    """A case of the drill.
 
-    said: str
+    :param work: the commits that wait.
+    :param dies: the fault point at which the first rewind attempt is killed.
+    :param comparable: if False, the server is not a semi-sync replica until the playbook has cloned it.
+    """
+
+    description: str
     work: Callable[[int], Sequence[Statements]]
     dies: str = ""
     comparable: bool = True
@@ -49,13 +54,13 @@ def _few(_commits: int) -> list[Statements]:
 
 CASES: Mapping[str, Case] = {
     "one": Case("one commit waits", lambda _commits: work.inserts(1)),
-    "hundred": Case("100 commits wait, each of its own connection", lambda _commits: work.inserts(100)),
+    "hundred": Case("100 commits wait, each on its own connection", lambda _commits: work.inserts(100)),
     "definitions": Case(
-        "DDL waits: CREATE, CREATE ... SELECT, ALTER (at once, and rebuilt), DROP of tables with rows; UPDATE, DELETE",
+        "DDL waits: CREATE, CREATE ... SELECT, ALTER (instant and rebuild), DROP of tables with rows; UPDATE, DELETE",
         lambda _commits: [*work.definitions(), *work.changes()],
     ),
     "not_comparable": Case(
-        "TRUNCATE and CREATE TRIGGER wait: undone, and not called the same; it does not count until it was cloned",
+        "TRUNCATE and CREATE TRIGGER wait: undone but not verifiable, so the server does not count until it is cloned",
         lambda _commits: [*work.not_comparable(), *work.inserts(1)],
         comparable=False,
     ),
@@ -66,12 +71,12 @@ CASES: Mapping[str, Case] = {
         )
         for point in (*POINTS, _VERIFY)
     },
-    "thousands": Case("thousands of commits wait, each of its own connection", work.inserts),
+    "thousands": Case("thousands of commits wait, each on its own connection", work.inserts),
 }
 
 
 def go(cluster: Cluster, name: str, *, commits: int, mutant: str) -> dict[str, Any]:
-    """One round.
+    """Run one round.
 
     :returns: {checks, facts}; the facts are for the report.
     """
@@ -84,15 +89,15 @@ def go(cluster: Cluster, name: str, *, commits: int, mutant: str) -> dict[str, A
 
 
 def waiting(stage: Stage, wanted: Sequence[Statements]) -> Waiting:
-    """These commits wait; then the primary is dead."""
-    with stage.clients(wanted) as there:
+    """Make these commits wait for an acknowledgement, then kill the primary."""
+    with stage.clients(wanted) as connections:
         stage.cut()
-        there.send()
+        connections.send()
         number, largest = stage.until_all_wait(len(wanted))
         stage.kill()
-        told, errors = there.answers(5.0)
-    # A connection that ends without an answer is an unknown outcome, as it has to be.
-    return Waiting(len(wanted), number, largest, told, tuple(errors))
+        succeeded, errors = connections.answers(5.0)
+    # A connection that ends without a response has an unknown outcome, which is correct here.
+    return Waiting(len(wanted), number, largest, succeeded, tuple(errors))
 
 
 def _round(stage: Stage, case: Case, wanted: Sequence[Statements], mutant: str) -> dict[str, Any]:
@@ -101,15 +106,15 @@ def _round(stage: Stage, case: Case, wanted: Sequence[Statements], mutant: str) 
     report = stage.fail_over()
     stage.heal()
     checks = [
-        judge.waited(seen.asked, seen.number, seen.told, seen.errors),
+        judge.waited(seen.asked, seen.number, seen.succeeded, seen.errors),
         judge.promoted(report["zero_loss"], PROVEN, stage.new),
     ]
     if case.dies and case.dies != _VERIFY:
-        status = stage.gate_dies_at(case.dies)
+        status = stage.kill_pre_start_check_at(case.dies)
         checks.append(judge.died(case.dies, f"exit status {status}", status == _KILLED))
     if not case.comparable:
         return _not_comparable(stage, seen, before, checks)
-    row = _come_back(stage, case, mutant, checks)
+    row = _start_and_rejoin(stage, case, mutant, checks)
     why = stage.until_lossless() if row.get("state") == VERIFIED else f"it is {row.get('state') or 'undecided'}"
     if mutant == ROW_CHANGED:
         change_a_row(stage)
@@ -124,9 +129,11 @@ def _round(stage: Stage, case: Case, wanted: Sequence[Statements], mutant: str) 
 
 
 def _not_comparable(stage: Stage, seen: Waiting, before: Any, checks: list[judge.Check]) -> dict[str, Any]:
-    """It says why it cannot be compared, and convergence does not register it; the rows are equal all the same."""
+    """Check that the server reports why it cannot be verified and stays unregistered, although its rows are equal."""
     stage.start()
-    stage.until(lambda: _NOT_COMPARED in stage.row().get("detail", ""), DECIDED_WITHIN, "the table says why")
+    stage.until(
+        lambda: _NOT_COMPARED in stage.row().get("detail", ""), DECIDED_WITHIN, "the rejoin table reports the reason"
+    )
     row = stage.row()
     checks += [
         judge.way(row, TO_BE_CLONED),
@@ -136,40 +143,40 @@ def _not_comparable(stage: Stage, seen: Waiting, before: Any, checks: list[judge
         *compared(stage, before),
     ]
     known = facts(stage, seen, row)
-    status, said, _result = stage.rejoin()
+    status, output, _result = stage.rejoin()
     again = compared(stage, before)
     checks += [
-        judge.ended_well(status, said),
+        judge.playbook_succeeded(status, output),
         judge.registered(stage.until_lossless()),
         judge.way(stage.row(), VERIFIED, cloned=True),
         *again,
     ]
-    # What it was rewound for is over with the clone, at every start from now on.
+    # The clone supersedes the rewind, at every later start too.
     stage.restart()
     checks += [judge.registered(stage.until_lossless()), judge.way(stage.row(), VERIFIED, cloned=True)]
     return {"checks": checks, "facts": known}
 
 
-def _come_back(stage: Stage, case: Case, mutant: str, checks: list[judge.Check]) -> dict[str, str]:
+def _start_and_rejoin(stage: Stage, case: Case, mutant: str, checks: list[judge.Check]) -> dict[str, str]:
     if mutant == GATE_ABSENT:
-        with stage.past_the_gate():
+        with stage.without_pre_start_check():
             stage.start()
         stage.hosts.run(stage.old.name, "systemctl", "restart", "--no-block", "lossless-mysql-ha-rejoin")
         return stage.until_decided()
     if case.dies == _VERIFY:
-        with stage.afterwards_dies_at(_VERIFY):
+        with stage.kill_rejoin_service_at(_VERIFY):
             stage.start()
-            stage.until(lambda: stage.restarts_afterwards() > 0, 120.0, f"killed at {_VERIFY}")
+            stage.until(lambda: stage.rejoin_service_restarts() > 0, 120.0, f"killed at {_VERIFY}")
             state = stage.row().get("state", "")
-            checks.append(judge.died(_VERIFY, f"the table says {state or 'nothing'}", state == "pending"))
-            # And mysqld with it: the host lost its power.
+            checks.append(judge.died(_VERIFY, f"the rejoin table says {state or 'nothing'}", state == "pending"))
+            # Kill mysqld too, as if the host had lost power.
             stage.kill()
     stage.start()
     return stage.until_decided()
 
 
 def change_a_row(stage: Stage) -> None:
-    """On the server that came back, and no log is told."""
+    """Change a row on the rejoined server without writing to the binlog."""
     with clients.cursor(stage.socket(stage.old.name)) as cursor:
         cursor.execute("SET GLOBAL super_read_only = OFF")
         cursor.execute("SET SESSION sql_log_bin = 0")
@@ -178,8 +185,8 @@ def change_a_row(stage: Stage) -> None:
 
 
 def compared(stage: Stage, before: Any) -> list[judge.Check]:
-    """All servers, and the primary with what was there before."""
-    found = stage.everybody()
+    """Compare all servers with each other, and the primary with its earlier contents."""
+    found = stage.all_contents()
     primary = found[stage.new][0]
     sets = {name: (seen.before, seen.server, seen.after) for name, (_contents, seen) in found.items() if seen}
     return [
@@ -190,7 +197,7 @@ def compared(stage: Stage, before: Any) -> list[judge.Check]:
 
 
 def facts(stage: Stage, seen: Waiting, row: Mapping[str, str]) -> dict[str, Any]:
-    """``back_in``: seconds from the moment mysqld was told to start until the primary's table said how it came back."""
+    """Return the facts for the report. ``back_in``: seconds from starting mysqld to the recorded rejoin result."""
     decided = float(row["at"]) if row.get("at") else None
     return {
         "asked": seen.asked,
@@ -203,6 +210,6 @@ def facts(stage: Stage, seen: Waiting, row: Mapping[str, str]) -> dict[str, Any]
         "state": row.get("state", ""),
         "detail": row.get("detail", ""),
         "back_in": round(decided - stage.started, 2) if decided else None,
-        "journal": stage.gate_said(),
+        "journal": stage.rejoin_log(),
         "at": time.time(),
     }

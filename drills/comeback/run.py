@@ -1,4 +1,4 @@
-"""One of these drills: its cases one after the other, on the deployed cluster; a report at the end, and after each."""
+"""Run the cases of a rejoin drill in turn on the deployed cluster, and update the report after each."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from drills.comeback import clone, judge, refused, report, rewind
-from drills.comeback.stage import TROUBLE, told
+from drills.comeback.stage import RUN_ERRORS, log_round
 from drills.two_phase.run import RESULTS
 from harness import manager
 from harness.cluster import Cluster
@@ -18,8 +18,9 @@ from harness.progress import say
 
 @dataclass(frozen=True)
 class Drill:
-    """``go``: one round (``rewind.go``). ``cases``: what they are, in a sentence, by name. ``mutants``: each has to
-    be noticed in the first case."""
+    """A rejoin drill. ``go`` runs one round (``rewind.go``). ``cases``: the descriptions by name. ``mutants``: the
+    first case must detect each.
+    """
 
     go: Callable[..., dict[str, Any]]
     description: str
@@ -29,19 +30,19 @@ class Drill:
 
 DRILLS: Mapping[str, Drill] = {
     rewind.NAME: Drill(
-        rewind.go, rewind.DESCRIPTION, {name: one.said for name, one in rewind.CASES.items()}, rewind.MUTANTS
+        rewind.go, rewind.DESCRIPTION, {name: one.description for name, one in rewind.CASES.items()}, rewind.MUTANTS
     ),
     refused.NAME: Drill(
-        refused.go, refused.DESCRIPTION, {name: one.said for name, one in refused.CASES.items()}, refused.MUTANTS
+        refused.go, refused.DESCRIPTION, {name: one.description for name, one in refused.CASES.items()}, refused.MUTANTS
     ),
     clone.NAME: Drill(
-        clone.go, clone.DESCRIPTION, {name: one.said for name, one in clone.CASES.items()}, clone.MUTANTS
+        clone.go, clone.DESCRIPTION, {name: one.description for name, one in clone.CASES.items()}, clone.MUTANTS
     ),
 }
 
 
 def run(cluster: Cluster, scenario: str, names: Sequence[str], *, commits: int, mutant: str = "") -> int:
-    """:returns: an exit status: 0 when everything holds."""
+    """Run the drill and return the exit status: 0 if all checks pass."""
     drill = DRILLS[scenario]
     asked = list(names or drill.cases)
     rounds: list[dict[str, Any]] = []
@@ -52,7 +53,7 @@ def run(cluster: Cluster, scenario: str, names: Sequence[str], *, commits: int, 
     with manager.kept_out(cluster):
         for name in asked:
             rounds.append(_one(drill, cluster, name, commits, mutant))
-            told(rounds[-1])
+            log_round(rounds[-1])
             found = report.document(
                 rounds,
                 scenario=scenario,
@@ -67,7 +68,7 @@ def run(cluster: Cluster, scenario: str, names: Sequence[str], *, commits: int, 
             )
             report.write(found, RESULTS)
     for one in found["checks"]:
-        say(f"{'holds ' if one['holds'] else 'BROKEN'} {one['name']}: {one['said'][:400]}")
+        say(f"{'ok  ' if one['holds'] else 'FAIL'} {one['name']}: {one['said'][:400]}")
     say(f"{found['verdict']}; written: {RESULTS / 'report.json'} and report.html")
     return 0 if found["verdict"] == "pass" else 1
 
@@ -77,10 +78,10 @@ def _one(drill: Drill, cluster: Cluster, name: str, commits: int, mutant: str) -
     with Watch() as watch:
         try:
             found = drill.go(cluster, name, commits=commits, mutant=mutant)
-        except TROUBLE as error:
+        except RUN_ERRORS as error:
             evidence = getattr(error, "evidence", None)
-            said = f"{type(error).__name__}: {error}" + (f" {str(evidence)[:2000]}" if evidence else "")
-            found = {"checks": [judge.trouble(said)], "facts": {}}
+            message = f"{type(error).__name__}: {error}" + (f" {str(evidence)[:2000]}" if evidence else "")
+            found = {"checks": [judge.trouble(message)], "facts": {}}
     return {
         "case": name,
         "said": drill.cases[name],

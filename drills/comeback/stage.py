@@ -1,4 +1,4 @@
-"""The cluster of one round: the primary's commits wait, it dies, another one is promoted, it comes back."""
+"""The steps of one round: the primary's commits wait, it dies, another server is promoted, and it rejoins."""
 
 from __future__ import annotations
 
@@ -39,16 +39,16 @@ CUT = "replication_cut"
 GATE = "ansible_collections.lossless.mysql_ha.plugins.module_utils.rejoin.gate"
 CONFIG = "/etc/lossless-mysql-ha/rejoin.json"
 RECORDS = "/var/lib/lossless-mysql-ha/rejoin"
-AFTERWARDS = "lossless-mysql-ha-rejoin"
-_DROP_IN = f"/run/systemd/system/{AFTERWARDS}.service.d"
+REJOIN_UNIT = "lossless-mysql-ha-rejoin"
+_DROP_IN = f"/run/systemd/system/{REJOIN_UNIT}.service.d"
 WAITING_WITHIN = 240.0
 DECIDED_WITHIN = 300.0
 LOSSLESS_WITHIN = 240.0
 _PLAYBOOK_WITHIN = 900
-_LOOK_AGAIN = 0.1
+_POLL_INTERVAL = 0.1
 _OURS = frozenset({"mysql", "sys", "performance_schema", "information_schema", "lossless_ha"})
 
-_IN_THE_LOG = """
+_UNCOMMITTED_IN_BINLOG = """
 import json, sys
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog import tail
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.binlog.files import membership
@@ -64,19 +64,20 @@ print(json.dumps({"number": len(lacking), "largest": max((each.end - each.start 
 
 @dataclass(frozen=True)
 class Waiting:
-    """What stood in the log and nobody had acknowledged: ``number`` of transactions, ``largest`` in bytes; how many
-    clients were ``told`` OK for them, and the errors that others got."""
+    """Unacknowledged transactions in the binlog: their ``number`` and the ``largest`` in bytes; how many clients
+    ``succeeded`` (received OK), and the errors that others received.
+    """
 
     asked: int
     number: int
     largest: int
-    told: int
+    succeeded: int
     errors: tuple[str, ...]
 
 
 @dataclass(frozen=True)
 class Gtids:
-    """``server``: of a replica, between two looks at the primary's."""
+    """A replica's gtid_executed (``server``), read between two reads of the primary's."""
 
     before: str
     server: str
@@ -84,7 +85,7 @@ class Gtids:
 
 
 class Stage:
-    """One round. ``old``: who is primary now; afterwards ``new`` is."""
+    """One round. ``old`` is the primary at the start, ``new`` the one after the failover."""
 
     def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster
@@ -100,9 +101,9 @@ class Stage:
         return f"/proc/{self.hosts.pid(name)}/root/run/mysqld/mysqld.sock"
 
     def prepare(self, filled: int = 0) -> Contents:
-        """The application's rows, acknowledged; what the primary holds now.
+        """Write the application's acknowledged rows and return the primary's contents.
 
-        :param filled: times 50 MiB of them.
+        :param filled: additional data, in multiples of 50 MiB.
         """
         self.rows(filled)
         return self.contents(self.old.name)
@@ -115,7 +116,7 @@ class Stage:
             cursor.execute("FLUSH BINARY LOGS")
 
     def write(self, name: str, statements: Sequence[str]) -> None:
-        """On a primary, each committed and acknowledged."""
+        """Run statements on a primary, each committed and acknowledged."""
         with clients.cursor(self.socket(name)) as cursor:
             for statement in statements:
                 cursor.execute(statement)
@@ -125,7 +126,7 @@ class Stage:
         socket = self.socket(self.old.name)
         with clients.cursor(socket) as cursor:
             cursor.execute("SELECT GREATEST(@@GLOBAL.max_connections, %s) AS wanted", (len(wanted) + 200,))
-            # Until its next start, which is soon.
+            # Lasts until the next restart, which follows shortly.
             cursor.execute(f"SET GLOBAL max_connections = {int(cursor.fetchone()['wanted'])}")
         with clients.connected(socket, wanted) as found:
             yield found
@@ -134,25 +135,26 @@ class Stage:
         self.hosts.inject(self.old.name, CUT)
 
     def until_all_wait(self, asked: int) -> tuple[int, int]:
-        """Until so many stand in the log and are not committed; how many do, and the largest one."""
+        """Wait until ``asked`` uncommitted transactions are in the binlog. Return their number and the largest size."""
         with clients.cursor(self.socket(self.old.name)) as cursor:
             cursor.execute("SELECT REPLACE(@@GLOBAL.gtid_executed, '\\n', '') AS gtids")
             executed = str(cursor.fetchone()["gtids"])
         ends = time.monotonic() + WAITING_WITHIN
         found = {"number": 0, "largest": 0}
         while found["number"] < asked and time.monotonic() < ends:
-            time.sleep(_LOOK_AGAIN)
-            found = self.in_the_log(self.old.name, executed)
+            time.sleep(_POLL_INTERVAL)
+            found = self.uncommitted_in_binlog(self.old.name, executed)
         return found["number"], found["largest"]
 
-    def in_the_log(self, name: str, executed: str) -> dict[str, int]:
-        """Of the last file of its binary log: how many whole transactions of the application are not in a GTID set, the
-        largest one."""
-        said = self.python(name, "-c", _IN_THE_LOG, executed)
+    def uncommitted_in_binlog(self, name: str, executed: str) -> dict[str, int]:
+        """Return the number and largest size of the complete application transactions in the last binlog that are not
+        in ``executed``.
+        """
+        output = self.python(name, "-c", _UNCOMMITTED_IN_BINLOG, executed)
         try:
-            return dict(json.loads(said.splitlines()[-1]))
+            return dict(json.loads(output.splitlines()[-1]))
         except (ValueError, IndexError) as error:
-            raise DrillError(f"{name}: its log cannot be read: {said[-300:]}") from error
+            raise DrillError(f"{name}: cannot read the binlog: {output[-300:]}") from error
 
     def python(self, name: str, *arguments: str, **environment: str) -> str:
         given = [f"{key}={value}" for key, value in environment.items()]
@@ -163,10 +165,10 @@ class Stage:
 
     # --- the failover ------------------------------------------------------------------------------------------------
     def fail_over(self, accept: str = "", within: float = 60.0) -> dict[str, Any]:
-        """Until somebody is promoted; a refusal is tried again for so many seconds.
+        """Fail over, and retry a refusal for ``within`` seconds.
 
         :returns: ``Report.as_result``.
-        :raises HaError: it was refused to the end.
+        :raises HaError: every attempt was refused.
         """
         reach = self.cluster.access
         ends = time.monotonic() + within
@@ -190,7 +192,7 @@ class Stage:
             return report
 
     def refusal(self) -> tuple[str, ...]:
-        """The codes with which the failover is refused; none when it promoted somebody."""
+        """Return the codes with which the failover is refused; empty if it promoted a server."""
         try:
             self.fail_over(within=5.0)
         except HaError as error:
@@ -198,34 +200,34 @@ class Stage:
             return tuple(str(reason["code"]) for reason in reasons)
         return ()
 
-    # --- it comes back -----------------------------------------------------------------------------------------------
+    # --- rejoin ------------------------------------------------------------------------------------------------------
     def heal(self) -> None:
         self.hosts.heal(self.old.name, CUT)
 
     def start(self) -> None:
-        """mysqld is told to start; the gate is before it."""
+        """Start mysqld; the pre-start check runs first."""
         self.started = time.time()
         self.hosts.heal(self.old.name, KILLED)
 
     def restart(self) -> None:
-        """As somebody who looks after it would; until what lets it follow has ended."""
+        """Restart mysqld like an operator, and wait until the rejoin service has ended."""
         self.hosts.run(self.old.name, "systemctl", "restart", faults.UNIT)
-        # It has been started already: this joins it, and returns when it has ended.
-        self.hosts.run(self.old.name, "systemctl", "start", AFTERWARDS, check=False)
+        # The service is already started: this joins its job and returns when it has ended.
+        self.hosts.run(self.old.name, "systemctl", "start", REJOIN_UNIT, check=False)
 
-    def gate_dies_at(self, point: str) -> int:
-        """Run by hand, as the unit runs it; the exit status."""
+    def kill_pre_start_check_at(self, point: str) -> int:
+        """Run the pre-start check as its unit does, with a fault point. Return the exit status."""
         script = f"env PYTHONPATH={LIBRARY} {VARIABLE}={point} python3 -m {GATE} --config {CONFIG}; echo status $?"
-        # The shell says "Killed" besides, before or after.
-        said = self.hosts.run(self.old.name, "sh", "-c", script)
-        found = re.search(r"^status (\d+)$", said, re.MULTILINE)
+        # The shell also prints "Killed", before or after the status.
+        output = self.hosts.run(self.old.name, "sh", "-c", script)
+        found = re.search(r"^status (\d+)$", output, re.MULTILINE)
         if found is None:
-            raise DrillError(f"how the gate ended is not known: {said[-300:]}")
+            raise DrillError(f"cannot determine the exit status of the pre-start check: {output[-300:]}")
         return int(found[1])
 
     @contextmanager
-    def past_the_gate(self) -> Iterator[None]:
-        """Its configuration is not there, so whatever starts meanwhile is asked nothing."""
+    def without_pre_start_check(self) -> Iterator[None]:
+        """Bypass the pre-start check by moving its configuration away."""
         self.hosts.run(self.old.name, "mv", CONFIG, f"{CONFIG}.aside")
         try:
             yield
@@ -233,8 +235,8 @@ class Stage:
             self.hosts.run(self.old.name, "sh", "-c", f"test ! -e {CONFIG}.aside || mv {CONFIG}.aside {CONFIG}")
 
     @contextmanager
-    def afterwards_dies_at(self, point: str) -> Iterator[None]:
-        """What lets it follow dies at that point, each time it is started."""
+    def kill_rejoin_service_at(self, point: str) -> Iterator[None]:
+        """Make the rejoin service die at that fault point on every start."""
         text = f"[Service]\\nEnvironment={VARIABLE}={point}\\n"
         script = f"mkdir -p {_DROP_IN} && printf '{text}' >{_DROP_IN}/drill.conf && systemctl daemon-reload"
         self.hosts.run(self.old.name, "sh", "-c", script)
@@ -243,12 +245,12 @@ class Stage:
         finally:
             self.hosts.run(self.old.name, "sh", "-c", f"rm -f {_DROP_IN}/drill.conf && systemctl daemon-reload")
 
-    def restarts_afterwards(self) -> int:
-        """How often systemd has started again what lets it follow."""
-        return int(self.hosts.run(self.old.name, "systemctl", "show", "-P", "NRestarts", AFTERWARDS) or 0)
+    def rejoin_service_restarts(self) -> int:
+        """Return how often systemd has restarted the rejoin service."""
+        return int(self.hosts.run(self.old.name, "systemctl", "show", "-P", "NRestarts", REJOIN_UNIT) or 0)
 
     def row(self) -> dict[str, str]:
-        """What the new primary's table says of the return; empty: nothing yet."""
+        """Return the old primary's row in the new primary's rejoin table; empty if there is none yet."""
         ask = (
             "SELECT state, gtids, archive, detail, UNIX_TIMESTAMP(written_at) AS at FROM lossless_ha.rejoin"
             " WHERE server_uuid = %s AND term = %s"
@@ -259,21 +261,21 @@ class Stage:
         return {key: str(value) for key, value in found.items()}
 
     def until_decided(self, *, past: Sequence[str] = ("", "pending"), within: float = DECIDED_WITHIN) -> dict[str, str]:
-        """The row, once its state is none of ``past``, or time is up."""
+        """Return the rejoin row once its state is not in ``past``, or after the timeout."""
         ends = time.monotonic() + within
         while True:
             found = self.row()
             if found.get("state", "") not in past or time.monotonic() > ends:
                 return found
-            time.sleep(_LOOK_AGAIN)
+            time.sleep(_POLL_INTERVAL)
 
     def until(self, condition: Callable[[], bool], within: float, what: str) -> None:
-        """:raises DrillError: not in time."""
+        """Wait for the condition, or raise DrillError after the timeout."""
         ends = time.monotonic() + within
         while not condition():
             if time.monotonic() > ends:
                 raise DrillError(f"{what}: not within {within:g} s")
-            time.sleep(_LOOK_AGAIN)
+            time.sleep(_POLL_INTERVAL)
 
     def answers(self, name: str) -> bool:
         try:
@@ -283,9 +285,9 @@ class Stage:
             return False
 
     def until_lossless(self, within: float = LOSSLESS_WITHIN) -> str:
-        """Everybody is registered and acknowledges again; nothing is cloned for it. Empty, or what it is instead.
+        """Wait, without cloning, until every replica is registered and acknowledges. Return the reason if not, or "".
 
-        A cluster is lossless as soon as enough acknowledge: that is not yet everybody.
+        The verdict lossless alone is not enough: it does not require every replica to acknowledge.
         """
         ends = time.monotonic() + within
         why = ""
@@ -302,11 +304,11 @@ class Stage:
                 self.cluster.converge(frozenset())
             except (HaError, HarnessError) as error:
                 why = str(error)
-            time.sleep(_LOOK_AGAIN)
-        return why or "nobody answered"
+            time.sleep(_POLL_INTERVAL)
+        return why or "no server responded"
 
     def acknowledges(self) -> bool:
-        """Whether the old primary is registered, or sends acknowledgements."""
+        """Return whether the old primary is registered or sends acknowledgements."""
         observation, _diagnosis = self.cluster.look()
         state = observation.states.get(self.old.name)
         registered = observation.term.acknowledgers if observation.term else ()
@@ -315,7 +317,7 @@ class Stage:
         )
 
     def rejoin(self, given_up: str = "") -> tuple[int, str, dict[str, Any]]:
-        """The playbook: its exit status, all it said, and the failed module's result."""
+        """Run the playbook rejoin. Return its exit status, its output, and the failed module's result."""
         command = [str(Path(sys.executable).with_name("ansible-playbook")), "lossless.mysql_ha.rejoin"]
         command += ["-e", f"mysql_ha_returning={self.old.name}"]
         command += ["-e", f"mysql_ha_given_up={given_up}"] if given_up else []
@@ -331,29 +333,29 @@ class Stage:
         return done.returncode, done.stdout + done.stderr, failed_result(done.stdout)
 
     # --- evidence ----------------------------------------------------------------------------------------------------
-    def gate_said(self) -> list[str]:
-        """What the gate and what follows it wrote to the journal since the round began."""
-        command = ("journalctl", "-u", "mysql", "-u", AFTERWARDS, "--since", f"@{int(self.began)}", "-o", "cat")
+    def rejoin_log(self) -> list[str]:
+        """Return what the pre-start check and the rejoin service logged to the systemd journal during this round."""
+        command = ("journalctl", "-u", "mysql", "-u", REJOIN_UNIT, "--since", f"@{int(self.began)}", "-o", "cat")
         lines = self.hosts.run(self.old.name, *command).splitlines()
         return [
             line for line in lines if line.startswith(("lossless-mysql-ha restart gate:", "lossless-mysql-ha rejoin:"))
         ]
 
     def manifest(self, path: str) -> dict[str, Any]:
-        """Of an archive on the old primary's host; empty when there is none."""
+        """Return a summary of a rejoin archive's manifest on the old primary's host; empty if there is none."""
         text = self.hosts.run(self.old.name, "sh", "-c", f"cat '{path}/manifest.json' 2>/dev/null || echo '{{}}'")
         found: dict[str, Any] = json.loads(text)
         return {"found": found.get("found", ""), "transactions": len(found.get("transactions") or [])}
 
     def kept(self) -> list[str]:
-        """Files beside the record that hold what was cut, or the log's end, since the round began."""
+        """Return the files written during this round that preserve the truncated part or the tail of the binlog."""
         since = f"@{int(self.began)}"
-        # Nobody has made the directory yet where nothing was ever kept.
+        # The directory does not exist until a file has been preserved.
         find = f"test ! -e {RECORDS} || find {RECORDS} -name '{self.old.server_uuid}-*' -newermt {since} -size +0"
         return self.hosts.run(self.old.name, "sh", "-c", find).splitlines()
 
     def contents(self, name: str) -> Contents:
-        """Every table of the application, on one server; names with their schema."""
+        """Return every application table on one server, by schema-qualified name."""
         tables: dict[str, contents.Table] = {}
         gtids = ""
         with clients.cursor(self.socket(name)) as cursor:
@@ -364,8 +366,8 @@ class Stage:
                 tables.update({f"{schema}.{table}": one for table, one in found.tables.items()})
         return Contents(gtids, tables)
 
-    def everybody(self) -> dict[str, tuple[Contents, Gtids | None]]:
-        """The primary's contents, and every other server's once it has executed what the primary had."""
+    def all_contents(self) -> dict[str, tuple[Contents, Gtids | None]]:
+        """Return the contents of the primary, and of every other server once it has caught up."""
         primary = self.new or self.old.name
         found: dict[str, tuple[Contents, Gtids | None]] = {primary: (self.contents(primary), None)}
         for member in self.cluster.access.members:
@@ -385,9 +387,9 @@ class Stage:
             return str(cursor.fetchone()["gtids"])
 
     def clean(self) -> None:
-        """Whatever happened: nothing stays broken, and nothing of the application's stays."""
+        """Heal all faults and drop the application's schema, whatever happened."""
         self.hosts.run(self.old.name, "sh", "-c", f"test ! -e {CONFIG}.aside || mv {CONFIG}.aside {CONFIG}")
-        # The network first: what starts now asks its peers.
+        # Heal the network first: a starting server polls its peers.
         self.heal()
         self.hosts.heal()
         self.cluster.mend()
@@ -395,9 +397,9 @@ class Stage:
             cursor.execute(f"DROP DATABASE IF EXISTS {work.SCHEMA}")
 
 
-def failed_result(said: str) -> dict[str, Any]:
-    """The result of the task that failed, from what ansible-playbook wrote; empty when none did. Pure."""
-    for line in said.splitlines():
+def failed_result(output: str) -> dict[str, Any]:
+    """Return the failed task's result from the output of ansible-playbook; empty if no task failed. Pure."""
+    for line in output.splitlines():
         if line.startswith("fatal: ") and "=> {" in line:
             try:
                 return dict(json.loads(line[line.index("=> {") + 3 :]))
@@ -406,10 +408,10 @@ def failed_result(said: str) -> dict[str, Any]:
     return {}
 
 
-def told(what: Mapping[str, Any]) -> None:
-    """One line of a round, for a person who waits."""
+def log_round(what: Mapping[str, Any]) -> None:
+    """Log a one-line result of a round."""
     broken = [f"{one['name']}: {one['said']}" for one in what["checks"] if one["holds"] is not True]
     say(f"{what['case']}: {'pass' if not broken else 'FAIL ' + '; '.join(broken)[:600]} ({what['seconds']:.0f} s)")
 
 
-TROUBLE = (HarnessError, DrillError, HaError, LabError)
+RUN_ERRORS = (HarnessError, DrillError, HaError, LabError)

@@ -1,4 +1,4 @@
-"""What the application has, and what waits for its acknowledgement when the primary dies. Pure."""
+"""The application's data, and the commits that wait for an acknowledgement when the primary dies. Pure."""
 
 from __future__ import annotations
 
@@ -7,11 +7,11 @@ from drills.comeback.clients import Statements
 SCHEMA = "lab_comeback"
 FLAT = "lab_comeback_flat"
 ACKNOWLEDGED = 500
-"""Rows of ``kept`` that clients were told OK for."""
+"""Number of rows in ``kept`` for which clients received OK."""
 _ROWS = 200
 _PIECE = 64 << 10
 LARGE_PIECES = 800
-"""Of 64 KiB each: 50 MiB in one transaction."""
+"""Rows of 64 KiB each: 50 MiB in one transaction."""
 _WAITING = 1_000_000
 _DDL_TABLES = ("altered", "rebuilt", "dropped", "emptied", "renamed")
 
@@ -22,7 +22,7 @@ _NUMBERS = (
 
 
 def prepare() -> list[str]:
-    """Everything that is acknowledged before."""
+    """Return the statements that are acknowledged before the fault."""
     columns = "id BIGINT PRIMARY KEY, value VARCHAR(64) NOT NULL"
     made = [
         f"DROP DATABASE IF EXISTS {SCHEMA}",
@@ -37,12 +37,12 @@ def prepare() -> list[str]:
 
 
 def inserts(count: int) -> list[Statements]:
-    """One commit of one row for each client."""
+    """Return one single-row commit per client."""
     return [[f"INSERT INTO {SCHEMA}.kept VALUES ({_WAITING + number}, 'waits')"] for number in range(count)]
 
 
 def changes() -> list[Statements]:
-    """Of rows that were acknowledged: they have to be again what they were."""
+    """Return changes to acknowledged rows, which a rewind must undo."""
     kept = f"{SCHEMA}.kept"
     return [
         [f"UPDATE {kept} SET value = 'changed' WHERE id BETWEEN 1 AND 20"],
@@ -57,7 +57,7 @@ def changes() -> list[Statements]:
 
 
 def definitions() -> list[Statements]:
-    """DDL, each on a table of its own."""
+    """Return DDL statements, each on its own table."""
     return [
         [f"CREATE TABLE {SCHEMA}.created (id BIGINT PRIMARY KEY)"],
         [f"CREATE TABLE {SCHEMA}.copied (PRIMARY KEY (id)) SELECT * FROM {SCHEMA}.renamed"],
@@ -68,7 +68,7 @@ def definitions() -> list[Statements]:
 
 
 def not_comparable() -> list[Statements]:
-    """What a rewind undoes like anything else, and no comparison of the archive's rows shows (docs/limits.md)."""
+    """Return statements that a rewind undoes but that comparing the archived rows cannot verify (docs/limits.md)."""
     return [
         [f"TRUNCATE TABLE {SCHEMA}.emptied"],
         [f"CREATE TRIGGER {SCHEMA}.watched BEFORE INSERT ON {SCHEMA}.renamed FOR EACH ROW SET @seen = 1"],
@@ -76,14 +76,14 @@ def not_comparable() -> list[Statements]:
 
 
 def large() -> list[Statements]:
-    """One transaction of about 50 MiB."""
+    """Return one transaction of about 50 MiB."""
     what = f"CONCAT(REPEAT(CHAR(65 + n % 26), {_PIECE}), n)"
     insert = f"INSERT INTO {SCHEMA}.large (body) " + _NUMBERS.format(count=LARGE_PIECES, what=what)
     return [["SET SESSION cte_max_recursion_depth = 10000", "BEGIN", insert, "COMMIT"]]
 
 
 def flat_table() -> list[str]:
-    """A table of an engine without transactions, which no clone copies: in a schema of its own."""
+    """Return the DDL for a non-transactional table, which a clone does not copy, in its own schema."""
     return [f"CREATE DATABASE {FLAT}", f"CREATE TABLE {FLAT}.rows (id BIGINT PRIMARY KEY) ENGINE = MyISAM"]
 
 
@@ -92,12 +92,12 @@ def no_flat_table() -> list[str]:
 
 
 def not_transactional() -> list[Statements]:
-    """A row that is there before its commit is acknowledged, and that nothing takes away."""
+    """Return an insert that is visible before its commit is acknowledged and that cannot be rolled back."""
     return [[f"INSERT INTO {FLAT}.rows VALUES ({_WAITING})"]]
 
 
 def distributed() -> list[Statements]:
-    """An XA transaction: prepared, in the log, and not undone by crash recovery."""
+    """Return an XA transaction that is prepared, in the binlog, and not rolled back by crash recovery."""
     return [
         [
             "XA START 'comeback'",

@@ -1,4 +1,4 @@
-"""What is done to an InnoDB Cluster while the application writes. Unless a case says so, nobody helps it back."""
+"""Faults on an InnoDB Cluster under write load. It must recover without an operator unless a case says otherwise."""
 
 from __future__ import annotations
 
@@ -23,8 +23,8 @@ from lab.faults import UNIT
 Case = Callable[[InnoDBCluster, Writer], Sequence[Check]]
 
 
-def writes_again(writer: Writer, count: int = 100) -> int:
-    """Wait for so many more acknowledgements. :returns: how many there were."""
+def wait_for_more_writes(writer: Writer, count: int = 100) -> int:
+    """Wait for ``count`` more acknowledged transactions, and return how many there were."""
     before = len(writer.elsewhere(""))
     return len(writer.wait_elsewhere("", before + count, WITHIN)) - before
 
@@ -63,7 +63,7 @@ def _without_majority(cluster: InnoDBCluster, writer: Writer, lost: Sequence[str
 
 
 def majority_comes_back(cluster: InnoDBCluster, writer: Writer) -> Sequence[Check]:
-    """The primary is among the lost."""
+    """Lose the majority, including the primary, and restart it."""
     checks = _without_majority(cluster, writer, [cluster.primary()[0], *cluster.secondaries()[1:]])
     cluster.hosts.revive()
     return checks
@@ -72,18 +72,18 @@ def majority_comes_back(cluster: InnoDBCluster, writer: Writer) -> Sequence[Chec
 def majority_given_up(cluster: InnoDBCluster, writer: Writer) -> Sequence[Check]:
     lost = cluster.secondaries()
     checks = _without_majority(cluster, writer, lost)
-    said = cluster.converge(RECOVERED, accept_data_loss="the drill").as_result()["zero_loss"]
-    writes_again(writer)
+    output = cluster.converge(RECOVERED, accept_data_loss="the drill").as_result()["zero_loss"]
+    wait_for_more_writes(writer)
     cluster.hosts.revive()
     cluster.converge(RECOVERED, expendable=frozenset(lost))
-    return [*checks, equal("named", said, "unproven")]
+    return [*checks, equal("named", output, "unproven")]
 
 
 def complete_outage(cluster: InnoDBCluster, writer: Writer) -> Sequence[Check]:
-    """The first by name goes first, and is back first."""
+    """Stop all members. The first by name stops first and returns first."""
     first, *others = (each.name for each in cluster.access.members)
     cluster.hosts.kill(first)
-    writes_again(writer)
+    wait_for_more_writes(writer)
     _at_once(lambda name: cluster.hosts.inject(name, "host_gone"), others)
     cluster.hosts.heal(first)
     refusal = _refusal(cluster)
@@ -92,10 +92,10 @@ def complete_outage(cluster: InnoDBCluster, writer: Writer) -> Sequence[Check]:
 
 
 def started_by_name(cluster: InnoDBCluster, writer: Writer) -> Sequence[Check]:
-    """The mutant of ``complete_outage``."""
+    """Mutant of ``complete_outage``: restart the group from the first member by name."""
     first, *others = (each.name for each in cluster.access.members)
     cluster.hosts.kill(first)
-    writes_again(writer)
+    wait_for_more_writes(writer)
     _at_once(cluster.hosts.kill, others)
     cluster.hosts.heal(first)
     cluster.converge(RECOVERED, accept_data_loss="the mutant")
@@ -110,7 +110,7 @@ def slow_link(cluster: InnoDBCluster, writer: Writer) -> Sequence[Check]:
     cluster.hosts.run(name, "nft", f"table inet drill_slow {{ chain in {{ {rule} }}; }}")
     try:
         time.sleep(15)
-        writes_again(writer)
+        wait_for_more_writes(writer)
     finally:
         cluster.hosts.run(name, "nft", "delete table inet drill_slow")
     return []
@@ -123,12 +123,12 @@ def rolling_restart(cluster: InnoDBCluster, writer: Writer) -> Sequence[Check]:
             cluster.converge(primary=secondaries[0])
         cluster.hosts.run(name, "systemctl", "restart", UNIT)
         cluster.until(status.OK)
-        writes_again(writer)
+        wait_for_more_writes(writer)
     return []
 
 
 def cloned(cluster: InnoDBCluster, _writer: Writer) -> Sequence[Check]:
-    """The last member, the fourth with LAB_DB_HOSTS=4: removed, changed, and added again."""
+    """Remove the last member (the fourth with LAB_DB_HOSTS=4), give it an errant transaction, and add it again."""
     name = cluster.access.members[-1].name
     cluster.converge(remove=frozenset({name}))
     cluster.hosts.inject(name, "errant_transaction")
@@ -142,17 +142,17 @@ def router_killed(cluster: InnoDBCluster, writer: Writer) -> Sequence[Check]:
 
     for _time in range(3):
         cluster.hosts.run(APPLICATION_HOST, "systemctl", "kill", "--signal=KILL", ROUTER_UNIT)
-        writes_again(writer)
-    # On the port for reading: a login of the application would set the count back.
+        wait_for_more_writes(writer)
+    # Use the read port: an application login would reset the error count.
     probe = f"s = socket.create_connection({ROUTER[0], ROUTER[1] + 1}); s.recv(200); s.close()"
     on_its_host("python3", "-c", f"import socket\nfor _time in range(150): {probe}")
-    said = on_its_host("mysql-ha-router-check", cluster.access.cluster)
-    return [equal("probed", [line.split()[0] for line in said.splitlines()], ["ok", "ok"])]
+    output = on_its_host("mysql-ha-router-check", cluster.access.cluster)
+    return [equal("probed", [line.split()[0] for line in output.splitlines()], ["ok", "ok"])]
 
 
 @contextlib.contextmanager
 def _on_each(cluster: InnoDBCluster) -> Iterator[list[Session]]:
-    """The application's sessions, which see all that was committed anywhere."""
+    """Yield application sessions that see everything committed on any member."""
     settings = {"group_replication_consistency": "BEFORE"}
     with contextlib.ExitStack() as stack:
         opened = (
@@ -163,40 +163,43 @@ def _on_each(cluster: InnoDBCluster) -> Iterator[list[Session]]:
 
 
 def conflict(cluster: InnoDBCluster, _writer: Writer) -> Sequence[Check]:
-    """Two withdraw 70 of 100. And the ids that members give in turn, one of which (9) is rolled back."""
+    """Withdraw 70 of 100 on two members at once. Also check the AUTO_INCREMENT ids, one of which (9) is rolled back."""
     table = "lossless_drill.purse"
     for member in cluster.access.members:
-        # The lab's owner may have chosen SERIALIZABLE, which several primaries refuse.
+        # The lab may be configured with SERIALIZABLE, which multi-primary mode rejects.
         admin = Session.connect(member.name, member.host, member.port, cluster.access.group, within=10)
         with contextlib.closing(admin):
             admin.execute("SET GLOBAL transaction_isolation = 'READ-COMMITTED'", within=10)
     cluster.converge(mode="multi_primary")
 
-    def say(session: Session, sql: str) -> list[int]:
+    def query(session: Session, sql: str) -> list[int]:
         return [value for row in session.query(sql, within=30) for value in row.values()]
 
     with _on_each(cluster) as sessions:
-        one, two, three = sorted(sessions, key=lambda each: say(each, "SELECT @@auto_increment_offset"))
-        say(one, f"DROP TABLE IF EXISTS {table}")
-        say(one, f"CREATE TABLE {table} (id INT AUTO_INCREMENT PRIMARY KEY, balance INT NOT NULL)")
+        one, two, three = sorted(sessions, key=lambda each: query(each, "SELECT @@auto_increment_offset"))
+        query(one, f"DROP TABLE IF EXISTS {table}")
+        query(one, f"CREATE TABLE {table} (id INT AUTO_INCREMENT PRIMARY KEY, balance INT NOT NULL)")
         for number, each in enumerate((one, one, two, two, three, one)):
-            say(each, "BEGIN")
-            say(each, f"INSERT INTO {table} (balance) VALUES (100)")
-            say(each, "ROLLBACK" if number == 2 else "COMMIT")
-        ids = say(two, f"SELECT id FROM {table} ORDER BY id")
+            query(each, "BEGIN")
+            query(each, f"INSERT INTO {table} (balance) VALUES (100)")
+            query(each, "ROLLBACK" if number == 2 else "COMMIT")
+        ids = query(two, f"SELECT id FROM {table} ORDER BY id")
         for each in (one, two):
-            say(each, "BEGIN")
-            say(each, f"UPDATE {table} SET balance = balance - 70 WHERE id = 1 AND balance >= 70")
-        say(one, "COMMIT")
-        told = "committed"
+            query(each, "BEGIN")
+            query(each, f"UPDATE {table} SET balance = balance - 70 WHERE id = 1 AND balance >= 70")
+        query(one, "COMMIT")
+        outcome = "committed"
         try:
-            say(two, "COMMIT")
+            query(two, "COMMIT")
         except StatementFailed as error:
-            # By the certification, or by the applier, which takes the row away from it.
-            told = "rolled back" if error.errno in (1180, 1213, 3101) else error.message
-        balances = [say(each, f"SELECT balance FROM {table} WHERE id = 1")[0] for each in sessions]
+            # By certification, or by the applier, which takes over the row lock.
+            outcome = "rolled back" if error.errno in (1180, 1213, 3101) else error.message
+        balances = [query(each, f"SELECT balance FROM {table} WHERE id = 1")[0] for each in sessions]
     cluster.converge(mode="single_primary")
-    return [equal("conflict", (told, balances), ("rolled back", [30, 30, 30])), equal("gaps", ids, [1, 8, 16, 17, 22])]
+    return [
+        equal("conflict", (outcome, balances), ("rolled back", [30, 30, 30])),
+        equal("gaps", ids, [1, 8, 16, 17, 22]),
+    ]
 
 
 def to_semi_sync(_cluster: InnoDBCluster, _writer: Writer) -> Sequence[Check]:

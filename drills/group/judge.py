@@ -1,4 +1,4 @@
-"""What a round on an InnoDB Cluster showed, judged. Pure."""
+"""Checks of the InnoDB Cluster drills. Pure."""
 
 from __future__ import annotations
 
@@ -8,22 +8,22 @@ from typing import Any
 from drills.comeback.judge import Check, check
 
 TITLES = {
-    "served": "Writes went on through Router",
-    "blocked": "Without a majority nothing was acknowledged",
-    "refused": "What could not be proven was refused",
-    "named": "By a person's name it went on, and said unproven",
-    "probed": "Probes that do not log in lock nobody out",
-    "conflict": "Of two that change one row, one is rolled back and told so",
-    "gaps": "Each primary counts in steps of its own",
-    "cloned": "A member was cloned while writes went on",
-    "kept": "Every server has every acknowledged transaction, and the money is right",
-    "round": "The round was carried out",
+    "served": "Writes continued through Router",
+    "blocked": "Without quorum nothing was acknowledged",
+    "refused": "An unprovable recovery was refused",
+    "named": "After an operator accepted data loss, recovery continued and reported unproven",
+    "probed": "Probes that do not log in block no client",
+    "conflict": "Of two transactions that change one row, one is rolled back with an error",
+    "gaps": "Each primary uses its own AUTO_INCREMENT offset",
+    "cloned": "A member was cloned while writes continued",
+    "kept": "Every server has every acknowledged transaction, and the balances are correct",
+    "round": "The round ran to completion",
 }
 _LEAST = 100
 
 
 def kept(checked: Mapping[str, Any]) -> Check:
-    """:param checked: what the drill's checker found."""
+    """Check that no transaction was lost. ``checked``: the checker's result."""
     wrong = []
     for server in checked["servers"]:
         if server["error"]:
@@ -33,12 +33,12 @@ def kept(checked: Mapping[str, Any]) -> Check:
         lists["wrong balances"] = server["balances"]["mismatches"]
         wrong += [f"{server['name']}: {each['count']} {key}" for key, each in lists.items() if each and each["count"]]
     counts = checked["counts"]
-    said = f"{counts['acknowledged']} acknowledged, 0 lost; {counts['failed']} failed, {counts['unknown']} unknown"
-    return check("kept", wrong, said, seen=counts["acknowledged"] >= _LEAST)
+    summary = f"{counts['acknowledged']} acknowledged, 0 lost; {counts['failed']} failed, {counts['unknown']} unknown"
+    return check("kept", wrong, summary, seen=counts["acknowledged"] >= _LEAST)
 
 
 def served(checked: Mapping[str, Any], after: int) -> Check:
-    """:param after: transactions that were acknowledged when it was all over."""
+    """Check that writes resumed. ``after``: the transactions acknowledged after the case."""
     pause = (checked["outage"]["largest_gap_ms"] or 0) / 1000
     return check("served", [] if after else ["nothing was acknowledged afterwards"], f"longest pause {pause:.1f} s")
 

@@ -1,4 +1,4 @@
-"""The drills of an InnoDB Cluster, each with its verdict and report."""
+"""Run the InnoDB Cluster drills and write their reports."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.group import sta
 from drills.comeback.judge import Check
 from drills.group import cases, judge
 from drills.programs import checker
-from drills.rounds import carried_out, reported
+from drills.rounds import run_case, write_report
 from drills.two_phase.run import RESULTS
 from harness import innodb_cluster
 from harness.cluster import Cluster
@@ -24,25 +24,28 @@ from harness.innodb_cluster import ROUTER, InnoDBCluster
 MIGRATION = "migrate_to_cluster"
 DRILLS: Mapping[str, tuple[str, Mapping[str, cases.Case]]] = {
     "cluster_primary_crash": (
-        "The primary of an InnoDB Cluster is killed, stopped or cut off, and comes back by itself",
+        "The primary of an InnoDB Cluster is killed, suspended or partitioned, and rejoins automatically",
         {"kill": cases.of_the_primary(KILLED), **{name: cases.of_the_primary(name) for name in ("hang", "isolate")}},
     ),
     "cluster_majority_loss": (
-        "Without a majority writes wait, until the lost members were read or a person gives them up",
+        "Without quorum, writes block until the lost members can be read or an operator accepts data loss",
         {"comes_back": cases.majority_comes_back, "given_up": cases.majority_given_up},
     ),
     "cluster_complete_outage": (
-        "All members are gone, and the group starts again from the one that has everything",
+        "All members are down, and the group restarts from the member that has every transaction",
         {"complete_outage": cases.complete_outage},
     ),
     "cluster_members": (
-        "A member with a slow link, all restarted in turn, one cloned",
+        "A member with a slow link, a rolling restart, and a clone",
         {"slow_link": cases.slow_link, "rolling_restart": cases.rolling_restart, "cloned": cases.cloned},
     ),
-    "multi_primary_conflict": ("Two primaries change one row, and the money is right", {"conflict": cases.conflict}),
+    "multi_primary_conflict": (
+        "Two primaries change one row, and the balances stay correct",
+        {"conflict": cases.conflict},
+    ),
     "router_restart": ("Router is killed, and probed without a login", {"killed": cases.router_killed}),
     MIGRATION: (
-        "From semi-sync to an InnoDB Cluster and back; the application knows Router and the virtual address",
+        "Migrate from semi-sync to an InnoDB Cluster and back; the application knows Router and the VIP",
         {"there": cases.to_the_cluster, "back": cases.to_semi_sync},
     ),
 }
@@ -50,7 +53,7 @@ MUTANTS: Mapping[str, Mapping[str, cases.Case]] = {"cluster_complete_outage": {"
 
 
 def run(scenario: str, asked: Sequence[str], mutant: str = "") -> int:
-    """:returns: an exit status: 0 when everything holds."""
+    """Run a drill and return the exit status: 0 if all checks pass."""
     description, every = DRILLS[scenario]
     asked, began_at = asked or list(every), time.time()
     cluster = _semi_sync() if scenario == MIGRATION and "there" in asked else InnoDBCluster.open()
@@ -59,8 +62,8 @@ def run(scenario: str, asked: Sequence[str], mutant: str = "") -> int:
     for name in asked:
         case = MUTANTS[scenario][mutant] if mutant else every[name]
         work = functools.partial(_under_load, cluster, case, RESULTS / scenario / name, scenario == MIGRATION)
-        rounds.append(carried_out(name, work, judge.TITLES))
-    return reported(
+        rounds.append(run_case(name, work, judge.TITLES))
+    return write_report(
         rounds,
         judge.TITLES,
         scenario=scenario,
@@ -88,14 +91,14 @@ def _under_load(
     ways = {"members": [ROUTER, (reach.address, 3306)]} if both_ways else {}
     try:
         with cluster.writer(place, connections=4, fresh_connections=1, **ways) as writer:
-            cases.writes_again(writer)
+            cases.wait_for_more_writes(writer)
             checks = case(cluster, writer)
             if case is cases.to_semi_sync:
                 primary = Cluster(reach, cluster.hosts).primary().name
             else:
                 cluster.until(status.OK)
                 primary = cluster.primary()[0]
-            after = cases.writes_again(writer)
+            after = cases.wait_for_more_writes(writer)
     finally:
         cluster.hosts.heal()
     servers = [

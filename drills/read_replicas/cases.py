@@ -1,4 +1,4 @@
-"""The cases, in order: each begins with the cluster as the one before left it."""
+"""The cases, in order. Each starts with the cluster as the previous one left it."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from harness import access
 from harness.hosts import KILLED
 from harness.manager import CONTROL_HOST, kept_out
 
-WHOLE_WITHIN = 180.0
+HEALTHY_WITHIN = 180.0
 HELD, CUT, ISOLATED = "applier_held", "cut", "isolate_all"
 
 Case = Callable[[Stage], list[Check]]
@@ -39,21 +39,21 @@ def _readers(stage: Stage, expected: list[str], when: str) -> Check:
 
 
 def _whole(stage: Stage) -> Check:
-    seconds = stage.whole_again(WHOLE_WITHIN)
+    seconds = stage.wait_until_healthy(HEALTHY_WITHIN)
     stage.manager.ready(stage.primary)
     return check("whole", [], f"after {seconds:.0f} s")
 
 
 def roles(stage: Stage) -> list[Check]:
-    """``site`` turns two acknowledgers into a read replica and a delayed replica."""
+    """Turn two semi-sync replicas into a read replica and a delayed replica with the playbook ``site``."""
     with stage.roles_in_the_inventory():
         site(mysql_ha_wait_for_replica_count=1)
     checks = [_whole(stage), *_both_follow(stage, stage.primary)]
-    return [*checks, _readers(stage, [*stage.acknowledgers, stage.reader], "all well")]
+    return [*checks, _readers(stage, [*stage.acknowledgers, stage.reader], "healthy")]
 
 
 def lag(stage: Stage) -> list[Check]:
-    """The reader endpoint skips a replica that lags, and falls back to the primary."""
+    """Check that the reader endpoint skips a lagging replica and falls back to the primary."""
     primary, others = stage.primary, stage.acknowledgers
     stage.inject(HELD, stage.reader)
     checks = [_readers(stage, others, f"{stage.reader} lags")]
@@ -64,14 +64,14 @@ def lag(stage: Stage) -> list[Check]:
 
 
 def switchover(stage: Stage) -> list[Check]:
-    """Both follow a switchover, and the delayed one cannot be its target."""
+    """Check that both are re-pointed by a switchover, and that the delayed replica cannot be its target."""
     before, old = stage.state(stage.delayed), stage.primary
     refused = stage.manager.ask("switchover", stage.cluster.access.cluster, "--to", stage.delayed, "--by", "a drill")
     wrong = [] if refused.get("code") == "not_an_acknowledger" and stage.primary == old else [json.dumps(refused)]
     checks = [check("not_promoted", wrong, "a switchover to it is refused")]
     done = stage.manager.switchover()
     if done.get("outcome") != "promoted":
-        return [*checks, check("round", [f"no switchover: {json.dumps(done)}"], "")]
+        return [*checks, check("round", [f"the switchover failed: {json.dumps(done)}"], "")]
     checks += [_whole(stage), *_both_follow(stage, stage.primary), judge.kept(before, stage.state(stage.delayed))]
     shown = stage.manager.status()["members"][stage.delayed]
     calm = shown["replication_delay_s"] == DELAY and not shown["lag_s"] and shown["applies_nothing_s"] is None
@@ -79,13 +79,13 @@ def switchover(stage: Stage) -> list[Check]:
 
 
 def failover(stage: Stage) -> list[Check]:
-    """The delayed replica follows a failover. The read replica is unreachable meanwhile, and follows by itself."""
+    """Check that a failover re-points the delayed replica, and that the unreachable read replica re-points itself."""
     old, before = stage.cluster.primary(), stage.state(stage.delayed)
     stage.inject(ISOLATED, stage.reader)
     # Under load either could be ahead by chance: that is the next case.
     stage.cluster.hosts.inject(old.name, CUT, {"peer": stage.delayed})
     stage.over()
-    stage.writes_go_on(30.0)
+    stage.wait_for_writes(30.0)
     stage.inject(KILLED, old.name)
     new = stage.failed_over(old)
     last = next(entry for entry in stage.manager.history() if entry["trigger"] == "automatic")
@@ -100,7 +100,7 @@ def failover(stage: Stage) -> list[Check]:
 
 
 def _crash_with_both_ahead(stage: Stage) -> ServerState:
-    """The primary's last commits reach the read replicas only. The manager has to be paused."""
+    """Crash the primary after its last commits reached only the read replicas. The manager must be paused."""
     old, acknowledgers = stage.cluster.primary(), stage.acknowledgers
 
     def both_are_ahead() -> bool:
@@ -119,28 +119,28 @@ def _crash_with_both_ahead(stage: Stage) -> ServerState:
 def _set_aside(stage: Stage, old: ServerState, new: str) -> tuple[list[Check], dict[str, GtidSet]]:
     states = {name: stage.state(name) for name in (stage.reader, stage.delayed)}
     inherited = stage.state(new).executed
-    surplus = {name: (state.received - inherited).of([old.server_uuid]) for name, state in states.items()}
-    checks = [judge.stopped(state, surplus[name]) for name, state in states.items()]
+    errant = {name: (state.received - inherited).of([old.server_uuid]) for name, state in states.items()}
+    checks = [judge.stopped(state, errant[name]) for name, state in states.items()]
     fit = [m.name for m in stage.cluster.access.members if m.name not in (old.name, new, *states)]
-    return [*checks, _readers(stage, fit, "both are ahead")], surplus
+    return [*checks, _readers(stage, fit, "both are ahead")], errant
 
 
-def _rejoin(stage: Stage, name: str, surplus: GtidSet) -> Check:
+def _rejoin(stage: Stage, name: str, errant: GtidSet) -> Check:
     with stage.roles_in_the_inventory():
-        said = access.play("lossless.mysql_ha.rejoin", mysql_ha_returning=name)
-    directories = set(re.findall(r"/var/lib/lossless-mysql-ha/archive/[\w.-]+", said))
+        output = access.play("lossless.mysql_ha.rejoin", mysql_ha_returning=name)
+    directories = set(re.findall(r"/var/lib/lossless-mysql-ha/archive/[\w.-]+", output))
     manifests = [json.loads(stage.run(name, "cat", f"{directory}/manifest.json")) for directory in directories]
-    return judge.archived(stage.state(name), surplus, union(GtidSet.parse(each["found"]) for each in manifests))
+    return judge.archived(stage.state(name), errant, union(GtidSet.parse(each["found"]) for each in manifests))
 
 
 def ahead(stage: Stage) -> list[Check]:
-    """Both are ahead of the new primary: one has applied it and is cloned, the delayed one keeps its data."""
+    """Rejoin both after they were ahead of the new primary: the read replica is cloned, the delayed one is not."""
     with kept_out(stage.cluster):
         old = _crash_with_both_ahead(stage)
     new = stage.failed_over(old)
-    checks, surplus = _set_aside(stage, old, new)
+    checks, errant = _set_aside(stage, old, new)
     stage.heal(KILLED, old.name)
-    commands = [f"lossless.mysql_ha.rejoin -e mysql_ha_returning={name}" for name in surplus]
+    commands = [f"lossless.mysql_ha.rejoin -e mysql_ha_returning={name}" for name in errant]
 
     def unnamed() -> list[str]:
         status = " ".join(stage.cluster.hosts.run(CONTROL_HOST, "mysql-ha", "status", check=False).split())
@@ -148,9 +148,9 @@ def ahead(stage: Stage) -> list[Check]:
 
     checks.append(check("named", eventually(unnamed, lambda missing: not missing), "; ".join(commands)))
     before = stage.state(stage.delayed)
-    checks += [_rejoin(stage, name, gtids) for name, gtids in surplus.items()]
+    checks += [_rejoin(stage, name, gtids) for name, gtids in errant.items()]
     checks += [*_both_follow(stage, new), _whole(stage)]
-    wanted = before.received - surplus[stage.delayed]
+    wanted = before.received - errant[stage.delayed]
     after = eventually(lambda: stage.state(stage.delayed), lambda state: wanted <= state.received)
     wrong = [] if after.executed == before.executed and wanted <= after.received else ["its data or backlog changed"]
     checks.append(check("kept", wrong, "it was not cloned, and has received its backlog again"))

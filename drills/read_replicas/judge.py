@@ -1,4 +1,4 @@
-"""What the cases observed, judged. Pure. A check: {name, holds, said}, as in ``comeback/judge.py``."""
+"""Checks of the drill read_replicas. Pure. A check is {name, holds, said}, as in ``comeback/judge.py``."""
 
 from __future__ import annotations
 
@@ -10,17 +10,17 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.server.state imp
 from drills.comeback.judge import Check, check
 
 TITLES = {
-    "follows": "A read replica follows the primary, with its delay, and does not acknowledge",
+    "follows": "A read replica replicates from the primary, with its delay, and does not acknowledge",
     "readers": "The reader endpoint reaches the right servers",
     "kept": "The delayed replica has applied nothing and kept what it received",
     "not_promoted": "The delayed replica is not promoted",
     "no_alarm": "The manager reports the roles and raises no alarm",
     "stopped": "A replica that is ahead of the new primary is stopped",
-    "named": "The status names the command that brings it back",
-    "archived": "What only it had is archived, and is gone from it",
+    "named": "The status shows the command that rejoins it",
+    "archived": "Its errant transactions are archived and removed",
     "whole": "The cluster is lossless, and every member has its role",
-    "rows": "Every transaction that a client was told OK for is on every server",
-    "round": "The case was carried out",
+    "rows": "Every acknowledged transaction is on every server",
+    "round": "The case ran to completion",
 }
 
 
@@ -33,13 +33,13 @@ def follows(replica: ServerState, primary: ServerState, delay: int) -> Check:
         wrong.append(f"{replica.name} does not apply with a delay of {delay} s")
     if replica.semi_sync.replica_enabled or replica.semi_sync.replica_active:
         wrong.append(f"{replica.name} acknowledges")
-    return check("follows", wrong, f"{replica.name} follows {primary.name}, delay {delay} s")
+    return check("follows", wrong, f"{replica.name} replicates from {primary.name}, delay {delay} s")
 
 
 def readers(reached: Collection[str], expected: Collection[str], when: str) -> Check:
-    said = f"{when}: {', '.join(sorted(reached))}"
-    wrong = [] if set(reached) == set(expected) else [f"{said}; expected {', '.join(sorted(expected))}"]
-    return check("readers", wrong, said)
+    summary = f"{when}: {', '.join(sorted(reached))}"
+    wrong = [] if set(reached) == set(expected) else [f"{summary}; expected {', '.join(sorted(expected))}"]
+    return check("readers", wrong, summary)
 
 
 def kept(before: ServerState, after: ServerState) -> Check:
@@ -48,13 +48,13 @@ def kept(before: ServerState, after: ServerState) -> Check:
     return check("kept", wrong, f"{len(after.unapplied)} transactions wait", seen=bool(after.unapplied))
 
 
-def stopped(replica: ServerState, surplus: GtidSet) -> Check:
+def stopped(replica: ServerState, errant: GtidSet) -> Check:
     receives = replica.receiver is not None and replica.receiver.state != OFF
-    wrong = [f"{replica.name} has {surplus} and replicates"] if receives else []
-    return check("stopped", wrong, f"{replica.name} has {surplus}", seen=bool(surplus))
+    wrong = [f"{replica.name} has {errant} and replicates"] if receives else []
+    return check("stopped", wrong, f"{replica.name} has {errant}", seen=bool(errant))
 
 
-def archived(replica: ServerState, surplus: GtidSet, found: GtidSet) -> Check:
-    wrong = [f"the archive has {found}, not {surplus}"] if found != surplus else []
-    wrong += [f"{replica.name} still has {left}"] if (left := replica.received & surplus) else []
-    return check("archived", wrong, f"{replica.name}: {surplus}", seen=bool(surplus))
+def archived(replica: ServerState, errant: GtidSet, found: GtidSet) -> Check:
+    wrong = [f"the archive has {found}, not {errant}"] if found != errant else []
+    wrong += [f"{replica.name} still has {left}"] if (left := replica.received & errant) else []
+    return check("archived", wrong, f"{replica.name}: {errant}", seen=bool(errant))

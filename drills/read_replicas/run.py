@@ -1,4 +1,4 @@
-"""The drill ``read_replicas``: its cases under one load, then every member as it was, then the rows."""
+"""The drill ``read_replicas``: run the cases under one load, restore every member's role, and check the rows."""
 
 from __future__ import annotations
 
@@ -11,9 +11,9 @@ from typing import Any
 from drills.comeback.judge import Check, check
 from drills.programs import checker
 from drills.read_replicas import cases, judge
-from drills.read_replicas.cases import CASES, MUTANTS, WHOLE_WITHIN
+from drills.read_replicas.cases import CASES, HEALTHY_WITHIN, MUTANTS
 from drills.read_replicas.stage import Stage, site
-from drills.rounds import carried_out, reported
+from drills.rounds import run_case, write_report
 from drills.two_phase.run import RESULTS
 from drills.unattended.judge import passed, rows
 from drills.unattended.stage import Stage as UnattendedStage
@@ -32,9 +32,9 @@ Outcome = tuple[list[Check], dict[str, Any]]
 
 
 def run(cluster: Cluster, mutant: str = "") -> int:
-    """
-    :returns: an exit status: 0 when everything holds.
-    :raises HarnessError: there is no manager.
+    """Run the drill and return the exit status: 0 if all checks pass.
+
+    :raises HarnessError: no manager is deployed.
     :raises DrillError: the lab does not have five servers and HAProxy.
     """
     directory = RESULTS / NAME
@@ -49,15 +49,15 @@ def run(cluster: Cluster, mutant: str = "") -> int:
         with writer:
             writer.wait(first.server_uuid, 20, 60)
             for name, case in (MUTANTS[mutant] if mutant else CASES).items():
-                rounds.append(carried_out(name, functools.partial(_case, case, stage), judge.TITLES))
+                rounds.append(run_case(name, functools.partial(_case, case, stage), judge.TITLES))
                 if not passed(rounds[-1]):
                     break
         if passed(rounds[-1]):
-            rounds.append(carried_out(RESTORED, functools.partial(_restored, cluster, writer, directory), judge.TITLES))
+            rounds.append(run_case(RESTORED, functools.partial(_restored, cluster, writer, directory), judge.TITLES))
     finally:
         cluster.hosts.heal()
         cluster.mend()
-    return reported(
+    return write_report(
         rounds,
         judge.TITLES,
         scenario=NAME,
@@ -75,9 +75,9 @@ def _case(case: cases.Case, stage: Stage) -> Outcome:
 
 
 def _restored(cluster: Cluster, writer: Writer, directory: Path) -> Outcome:
-    """``site`` with the lab's own inventory makes acknowledgers of both again."""
+    """Make both semi-sync replicas again by running ``site`` with the lab's own inventory."""
     site()
-    seconds = UnattendedStage(cluster, writer).whole_again(WHOLE_WITHIN)
+    seconds = UnattendedStage(cluster, writer).wait_until_healthy(HEALTHY_WITHIN)
     reach, primary = cluster.access, cluster.primary().name
     found = checker.check(
         {

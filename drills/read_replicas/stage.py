@@ -1,4 +1,4 @@
-"""The cluster with one read replica and one delayed replica: how it gets them, and how they are observed."""
+"""Set up and observe a cluster with one read replica and one delayed replica."""
 
 from __future__ import annotations
 
@@ -26,22 +26,22 @@ from harness.writer import Writer
 SERVERS = 5
 DELAY = 3600
 """Seconds: the delayed replica applies nothing while the drill runs."""
-PATIENCE = 90.0
+TIMEOUT = 90.0
 CONNECTIONS = 12
-"""To the reader endpoint for one sample: several rounds over all servers."""
-_LOOK_AGAIN = 0.5
+"""Connections to the reader endpoint per sample: several rounds over all servers."""
+_POLL_INTERVAL = 0.5
 
 Seen = TypeVar("Seen")
 
 
-def eventually(observe: Callable[[], Seen], holds: Callable[[Seen], object], within: float = PATIENCE) -> Seen:
-    """The first observation for which something holds, or the last one. The caller judges it."""
+def eventually(observe: Callable[[], Seen], holds: Callable[[Seen], object], within: float = TIMEOUT) -> Seen:
+    """Return the first observation that satisfies ``holds``, or the last one. The caller evaluates it."""
     ends = time.monotonic() + within
     while True:
         seen = observe()
         if holds(seen) or time.monotonic() > ends:
             return seen
-        time.sleep(_LOOK_AGAIN)
+        time.sleep(_POLL_INTERVAL)
 
 
 def site(**variables: Any) -> None:
@@ -51,9 +51,9 @@ def site(**variables: Any) -> None:
 
 
 class Stage(UnattendedStage):
-    """The last two replicas get the roles; three servers and k=1 are left to acknowledge.
+    """The last two replicas get the roles; three servers remain for semi-sync, with k=1.
 
-    :raises DrillError: the lab is not one for this drill.
+    :raises DrillError: the lab does not suit this drill.
     """
 
     def __init__(self, cluster: Cluster, writer: Writer, directory: Path) -> None:
@@ -76,7 +76,7 @@ class Stage(UnattendedStage):
 
     @contextmanager
     def roles_in_the_inventory(self) -> Iterator[None]:
-        """Playbooks get a second inventory with the two host variables."""
+        """Give playbooks a second inventory with the two host variables."""
         sources = f"{access.environment()['ANSIBLE_INVENTORY']},{self._inventory}"
         with mock.patch.dict(os.environ, ANSIBLE_INVENTORY=sources):
             yield
@@ -86,14 +86,14 @@ class Stage(UnattendedStage):
         return [name for name in self.replicas if name not in (self.reader, self.delayed)]
 
     def state(self, name: str) -> ServerState:
-        """:raises DrillError: it does not answer."""
+        """Return the server's state, or raise DrillError if it is unreachable."""
         state = self.cluster.look()[0].states.get(name)
         if state is None:
-            raise DrillError(f"{name} does not answer")
+            raise DrillError(f"{name} is unreachable")
         return state
 
     def readers(self) -> set[str]:
-        """The servers that new connections to the reader endpoint reach."""
+        """Return the servers that new connections to the reader endpoint reach."""
         reach = self.cluster.access
         # The servers' certificates need not name the balancer.
         login = dataclasses.replace(reach.writer, ca="")
@@ -113,9 +113,9 @@ class Stage(UnattendedStage):
         return found
 
     def failed_over(self, old: ServerState) -> str:
-        """Wait until applications write elsewhere and the run has ended; the name of the new primary."""
+        """Wait until writes resume and the failover has ended. Return the name of the new primary."""
         self.over()
-        self.writes_go_on(PATIENCE)
+        self.wait_for_writes(TIMEOUT)
         self.manager.since([])
         new = self.cluster.look()[1].primary
         if new is None or new == old.name:

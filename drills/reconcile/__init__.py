@@ -1,1 +1,1 @@
-"""Reconciliation: differences planted behind the back of replication, under load, and what is found."""
+"""The consistency check drill: plant differences on a replica under load, and verify what the check finds."""

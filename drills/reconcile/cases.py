@@ -1,6 +1,6 @@
-"""The cases, as data: what is planted, what goes on meanwhile, which modes compare, and what each has to say.
+"""The cases as data: planted differences, concurrent load, check modes, and expected results.
 
-Another mode is one more name in ``modes`` of a case, and in the ``modes`` of what it has to find (``plants.Plant``).
+To cover another mode, add it to ``modes`` of a case and of each difference that it must find (``plants.Plant``).
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.find
     UNSTABLE,
     WHOLE,
 )
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.prepare import Wish
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.prepare import RecentOptions
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.window import Policy
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.run import Limits
 
@@ -34,38 +34,38 @@ from drills.comeback.judge import Check
 from drills.reconcile import judge, plants
 from drills.reconcile.plants import Plant
 from drills.reconcile.stage import Stage
-from drills.reconcile.tables import ACCOUNT, HOT, RESTLESS, SCHEMA, TABLES
+from drills.reconcile.tables import ACCOUNT, ALWAYS_CHANGING, HOT, SCHEMA, TABLES
 from drills.reconcile.writers import CLIENTS, HAMMERS, HOT_PAUSE, PACED, STORM, Client, Writers, writing
 
 ROUNDS = 20
 LOCK = 2.0
 MARGIN = 1.0
-"""Seconds beyond the lock that a writer of this lab may take: a commit waits for a replica's acknowledgement, too."""
+"""Seconds that a write may take beyond the lock time, because a commit also waits for a replica's acknowledgement."""
 _LOCKS = 5
 _HOT_COMPARISONS = 200
-_IMPATIENCE = 0.25
-_PATIENCE = 3.0
-"""Of the delay."""
+_SHORT_TIMEOUT = 0.25
+_LONG_TIMEOUT = 3.0
+"""Catch-up timeouts, as multiples of the replication delay."""
 _WITHOUT_LOCK = 200
-"""Updates of a hot row that nobody compares yet, to hold the longest against."""
+"""Updates of a hot row before the check starts, as a latency baseline."""
 _IN_FLIGHT = 30
-"""So often rows that are written at a pace have to be caught in flight."""
+"""How often the paced rows must be caught in flight."""
 _PACED_COMPARISONS = 2000
 _LARGE = 20_000
-"""Rows beside the hot one: reading them takes longer than there is between two of its updates."""
+"""Additional rows in the hot table: reading them takes longer than the interval between two updates."""
 _TEN_MINUTES = 600.0
 _ALL = tuple(table.name for table in TABLES)
 _DATED = tuple(table.name for table in TABLES if table.dated)
 _SMALL_POLICY = Policy(settle=1.0, skew=1.0)
 _LONG_AGO = 8.0
-"""Seconds for which a transaction is open before a run: more than ``settle`` and ``skew``."""
-_AT_REST_OR_SLOW = tuple(f"{SCHEMA}.{name}" for name in _ALL if name not in RESTLESS)
-_NEVER_AT_REST = tuple(f"{SCHEMA}.{name}" for name in sorted(RESTLESS))
+"""Seconds for which a transaction is open before a run: longer than ``settle`` and ``skew``."""
+_AT_REST_OR_SLOW = tuple(f"{SCHEMA}.{name}" for name in _ALL if name not in ALWAYS_CHANGING)
+_NEVER_AT_REST = tuple(f"{SCHEMA}.{name}" for name in sorted(ALWAYS_CHANGING))
 
 
 @dataclass(frozen=True)
 class Options:
-    """``delay`` in seconds, ``minutes`` of ``delayed``; ``rounds`` of ``clean``."""
+    """Options. ``delay`` (seconds) and ``minutes`` apply to the case ``delayed``, ``rounds`` to ``clean``."""
 
     delay: int = 30
     minutes: float = 60.0
@@ -74,7 +74,7 @@ class Options:
 
 @dataclass
 class Round:
-    """What came of a case so far."""
+    """The results of a case so far."""
 
     checks: list[Check] = field(default_factory=list)
     reports: list[dict[str, Any]] = field(default_factory=list)
@@ -88,12 +88,12 @@ Go = Callable[[Stage, "Case", Options, Round], None]
 
 @dataclass(frozen=True)
 class Case:
-    """``planted``: on the replica. ``assertions``, and the verdict that each has to have on the replica.
+    """A case. ``planted``: differences on the replica. ``asserted``: each assertion's expected verdict there.
 
-    ``more``: clients besides the ``usual`` ones. ``before``: statements on the primary before anybody writes.
+    ``more``: clients in addition to the ``usual`` ones. ``before``: statements on the primary before the load starts.
     """
 
-    said: str
+    description: str
     go: Go
     planted: Sequence[Plant] = ()
     modes: tuple[str, ...] = (WHOLE,)
@@ -105,12 +105,12 @@ class Case:
 
     @property
     def clients(self) -> Mapping[str, Client]:
-        """Who writes, by name."""
+        """Return all writing clients by name."""
         return {**self.usual, **self.more}
 
 
 def go(stage: Stage, name: str, options: Options) -> dict[str, Any]:
-    """One case, on tables of its own.
+    """Run one case on its own tables.
 
     :returns: ``checks`` and ``facts``.
     """
@@ -126,30 +126,30 @@ def go(stage: Stage, name: str, options: Options) -> dict[str, Any]:
     return {"checks": round_.checks, "facts": _facts(stage, round_)}
 
 
-# --- what goes on ----------------------------------------------------------------------------------------------------
+# --- load and planted differences ------------------------------------------------------------------------------------
 @contextmanager
 def _under_load(stage: Stage, case: Case, round_: Round, *, long: float = 20.0) -> Iterator[Writers]:
-    """Everybody writes; afterwards it is judged whether they did."""
+    """Run all clients, and check afterwards that each of them wrote."""
     with writing(stage.socket(stage.primary), case.clients, long=long) as writers:
         writers.until(case.clients)
         writers.mark()
         yield writers
-        round_.turns = {name: told.turns for name, told in writers.mark().items()}
+        round_.turns = {name: stats.turns for name, stats in writers.mark().items()}
     round_.checks.append(judge.wrote(round_.turns, writers.errors, case.clients))
 
 
 @contextmanager
 def _planted(stage: Stage, planted: Sequence[Plant]) -> Iterator[None]:
-    """On the replica, as long as this lasts."""
+    """Plant the differences on the replica for the duration of the block."""
     done: list[Plant] = []
     try:
         for plant in planted:
-            stage.behind_its_back(plant.do)
+            stage.change_replica(plant.do)
             done.append(plant)
         yield
     finally:
         for plant in reversed(done):
-            stage.behind_its_back(plant.undo)
+            stage.change_replica(plant.undo)
 
 
 def _compared(stage: Stage, round_: Round, modes: Sequence[str] = (WHOLE,), **more: Any) -> dict[str, Any]:
@@ -158,17 +158,17 @@ def _compared(stage: Stage, round_: Round, modes: Sequence[str] = (WHOLE,), **mo
     return report
 
 
-def _restless(report: Mapping[str, Any]) -> dict[tuple[str, str], Sequence[str]]:
-    """What may be said of tables that never rest."""
-    return {(name, replica): (PASS, UNSTABLE) for name in RESTLESS for replica in report["replicas"]}
+def _unstable_allowed(report: Mapping[str, Any]) -> dict[tuple[str, str], Sequence[str]]:
+    """Return the verdicts allowed for tables that change constantly."""
+    return {(name, replica): (PASS, UNSTABLE) for name in ALWAYS_CHANGING for replica in report["replicas"]}
 
 
 def _allowed(report: Mapping[str, Any], mode: str) -> dict[tuple[str, str], Sequence[str]]:
-    """What may be said instead of a pass where nothing was planted."""
+    """Return the verdicts allowed instead of a pass where nothing was planted."""
     if mode == SNAPSHOT:
-        return {}  # what stands still is never restless
+        return {}  # a snapshot is never unstable
     if mode != RECENT_TIME:
-        return _restless(report)
+        return _unstable_allowed(report)
     return {(name, replica): (SKIPPED,) for name in set(_ALL) - set(_DATED) for replica in report["replicas"]}
 
 
@@ -176,7 +176,7 @@ def _allowed(report: Mapping[str, Any], mode: str) -> dict[tuple[str, str], Sequ
 def _differences(stage: Stage, case: Case, _options: Options, round_: Round) -> None:
     with _under_load(stage, case, round_), _planted(stage, case.planted):
         index = stage.binlog_index if RECENT_BINLOG in case.modes else ""
-        recent = Wish(binlog_index=index, binlog_within=0.0)  # the last file
+        recent = RecentOptions(binlog_index=index, binlog_within=0.0)  # the last file
         report = _compared(stage, round_, case.modes, assertions=case.assertions, recent=recent)
     round_.checks += _judged(stage, case, report)
 
@@ -198,14 +198,14 @@ def _judged(stage: Stage, case: Case, report: Mapping[str, Any]) -> list[Check]:
 
 
 def _long_transaction(stage: Stage, case: Case, _options: Options, round_: Round) -> None:
-    """It is open while a run looks at what is recent, and committed afterwards; then its rows are lost on a replica."""
+    """Keep a transaction open during a check of recent rows, commit it, and then lose its changes on a replica."""
     with (
         tempfile.TemporaryDirectory() as directory,
         _under_load(stage, case, round_),
     ):
         how: dict[str, Any] = {
             "include": [f"{SCHEMA}.{name}" for name in _DATED],
-            "recent": Wish(policy=_SMALL_POLICY),
+            "recent": RecentOptions(policy=_SMALL_POLICY),
             "state_directory": directory,
         }
         with stage.open_transaction(plants.OPEN):
@@ -225,11 +225,11 @@ def _long_transaction(stage: Stage, case: Case, _options: Options, round_: Round
 
 
 def _delayed(stage: Stage, case: Case, options: Options, round_: Round) -> None:
-    """Comparisons that do not wait long enough, that do, and of what never rests, in turn, until the time is over."""
+    """Alternate checks with a short timeout, with a long one, and of constantly changing tables, until time is up."""
     turns: Sequence[tuple[float, Sequence[str], list[dict[str, Any]]]] = (
-        (options.delay * _IMPATIENCE, (SCHEMA,), []),
-        (options.delay * _PATIENCE + 5.0, _AT_REST_OR_SLOW, []),
-        (options.delay * _PATIENCE + 5.0, _NEVER_AT_REST, []),
+        (options.delay * _SHORT_TIMEOUT, (SCHEMA,), []),
+        (options.delay * _LONG_TIMEOUT + 5.0, _AT_REST_OR_SLOW, []),
+        (options.delay * _LONG_TIMEOUT + 5.0, _NEVER_AT_REST, []),
     )
     long = min(_TEN_MINUTES, max(20.0, options.minutes * 60 / 3))
     with _under_load(stage, case, round_, long=long), stage.delayed(options.delay):
@@ -247,10 +247,10 @@ def _delayed(stage: Stage, case: Case, options: Options, round_: Round) -> None:
 
 def _applier_stopped(stage: Stage, case: Case, _options: Options, round_: Round) -> None:
     with _under_load(stage, case, round_) as writers, stage.applier_stopped():
-        # Where nothing can be compared it is over at once, before the slowest client has had its turn.
+        # If nothing can be compared, the check ends before the slowest client has written.
         writers.until(case.clients)
         report = _compared(stage, round_, case.modes)
-    allowed = {**_restless(report), **{(table, stage.replica): (LAGGING,) for table in _ALL}}
+    allowed = {**_unstable_allowed(report), **{(table, stage.replica): (LAGGING,) for table in _ALL}}
     round_.checks += [
         judge.servers(report, [(stage.replica, LAGGING, "replica_stands_still")]),
         judge.nothing_else(report, WHOLE, stage.replica, ()),
@@ -261,7 +261,7 @@ def _applier_stopped(stage: Stage, case: Case, _options: Options, round_: Round)
 
 _OWN = 2_000_000
 _ERRANT = Plant(
-    "a transaction of its own",
+    "an errant transaction",
     ACCOUNT.name,
     EXTRA,
     (f"INSERT INTO {ACCOUNT.full_name} VALUES ({_OWN}, 'errant', 1, NULL, NOW(6))",),
@@ -271,11 +271,11 @@ _ERRANT = Plant(
 
 
 def _errant(stage: Stage, case: Case, _options: Options, round_: Round) -> None:
-    """A GTID is not taken back: the server is cloned, as ``rejoin`` does."""
+    """Plant an errant transaction. A GTID cannot be removed, so the server is cloned afterwards, as by ``rejoin``."""
     with _under_load(stage, case, round_):
-        stage.behind_its_back(_ERRANT.do, logged=True)
+        stage.change_replica(_ERRANT.do, logged=True)
         report = _compared(stage, round_, case.modes)
-    allowed = {**_restless(report), (ACCOUNT.name, stage.replica): (DIFFERENT,)}
+    allowed = {**_unstable_allowed(report), (ACCOUNT.name, stage.replica): (DIFFERENT,)}
     round_.checks += [
         judge.servers(report, [(stage.replica, DIFFERENT, "errant_transactions")]),
         judge.found(report, WHOLE, stage.replica, case.planted),
@@ -287,9 +287,11 @@ def _errant(stage: Stage, case: Case, _options: Options, round_: Round) -> None:
 
 
 def _hot(stage: Stage, case: Case, _options: Options, round_: Round) -> None:
-    """A row that is updated up to 100 times a second, and some as fast as a client can. Between two updates there is
-    time enough for a comparison that has bad luck a few times only; with one round in which a row may come to rest,
-    those that do not are soon looked at under a lock, which their clients wait for."""
+    """Check one row that is updated up to 100 times a second and some that are updated as fast as possible.
+
+    A check usually fits between two updates after a few retries. With only one recheck round, rows that keep changing
+    are soon compared under a lock, which their clients wait for.
+    """
     limits = Limits(lock=LOCK)
     with _under_load(stage, case, round_) as writers:
         writers.until(("hot", *HAMMERS), turns=_WITHOUT_LOCK)
@@ -298,19 +300,21 @@ def _hot(stage: Stage, case: Case, _options: Options, round_: Round) -> None:
         while len(stage.locks) < _LOCKS and len(round_.reports) < _HOT_COMPARISONS:
             _compared(stage, round_, case.modes, limits=limits, include=(HOT.full_name,), rounds=1)
         seconds = time.monotonic() - writers.began
-        during = {name: writers.told[name] for name in ("hot", *HAMMERS)}
-    longest = max(told.longest for told in during.values())
+        during = {name: writers.stats[name] for name in ("hot", *HAMMERS)}
+    longest = max(stats.longest for stats in during.values())
     round_.checks += [judge.steady(round_.reports), judge.servers(first, ())]
-    allowed = {key: said for key, said in _restless(first).items() if key[0] != HOT.name}
+    allowed = {key: verdicts for key, verdicts in _unstable_allowed(first).items() if key[0] != HOT.name}
     round_.checks.append(judge.verdicts(first, WHOLE, _ALL, allowed))
     round_.checks += [judge.verdicts(report, WHOLE, (HOT.name,), {}) for report in round_.reports[1:]]
     round_.checks += [
         judge.locked(stage.locks),
-        judge.waited(longest, LOCK, MARGIN, sum(told.turns for told in during.values()), during["hot"].turns / seconds),
+        judge.waited(
+            longest, LOCK, MARGIN, sum(stats.turns for stats in during.values()), during["hot"].turns / seconds
+        ),
     ]
     round_.facts["hot"] = {
-        "updates_a_second": {name: round(told.turns / seconds, 1) for name, told in during.items()},
-        "longest_ms": {name: round(told.longest * 1000) for name, told in during.items()},
+        "updates_a_second": {name: round(stats.turns / seconds, 1) for name, stats in during.items()},
+        "longest_ms": {name: round(stats.longest * 1000) for name, stats in during.items()},
         "longest_ms_before": {name: round(before[name].longest * 1000) for name in during if name in before},
         "locks": len(stage.locks),
         "longest_lock_ms": round(max(stage.locks, default=0.0) * 1000),
@@ -318,15 +322,17 @@ def _hot(stage: Stage, case: Case, _options: Options, round_: Round) -> None:
 
 
 def _paced(stage: Stage, case: Case, _options: Options, round_: Round) -> None:
-    """With the whole application at work a commit takes longer than such a row has, so only these are written. Compared
-    until they were in flight often enough to be taken for a difference."""
+    """Check paced rows until they were in flight often enough to be mistaken for a difference.
+
+    Only these rows are written: under the full load a commit takes longer than their update interval.
+    """
     again = 0
     with _under_load(stage, case, round_) as writers:
         while again < _IN_FLIGHT and len(round_.reports) < _PACED_COMPARISONS:
             report = _compared(stage, round_, case.modes, limits=Limits(lock=LOCK), include=(HOT.full_name,))
             again += report["counts"]["rechecked"]
         seconds = time.monotonic() - writers.began
-        a_second = {name: round(told.turns / seconds, 1) for name, told in writers.told.items()}
+        a_second = {name: round(stats.turns / seconds, 1) for name, stats in writers.stats.items()}
     round_.checks += [
         judge.steady(round_.reports),
         judge.paced(min(a_second.values()), 1 / HOT_PAUSE),
@@ -342,14 +348,14 @@ def _schema(stage: Stage, case: Case, _options: Options, round_: Round) -> None:
     with _under_load(stage, case, round_):
         try:
             for shape in plants.SHAPED:
-                stage.behind_its_back(shape.do)
+                stage.change_replica(shape.do)
                 done.append(shape)
             report = _compared(stage, round_, case.modes)
         finally:
             for shape in reversed(done):
-                stage.behind_its_back(shape.undo)
+                stage.change_replica(shape.undo)
     tables = {shape.table for shape in plants.SHAPED}
-    allowed = {**_restless(report), **{(table, stage.replica): (SCHEMA_DIFFERS,) for table in tables}}
+    allowed = {**_unstable_allowed(report), **{(table, stage.replica): (SCHEMA_DIFFERS,) for table in tables}}
     seen = {each["table"] for each in report["tables"] if each["verdict"] == SCHEMA_DIFFERS}
     round_.facts |= {"planted": len(tables), "found": len(tables & seen)}
     round_.checks += [
@@ -368,7 +374,7 @@ def _clean(stage: Stage, case: Case, options: Options, round_: Round) -> None:
     round_.checks.append(judge.steady(round_.reports))
     for report in round_.reports:
         round_.checks += [
-            judge.verdicts(report, WHOLE, _ALL, _restless(report)),
+            judge.verdicts(report, WHOLE, _ALL, _unstable_allowed(report)),
             judge.nothing_else(report, WHOLE, stage.replica, ()),
             judge.servers(report, ()),
         ]
@@ -377,8 +383,8 @@ def _clean(stage: Stage, case: Case, options: Options, round_: Round) -> None:
 _RESTING = f"FROM {ACCOUNT.full_name} WHERE id % 10 = 0"
 CASES: Mapping[str, Case] = {
     "planted": Case(
-        "UPDATE, DELETE and INSERT on a replica: one key, a key of strings, partitions, every type, no key; and what"
-        " business asserts",
+        "UPDATE, DELETE and INSERT on a replica: integer key, string key, partitions, every type, no "
+        "key; and business assertions",
         _differences,
         plants.PLANTED,
         modes=(WHOLE, BUSINESS),
@@ -393,48 +399,48 @@ CASES: Mapping[str, Case] = {
         asserted={"sums of accounts at rest": DIFFERENT, "no negative balance": PASS},
     ),
     "collisions": Case(
-        "pairs of rows that a checksum with a separator, a text or a collation takes for the same, one by one",
+        "pairs of rows that collide in a checksum based on a separator, text conversion or collation",
         _differences,
         plants.COLLISIONS,
     ),
     "twins": Case(
-        "rows that are there twice, without a key: in an exclusive or they cancel each other",
+        "duplicate rows in a table without a key, which cancel out in an XOR",
         _differences,
         plants.TWINS,
     ),
     "snapshot": Case(
-        "the same at exactly one transaction, while the primary goes on: hot rows pass, too",
+        "the same differences at one exact transaction while the primary keeps writing: hot rows pass too",
         _differences,
         plants.PLANTED,
         modes=(SNAPSHOT,),
     ),
     "recent": Case(
-        "rows with a date of a minute ago: changed, lost, added on a replica; by the mode recent_time, too",
+        "rows dated a minute ago are changed, lost and added on a replica; also with the mode recent_time",
         _differences,
         plants.RECENT,
         modes=(RECENT_TIME, WHOLE),
     ),
     "long_transaction": Case(
-        "a transaction was open during a run of recent_time, and its rows are lost afterwards: their date is of before",
+        "a transaction is open during a recent_time run, and its changes, dated before that run, are lost afterwards",
         _long_transaction,
         plants.LOST_LATER,
         modes=(RECENT_TIME,),
     ),
     "touched": Case(
-        "a DELETE, an UPDATE and an INSERT were lost on a replica; by the mode recent_binlog, too",
+        "a DELETE, an UPDATE and an INSERT were lost on a replica; also with the mode recent_binlog",
         _differences,
         plants.TOUCHED,
         modes=(RECENT_BINLOG, WHOLE),
     ),
-    "delayed": Case("a replica applies late in a storm of writes: no false difference", _delayed, more=STORM),
+    "delayed": Case("a delayed replica under heavy write load: no false difference", _delayed, more=STORM),
     "applier_stopped": Case("a replica receives and does not apply: it lags, the other one passes", _applier_stopped),
     "errant": Case(
-        "a replica has a transaction of its own: said of the server and of its row; cloned afterwards",
+        "a replica has an errant transaction: reported for the server and the row; cloned afterwards",
         _errant,
         (_ERRANT,),
     ),
     "hot": Case(
-        "rows that are updated without a pause, beside all the others: they pass, under a short lock",
+        "rows that are updated continuously, in addition to the usual load: they pass under a short lock",
         _hot,
         more=HAMMERS,
     ),
@@ -445,10 +451,10 @@ CASES: Mapping[str, Case] = {
         before=(HOT.grow(_LARGE),),
     ),
     "schema": Case(
-        "a column, a type, a collation, a key, a table are not the same on a replica: told with a code, others go on",
+        "a column, type, collation, key or table differs on a replica: reported with a code; other tables are checked",
         _schema,
     ),
-    "clean": Case("nothing is planted, in a storm of writes: nothing is reported, many times", _clean, more=STORM),
+    "clean": Case("nothing is planted, under heavy write load: repeated checks report nothing", _clean, more=STORM),
 }
 
 

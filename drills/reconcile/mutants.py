@@ -1,6 +1,6 @@
-"""The comparison, broken on purpose, one way at a time: each has to be noticed by one of the cases.
+"""Defects injected into the consistency check, one at a time. One of the cases must detect each.
 
-Only what a case looks at is broken: that everything is put right again in the end is judged by the whole comparison.
+A mutant applies only to the case's own checks. The final check that everything is undone runs without it.
 """
 
 from __future__ import annotations
@@ -30,19 +30,19 @@ from ansible_collections.lossless.mysql_ha.plugins.module_utils.gtid import Gtid
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows import canonical, confirmation
 
 Patch = tuple[Any, str, Any]
-"""Of what, which attribute, and what is there instead."""
+"""The object, the attribute name, and the replacement."""
 
 _LAST_IS_NULL = re.compile(r", ISNULL\(`[^`]+`\)")
 _WAITS: tuple[ModuleType, ...] = (recheck, chunk_compare, keyless_compare, table_check, run)
 HELD = 5.0
-"""Seconds for which a lock is held that may be held for two."""
+"""Seconds for which the mutant holds a lock whose limit is two."""
 
 
 @dataclass(frozen=True)
 class Mutant:
-    """``case``: that has to notice it. ``breaks``: checks that may be broken by it; one of them has to be."""
+    """A mutant. ``case`` must detect it. ``breaks``: the checks that it may fail; at least one must fail."""
 
-    said: str
+    description: str
     case: str
     breaks: frozenset[str]
     patches: Callable[[], list[Patch]]
@@ -62,8 +62,10 @@ def _no_barrier() -> list[Patch]:
 def _one_way() -> list[Patch]:
     original = confirmation.MismatchTracker.see
 
-    def see(self: Any, there: Mapping[Any, str], here: Mapping[Any, str]) -> None:
-        original(self, there, {identity: value for identity, value in here.items() if identity in there})
+    def see(self: Any, on_primary: Mapping[Any, str], on_replica: Mapping[Any, str]) -> None:
+        original(
+            self, on_primary, {identity: value for identity, value in on_replica.items() if identity in on_primary}
+        )
 
     return [(confirmation.MismatchTracker, "see", see)]
 
@@ -74,7 +76,7 @@ def _no_lengths() -> list[Patch]:
 
 
 def _no_nulls() -> list[Patch]:
-    """NULL has the length of an empty text, and of the last column nothing is said."""
+    """Give NULL the length of an empty string, and omit the NULL flag of the last column."""
     original = canonical.text
     return [(canonical, "text", lambda columns: _LAST_IS_NULL.sub("", original(columns).replace(", -1)", ", 0)")))]
 
@@ -101,7 +103,7 @@ def _lock_kept() -> list[Patch]:
         time.sleep(HELD)
         return found
 
-    # The server would end the transaction itself.
+    # Otherwise the server would end the transaction itself.
     return [(recheck.Recheck, "_while_locked", while_locked), (recheck, "_HELD_OVER", 2 * HELD)]
 
 
@@ -131,22 +133,22 @@ def _no_snapshot() -> list[Patch]:
 
 
 def _deletes_unseen() -> list[Patch]:
-    """Rows that were deleted are not looked at: as by a tool that takes from the log what is there yet."""
+    """Skip deleted rows, like a tool that checks only those rows from the binlog that still exist."""
     original = recheck.Recheck._read
 
     def read(self: Any, session: Any, keys: Any) -> Any:
         found = original(self, session, keys)
         if session is self._primary:
-            self._there = set(found)
+            self._on_primary = set(found)
             return found
-        return {key: value for key, value in found.items() if key in self._there}
+        return {key: value for key, value in found.items() if key in self._on_primary}
 
     return [(recheck.Recheck, "_read", read)]
 
 
 _FALSE = frozenset({"nothing_else", "verdicts", "steady"})
 MUTANTS: Mapping[str, Mutant] = {
-    "confirmed_at_once": Mutant("a difference counts when it was seen once", "clean", _FALSE, _at_once),
+    "confirmed_at_once": Mutant("a difference counts after a single observation", "clean", _FALSE, _at_once),
     "no_barrier": Mutant(
         "the replica is read without waiting for it",
         "delayed",
@@ -154,7 +156,7 @@ MUTANTS: Mapping[str, Mutant] = {
         _no_barrier,
     ),
     "one_way": Mutant(
-        "rows that only the replica has are not looked for", "planted", frozenset({"found", "verdicts"}), _one_way
+        "rows that only the replica has are ignored", "planted", frozenset({"found", "verdicts"}), _one_way
     ),
     "no_lengths": Mutant(
         "a digest with a separator, and no lengths",
@@ -164,19 +166,22 @@ MUTANTS: Mapping[str, Mutant] = {
     ),
     "no_nulls": Mutant("a digest that leaves NULL out", "collisions", frozenset({"found", "verdicts"}), _no_nulls),
     "reals_as_text": Mutant(
-        "FLOAT and DOUBLE as the text that is shown", "collisions", frozenset({"found"}), _reals_as_text
+        "FLOAT and DOUBLE are compared as displayed text", "collisions", frozenset({"found"}), _reals_as_text
     ),
     "xor_alone": Mutant(
-        "rows without a key by an exclusive or alone", "twins", frozenset({"found", "verdicts", "verdict"}), _xor_alone
+        "rows without a key are aggregated by XOR alone",
+        "twins",
+        frozenset({"found", "verdicts", "verdict"}),
+        _xor_alone,
     ),
     "standstill_unseen": Mutant(
-        "an applier that stands still is not seen",
+        "a stopped applier is not detected",
         "applier_stopped",
         _FALSE | {"servers", "verdict"},
         _standstill_unseen,
     ),
     "errant_unseen": Mutant(
-        "transactions of its own are not looked for",
+        "errant transactions are not detected",
         "errant",
         frozenset({"servers"}),
         lambda: [(preflight, "errant", lambda *_states: GtidSet())],
@@ -185,28 +190,28 @@ MUTANTS: Mapping[str, Mutant] = {
         f"a row stays locked for {HELD:g} s", "hot", frozenset({"waited", "verdicts", "nothing_else"}), _lock_kept
     ),
     "in_flight": Mutant(
-        "the first difference counts, and nobody waits for the replica",
+        "the first difference counts, without waiting for the replica",
         "paced",
         _FALSE,
         lambda: [*_at_once(), *_no_barrier()],
     ),
     "no_snapshot": Mutant(
-        "the primary's part of the snapshot is none",
+        "the primary is not read from a snapshot",
         "snapshot",
         frozenset({"found", "nothing_else", "verdicts"}),
         _no_snapshot,
     ),
     "no_watermark": Mutant(
-        "transactions that are open are not remembered",
+        "open transactions are not recorded",
         "long_transaction",
         frozenset({"found", "verdicts", "verdict"}),
         _no_watermark,
     ),
     "one_way_by_time": Mutant(
-        "only rows that the primary has are looked at", "recent", frozenset({"found", "verdicts"}), _one_way
+        "only rows that the primary has are compared", "recent", frozenset({"found", "verdicts"}), _one_way
     ),
     "deletes_unseen": Mutant(
-        "rows that the primary has no more are not looked at",
+        "rows deleted on the primary are not compared",
         "touched",
         frozenset({"found", "verdicts"}),
         _deletes_unseen,
@@ -222,7 +227,7 @@ MUTANTS: Mapping[str, Mutant] = {
 
 @contextmanager
 def applied(name: str) -> Iterator[None]:
-    """As long as this lasts the comparison is broken that way; not at all without a name."""
+    """Apply the named mutant for the duration of the block; none if the name is empty."""
     with ExitStack() as stack:
         for target, attribute, value in MUTANTS[name].patches() if name else ():
             stack.enter_context(mock.patch.object(target, attribute, value))

@@ -1,4 +1,4 @@
-"""The rounds as a page: report.json in, one self-contained HTML page out. Pure; the frame is that of the way back."""
+"""Render report.json of this drill as a self-contained HTML page in the rejoin drills' layout. Pure."""
 
 from __future__ import annotations
 
@@ -9,11 +9,12 @@ from drills.comeback import page as comeback
 from drills.programs import frame
 
 text, number = frame.text, frame.number
-_HEADLINE = "Is the replica really the same?"
+_HEADLINE = "Consistency check: planted differences"
 _FOOTER = (
-    "Made from report.json alone. Planted: with sql_log_bin off, on the first replica; nothing is done to the other."
-    " Whole tables are compared by the collection's own account, through TLS, in the place of the control host, while"
-    " clients write to the primary. A row counts as found with its exact key, kind and columns."
+    "Generated from report.json. Differences are planted with sql_log_bin off on the first replica; the "
+    "other is untouched. Whole tables are compared with the collection's account over TLS, in place of "
+    "the control host, while clients write to the primary. A row counts as found only with its exact "
+    "key, kind and columns."
 )
 
 
@@ -22,7 +23,7 @@ def render(report: Mapping[str, Any]) -> str:
 
 
 def _rounds(report: Mapping[str, Any]) -> str:
-    names = ("Planted", "Found", "Comparisons", "Seconds", "Rows", "One by one", "Turns of writers")
+    names = ("Planted", "Found", "Comparisons", "Seconds", "Rows", "Rechecked", "Writer iterations")
     head = "".join(f'<th class="number">{name}</th>' for name in names)
     rows = "".join(_round(one) for one in report["rounds"])
     return (
@@ -53,7 +54,7 @@ def _detail(one: Mapping[str, Any]) -> str:
     facts = one["facts"]
     checks = frame.checks((each["holds"], each["name"], each["said"]) for each in one["checks"])
     plants = frame.checks((each["found"], each["name"], each["identity"]) for each in facts.get("plants", ()))
-    said = "\n".join(
+    notable = "\n".join(
         f"{each['table']} on {each['replica']}, {each['mode']}: {each['verdict']} {each['code']}: {each['why']}"
         for each in facts.get("notable", ())
     )
@@ -62,5 +63,5 @@ def _detail(one: Mapping[str, Any]) -> str:
     where = f"planted on {facts['replica']}; primary {facts['primary']}" if facts.get("replica") else ""
     return (
         f"<details><summary>{text(one['case'].replace('_', ' '))}</summary><p>{text(where)}</p>"
-        f"{checks}{figures}{plants}<pre>{text(said)}</pre></details>"
+        f"{checks}{figures}{plants}<pre>{text(notable)}</pre></details>"
     )

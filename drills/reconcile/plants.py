@@ -1,5 +1,4 @@
-"""What is planted on a replica behind replication's back, as data: the statements, their undoing, and exactly what has
-to be reported of them. Pure."""
+"""Differences to plant on a replica outside replication: the statements, their undo, and the expected report. Pure."""
 
 from __future__ import annotations
 
@@ -35,21 +34,21 @@ from drills.reconcile.tables import (
 )
 
 Identity = tuple[str, ...]
-"""What a difference is known by: table, kind, key or row, columns, and how often it is there."""
+"""The identity of a difference: table, kind, key or row, columns, and number of occurrences."""
 
 NEW = 1_000_000
-"""The number of a row that nobody but the drill inserts."""
+"""A row number that only the drill inserts."""
 
 
 @dataclass(frozen=True)
 class Plant:
     """One difference. ``do`` and ``undo``: statements on the replica.
 
-    :param key: as it has to be told; of a table without a key: the whole row.
-    :param columns: that have to be told (``value``).
-    :param times: how often the row is there on the primary, and on the replica (``count``).
-    :param before: on the primary, before anything is planted.
-    :param modes: that have to find it.
+    :param key: the key that must be reported; the whole row for a table without a key.
+    :param columns: the columns that must be reported (``value``).
+    :param times: the row's occurrences on the primary and on the replica (``count``).
+    :param before: statements on the primary before anything is planted.
+    :param modes: the modes that must find it.
     """
 
     name: str
@@ -76,7 +75,7 @@ def identity(
     times: tuple[int, int] = (0, 0),
 ) -> Identity:
     named = ", ".join(f"{name}={'NULL' if value is None else repr(value)}" for name, value in sorted(key.items()))
-    often = f"{times[0]} there, {times[1]} here" if kind == COUNT else ""
+    often = f"{times[0]} on the primary, {times[1]} on the replica" if kind == COUNT else ""
     return (table, kind, named, ", ".join(sorted(columns)), often)
 
 
@@ -101,7 +100,7 @@ def _update(table: Table, key: Mapping[str, str], change: Mapping[str, str]) -> 
 def changed(
     table: Table,
     number: int,
-    told: Mapping[str, str],
+    reported_key: Mapping[str, str],
     change: Mapping[str, str],
     *,
     also: tuple[str, ...] = (),
@@ -109,10 +108,10 @@ def changed(
     row: Mapping[str, str] | None = None,
     rewritten: bool = False,
 ) -> Plant:
-    """A row has another value.
+    """Return a difference in a row's values.
 
-    :param row: what it is on the primary, if not what its number says.
-    :param rewritten: by DELETE and INSERT, where the server takes the two values for the same.
+    :param row: the row on the primary, if it differs from the one derived from its number.
+    :param rewritten: use DELETE and INSERT, because the server considers the two values equal.
     """
     key = table.key_of(number)
     original = table.row(number) if row is None else row
@@ -122,22 +121,26 @@ def changed(
         table.name,
         VALUE,
         (_delete(table, key), _insert(table, {**original, **change})) if rewritten else (_update(table, key, change),),
-        # The whole row again: what was written is what its number says, whatever was there meanwhile.
+        # Rewrite the whole row, so that it has its original values whatever happened meanwhile.
         (_delete(table, key), _insert(table, original)),
-        told,
+        reported_key,
         (*change, *also),
         before=(_update(table, key, before),) if before else (),
     )
 
 
-def removed(table: Table, number: int, told: Mapping[str, str]) -> Plant:
+def removed(table: Table, number: int, reported_key: Mapping[str, str]) -> Plant:
     key = table.key_of(number)
-    return Plant("DELETE", table.name, MISSING, (_delete(table, key),), (_insert(table, table.row(number)),), told)
+    return Plant(
+        "DELETE", table.name, MISSING, (_delete(table, key),), (_insert(table, table.row(number)),), reported_key
+    )
 
 
-def added(table: Table, number: int, told: Mapping[str, str]) -> Plant:
+def added(table: Table, number: int, reported_key: Mapping[str, str]) -> Plant:
     key = table.key_of(number)
-    return Plant("INSERT", table.name, EXTRA, (_insert(table, table.row(number)),), (_delete(table, key),), told)
+    return Plant(
+        "INSERT", table.name, EXTRA, (_insert(table, table.row(number)),), (_delete(table, key),), reported_key
+    )
 
 
 def _ledger(number: int) -> dict[str, str]:
@@ -179,7 +182,7 @@ PLANTED: tuple[Plant, ...] = (
     removed(WIDE, 390, _id(390)),
     added(WIDE, NEW, _id(NEW)),
     Plant(
-        "INSERT of a row that is there already",
+        "INSERT of a duplicate row",
         KEYLESS.name,
         COUNT,
         (f"INSERT INTO {_K} SELECT 10, 'b10', NULL",),
@@ -199,15 +202,14 @@ PLANTED: tuple[Plant, ...] = (
 )
 
 
-# --- pairs that others take for the same -----------------------------------------------------------------------------
+# --- pairs of values that weak checksums consider equal --------------------------------------------------------------
 @dataclass(frozen=True)
 class Pair:
-    """SQL of the columns of ``pairs``: on the primary, and what the replica's are changed to, by an UPDATE, or where
-    UPDATE sees no difference ``rewritten``."""
+    """SQL values for ``pairs`` on the primary and on the replica. ``rewritten``: UPDATE would see no difference."""
 
     name: str
-    there: Mapping[str, str]
-    here: Mapping[str, str]
+    on_primary: Mapping[str, str]
+    on_replica: Mapping[str, str]
     rewritten: bool = False
 
 
@@ -246,15 +248,15 @@ COLLISIONS: tuple[Plant, ...] = (
             PAIRS,
             RESTS * place,
             _id(RESTS * place),
-            each.here,
+            each.on_replica,
             name=each.name,
-            row={**PAIRS.row(RESTS * place), **each.there},
+            row={**PAIRS.row(RESTS * place), **each.on_primary},
             rewritten=each.rewritten,
         )
         for place, each in enumerate(PAIRS_OF_VALUES, 1)
     ),
     Plant(
-        "a row twice, without a key",
+        "a duplicate row, without a key",
         KEYLESS.name,
         COUNT,
         (f"INSERT INTO {_K} SELECT 10, 'b10', NULL",),
@@ -264,10 +266,10 @@ COLLISIONS: tuple[Plant, ...] = (
     ),
 )
 
-# Rows that are there twice cancel each other in an exclusive or, on both sides: no number of rows, no such sum differs.
+# Duplicate rows cancel out in an XOR on both sides, so neither the row count nor the XOR differs.
 TWINS: tuple[Plant, ...] = (
     Plant(
-        "twins for other twins, without a key",
+        "duplicate rows replaced by other duplicates, without a key",
         KEYLESS.name,
         COUNT,
         (f"UPDATE {_K} SET b = 'other' WHERE a = 1000",),
@@ -277,7 +279,7 @@ TWINS: tuple[Plant, ...] = (
         before=(f"INSERT INTO {_K} VALUES (1000, 'twin', NULL), (1000, 'twin', NULL)",),
     ),
     Plant(
-        "and what they are instead",
+        "the duplicates that replaced them",
         KEYLESS.name,
         COUNT,
         (),
@@ -288,10 +290,10 @@ TWINS: tuple[Plant, ...] = (
 )
 
 
-# --- rows that were written lately ---------------------------------------------------------------------------------
+# --- recently written rows -------------------------------------------------------------------------------------------
 _A = ACCOUNT.full_name
 _BY_TIME = (WHOLE, RECENT_TIME)
-# All of one statement have the same date, so that it can be written again.
+# All rows of one statement get the same timestamp, so it can be restored from another row.
 _LATELY = f"(SELECT a.last_modify_date FROM {_A} a WHERE a.id = 110)"
 _WRITTEN_LATELY = f"UPDATE {_A} SET last_modify_date = NOW(6) - INTERVAL 60 SECOND WHERE id IN (110, 120, 130, 140)"
 
@@ -308,7 +310,7 @@ RECENT: tuple[Plant, ...] = (
         modes=_BY_TIME,
     ),
     Plant(
-        "an UPDATE of a minute ago was lost, and with it the date",
+        "an UPDATE of a minute ago was lost, including its timestamp",
         ACCOUNT.name,
         VALUE,
         (f"UPDATE {_A} SET owner = 'as before', last_modify_date = '2026-01-01' WHERE id = 130",),
@@ -340,11 +342,11 @@ RECENT: tuple[Plant, ...] = (
     ),
 )
 
-# What a transaction writes that is open for long has the date of its statement, not of its commit.
+# Rows written by a long transaction have the timestamp of the statement, not of the commit.
 OPEN = (f"UPDATE {_A} SET balance = balance + 1, last_modify_date = NOW(6) WHERE id = 150",)
 LOST_LATER: tuple[Plant, ...] = (
     Plant(
-        "what the long transaction wrote was lost; its date is of before the last run",
+        "the long transaction's change was lost; its timestamp is before the last run",
         ACCOUNT.name,
         VALUE,
         (f"UPDATE {_A} SET balance = balance - 1 WHERE id = 150",),
@@ -356,7 +358,7 @@ LOST_LATER: tuple[Plant, ...] = (
 )
 
 _BY_LOG = (WHOLE, RECENT_BINLOG)
-# In a file of its own: of a table that the same file creates, the log does not tell which rows.
+# Use a new binlog file: for a table created in the same file, the binlog does not identify the changed rows.
 _NEXT_FILE = "FLUSH BINARY LOGS"
 TOUCHED: tuple[Plant, ...] = (
     Plant(
@@ -393,10 +395,10 @@ TOUCHED: tuple[Plant, ...] = (
 )
 
 
-# --- tables that are not the same ------------------------------------------------------------------------------------
+# --- schema differences ----------------------------------------------------------------------------------------------
 @dataclass(frozen=True)
 class Shape:
-    """A table that is another one on the replica. ``code``: of the verdict; ``column``: that has to be named."""
+    """A schema difference on the replica. ``code``: the verdict's code. ``column``: the column that must be named."""
 
     name: str
     table: str

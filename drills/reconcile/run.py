@@ -1,4 +1,4 @@
-"""The drill: its cases one after the other, and everything compared in the end; a report at the end, and after each."""
+"""Run the cases in turn, then compare everything. The report is updated after each case."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import Any
 
 from drills.comeback import report
 from drills.comeback.judge import trouble
-from drills.comeback.stage import TROUBLE, told
+from drills.comeback.stage import RUN_ERRORS, log_round
 from drills.reconcile import cases, judge, page
 from drills.reconcile.cases import CASES, Options
 from drills.reconcile.mutants import MUTANTS
@@ -22,31 +22,34 @@ from harness.progress import say
 
 NAME = "reconcile"
 DESCRIPTION = (
-    "Differences planted on a replica behind replication's back while an application writes: all of them found, by"
-    " their keys, and nothing else reported"
+    "Differences are planted on a replica outside replication while an application writes: all are found "
+    "by key, and nothing else is reported"
 )
 AFTERWARDS = "afterwards"
-_AFTERWARDS_SAID = "every table of every schema, with nobody writing: the replicas are what the primary is"
+_AFTERWARDS_DESCRIPTION = "every table of every schema, with no writes in progress: the replicas match the primary"
 
 
 def run(cluster: Cluster, names: Sequence[str], options: Options, mutant: str = "") -> int:
-    """:param names: cases; empty: all, or with a mutant the one that has to notice it.
-    :returns: an exit status: 0 when everything holds.
+    """Run the drill and return the exit status: 0 if all checks pass.
+
+    :param names: the cases. If empty, all cases, or the one that must detect the mutant.
     """
     asked = list(names or ([MUTANTS[mutant].case] if mutant else CASES))
     rounds: list[dict[str, Any]] = []
     found: dict[str, Any] = {"checks": [], "verdict": "fail"}
     began_at = time.time()
     version = cluster.primary().version
-    say(f"{NAME}: {', '.join(asked)}" + (f"; with the mutant {mutant}: {MUTANTS[mutant].said}" if mutant else ""))
+    say(
+        f"{NAME}: {', '.join(asked)}" + (f"; with the mutant {mutant}: {MUTANTS[mutant].description}" if mutant else "")
+    )
     with manager.kept_out(cluster):
         for name in (*asked, AFTERWARDS):
             if name == AFTERWARDS:
-                rounds.append(_one(name, _AFTERWARDS_SAID, functools.partial(_everything, cluster)))
+                rounds.append(_one(name, _AFTERWARDS_DESCRIPTION, functools.partial(_everything, cluster)))
             else:
                 go = functools.partial(_case, cluster, name, options, mutant)
-                rounds.append(_one(name, CASES[name].said, go))
-            told(rounds[-1])
+                rounds.append(_one(name, CASES[name].description, go))
+            log_round(rounds[-1])
             found = report.document(
                 rounds,
                 scenario=NAME,
@@ -62,7 +65,7 @@ def run(cluster: Cluster, names: Sequence[str], options: Options, mutant: str = 
             )
             report.write(found, RESULTS, page.render)
     for one in found["checks"]:
-        say(f"{'holds ' if one['holds'] else 'BROKEN'} {one['name']}: {one['said'][:400]}")
+        say(f"{'ok  ' if one['holds'] else 'FAIL'} {one['name']}: {one['said'][:400]}")
     say(f"{found['verdict']}; written: {RESULTS / 'report.json'} and report.html")
     return 0 if found["verdict"] == "pass" else 1
 
@@ -83,18 +86,18 @@ def _everything(cluster: Cluster) -> dict[str, Any]:
     return {"checks": [judge.restored(whole)], "facts": facts}
 
 
-def _one(name: str, said: str, go: Callable[[], dict[str, Any]]) -> dict[str, Any]:
+def _one(name: str, description: str, go: Callable[[], dict[str, Any]]) -> dict[str, Any]:
     began = time.monotonic()
     with Watch() as watch:
         try:
             found = go()
-        except TROUBLE as error:
+        except RUN_ERRORS as error:
             evidence = getattr(error, "evidence", None)
             why = f"{type(error).__name__}: {error}" + (f" {str(evidence)[:2000]}" if evidence else "")
             found = {"checks": [trouble(why)], "facts": {}}
     return {
         "case": name,
-        "said": said,
+        "said": description,
         "seconds": round(time.monotonic() - began, 1),
         "condition": watch.condition.as_dict(),
         **found,

@@ -1,4 +1,4 @@
-"""The cluster of one case: the application's tables, what is done to a replica behind its back, the comparison."""
+"""The steps of one case: the application's tables, changes to a replica outside replication, and the check."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from unittest import mock
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import recheck
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency import run as comparing
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.findings import SNAPSHOT, WHOLE
-from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.prepare import Wish
+from ansible_collections.lossless.mysql_ha.plugins.module_utils.consistency.recent.prepare import RecentOptions
 from ansible_collections.lossless.mysql_ha.plugins.module_utils.rows.confirmation import ROW_PAUSES
 
 from drills.comeback import clients
@@ -23,13 +23,12 @@ from harness.cluster import Cluster
 CAUGHT_UP_WITHIN = 120.0
 _BEHIND_WITHIN = 30.0
 LIMITS = comparing.Limits()
-RECENT = Wish()
-_LOOK_AGAIN = 0.1
+RECENT = RecentOptions()
+_POLL_INTERVAL = 0.1
 
 
 class Stage:
-    """``replica``: the one that something is done to; ``others``: those to which nothing is. ``locks``: seconds for
-    which rows were looked at under a lock, in all comparisons."""
+    """One case. ``replica`` is modified, ``others`` are not. ``locks``: the seconds of each row lock, in all checks."""
 
     def __init__(self, cluster: Cluster, mutant: str = "") -> None:
         self.cluster = cluster
@@ -44,7 +43,7 @@ class Stage:
 
     # --- the application's tables ------------------------------------------------------------------------------------
     def prepare(self, more: Sequence[str] = ()) -> None:
-        """All tables on all servers. ``more``: statements on the primary after that."""
+        """Create all tables on all servers. ``more``: statements to run on the primary afterwards."""
         with clients.cursor(self.socket(self.primary)) as cursor:
             vectors = not cursor.connection.get_server_info().startswith("8.")
             for statement in (*tables.prepare(vectors=vectors), *more):
@@ -52,7 +51,7 @@ class Stage:
         self.caught_up()
 
     def caught_up(self) -> None:
-        """:raises DrillError: a replica is late."""
+        """Wait for the replicas to catch up, or raise DrillError."""
         with clients.cursor(self.socket(self.primary)) as cursor:
             cursor.execute("SELECT REPLACE(@@GLOBAL.gtid_executed, '\\n', '') AS gtids")
             gtids = str(cursor.fetchone()["gtids"])
@@ -63,7 +62,7 @@ class Stage:
                     raise DrillError(f"{name} did not catch up within {CAUGHT_UP_WITHIN:g} s")
 
     def clean(self) -> None:
-        """Whatever happened: the replica replicates as before, and nothing of the drill's stays."""
+        """Restore the replica's replication and drop the drill's schema, whatever happened."""
         with clients.cursor(self.socket(self.replica)) as cursor:
             cursor.execute("SET GLOBAL read_only = ON")
             cursor.execute("SET GLOBAL super_read_only = ON")
@@ -73,9 +72,9 @@ class Stage:
         self.caught_up()
 
     def clone(self) -> None:
-        """The replica, which has transactions of its own: what only it has goes.
+        """Clone the replica, which discards its errant transactions.
 
-        A cluster that has tables without a key is not converged.
+        Tables without a key are dropped first, because convergence refuses a cluster that has any.
         """
         with clients.cursor(self.socket(self.primary)) as cursor:
             for table in tables.TABLES:
@@ -83,11 +82,11 @@ class Stage:
                     cursor.execute(f"DROP TABLE {table.full_name}")
         self.cluster.mend()
 
-    # --- behind replication's back -----------------------------------------------------------------------------------
-    def behind_its_back(self, statements: Sequence[str], *, logged: bool = False) -> None:
-        """On the replica. ``logged``: as a transaction of its own, with a GTID that nobody else has.
+    # --- changes outside replication ---------------------------------------------------------------------------------
+    def change_replica(self, statements: Sequence[str], *, logged: bool = False) -> None:
+        """Run statements on the replica. ``logged``: as an errant transaction with its own GTID.
 
-        Each statement has to change something: otherwise nothing was planted.
+        Each statement must change a row; otherwise nothing was planted.
         """
         with clients.cursor(self.socket(self.replica)) as cursor:
             cursor.execute("SET GLOBAL super_read_only = OFF")
@@ -96,13 +95,13 @@ class Stage:
                 for statement in statements:
                     rows = cursor.execute(statement)
                     if not rows and statement.startswith(("INSERT", "UPDATE", "DELETE")):
-                        raise DrillError(f"{self.replica}: nothing was changed by {statement}")
+                        raise DrillError(f"{self.replica}: no row was changed by {statement}")
             finally:
                 cursor.execute("SET GLOBAL super_read_only = ON")
 
     @contextmanager
     def delayed(self, seconds: int) -> Iterator[None]:
-        """The replica applies that much later."""
+        """Delay the replica's applier by that many seconds."""
         self._delay(seconds)
         try:
             yield
@@ -117,7 +116,7 @@ class Stage:
 
     @contextmanager
     def open_transaction(self, statements: Sequence[str]) -> Iterator[None]:
-        """On the primary; it is committed when this ends."""
+        """Keep a transaction open on the primary, and commit it when the block ends."""
         with clients.cursor(self.socket(self.primary)) as cursor:
             cursor.execute("BEGIN")
             for statement in statements:
@@ -127,12 +126,12 @@ class Stage:
 
     @property
     def binlog_index(self) -> str:
-        """The primary's, as this machine sees it."""
+        """Return the path of the primary's binlog index as seen from this machine."""
         return f"/proc/{self.cluster.hosts.pid(self.primary)}/root/var/lib/mysql/binlog.index"
 
     @contextmanager
     def applier_stopped(self) -> Iterator[None]:
-        """The replica receives, and applies nothing; until it lacks something."""
+        """Stop the replica's applier, and wait until it has unapplied transactions."""
         with clients.cursor(self.socket(self.replica)) as cursor:
             cursor.execute("STOP REPLICA SQL_THREAD")
         try:
@@ -153,10 +152,10 @@ class Stage:
                 if any(row["waiting"] for row in cursor.fetchall()):
                     return
             if time.monotonic() > ends:
-                raise DrillError(f"{self.replica} lacks nothing, though its applier stands still")
-            time.sleep(_LOOK_AGAIN)
+                raise DrillError(f"{self.replica} has no unapplied transactions although its applier is stopped")
+            time.sleep(_POLL_INTERVAL)
 
-    # --- the comparison ----------------------------------------------------------------------------------------------
+    # --- the consistency check ---------------------------------------------------------------------------------------
     def compare(
         self,
         modes: Sequence[str] = (WHOLE,),
@@ -165,12 +164,12 @@ class Stage:
         limits: comparing.Limits = LIMITS,
         assertions: Sequence[Mapping[str, Any]] = (),
         rounds: int = len(ROW_PAUSES),
-        recent: Wish = RECENT,
+        recent: RecentOptions = RECENT,
         state_directory: str = "",
     ) -> dict[str, Any]:
-        """The report; with the mutant, if there is one.
+        """Run the check, with the mutant if there is one, and return the report.
 
-        :param rounds: in which a row may come to rest; whatever has not is locked, where there are fewer, sooner.
+        :param rounds: recheck rounds before a changing row is locked. With fewer rounds it is locked sooner.
         """
         fewer = mock.patch.object(recheck, "ROW_PAUSES", ROW_PAUSES[:rounds])
         with mutants.applied(self.mutant), self._locks_timed(), fewer:
@@ -186,7 +185,7 @@ class Stage:
             )
 
     def truth(self, include: Sequence[str] = (SCHEMA,)) -> dict[str, Any]:
-        """The report of a comparison that nothing breaks."""
+        """Run the check without a mutant and return the report."""
         return comparing.run(self._request((WHOLE,), include))
 
     def _request(self, modes: Sequence[str], include: Sequence[str], **more: Any) -> comparing.Request:
@@ -205,7 +204,7 @@ class Stage:
 
     @contextmanager
     def _locks_timed(self) -> Iterator[None]:
-        """A stopwatch around each row that is looked at under a lock."""
+        """Time each row comparison under a lock."""
         original = recheck.Recheck._locked
 
         def locked(asking: recheck.Recheck, key: Any) -> Any:

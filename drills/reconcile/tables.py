@@ -1,8 +1,8 @@
-"""The application's tables, and what each row of them holds: a function of its number. Pure.
+"""The application's tables. The values of each row are a function of its number. Pure.
 
-Who may change a row follows from its number: the multiples of ``RESTS`` rest, and are the drill's own; those that leave
-``LONG`` are the long transaction's; all others are the writers'. So nobody overwrites what was planted, and no applier
-meets a row that is not there.
+The number also decides who may change the row: multiples of ``RESTS`` are static and reserved for the drill, those with
+the remainder ``LONG`` belong to the long transaction, and all others to the writers. So no client overwrites a planted
+difference, and no applier hits a missing row.
 """
 
 from __future__ import annotations
@@ -17,14 +17,15 @@ _ROWS = 400
 _FEW = 60
 _DATE = "TIMESTAMP'2026-01-01 00:00:00' + INTERVAL {n} SECOND"
 _VECTOR, _TO_VECTOR = "VECTOR(3)", "/*!90000 STRING_TO_VECTOR */"
-"""Since MySQL 9; before, the column holds the text."""
+"""Available since MySQL 9. On earlier versions the column holds the text."""
 
 
 @dataclass(frozen=True)
 class Table:
-    """``definition``: what stands between the brackets. ``options``: after them. ``values``: SQL of each column, with
-    ``{n}`` for the row's number. ``key``: columns of the primary key. ``busy``: the writers change it. ``dated``: an
-    index reads the date of its rows' last change."""
+    """A table. ``definition``: the SQL in parentheses. ``options``: the SQL after them. ``values``: SQL for each
+    column, with ``{n}`` for the row number. ``key``: the primary key columns. ``busy``: the writers change it.
+    ``dated``: it has an index on the last modification time.
+    """
 
     name: str
     definition: str
@@ -47,7 +48,7 @@ class Table:
         return self._insert(1, self.rows)
 
     def grow(self, rows: int) -> str:
-        """So many rows more."""
+        """Return an INSERT of that many additional rows."""
         return self._insert(self.rows + 1, self.rows + rows)
 
     def _insert(self, first: int, last: int) -> str:
@@ -59,17 +60,17 @@ class Table:
         )
 
     def row(self, number: int) -> dict[str, str]:
-        """SQL of each column of one row."""
+        """Return the SQL value of each column of one row."""
         return {name: value.format(n=number) for name, value in self.values.items()}
 
     def key_of(self, number: int) -> dict[str, str]:
-        """SQL of each column of its key."""
+        """Return the SQL value of each key column of one row."""
         return {name: self.values[name].format(n=number) for name in self.key}
 
 
 @dataclass(frozen=True)
 class Column:
-    """Of the table with every type. ``other``: what it is changed to."""
+    """A column of the table with every type. ``other``: the value that it is changed to."""
 
     name: str
     type: str
@@ -112,7 +113,7 @@ EVERY_TYPE = (
     Column("hi", "INT INVISIBLE", "{n}", "hi + 1"),
 )
 FOLLOWS = {"hi": "gs"}
-"""A stored generated column changes with the one that it is made of."""
+"""A stored generated column changes with its base column."""
 
 ACCOUNT = Table(
     "account",
@@ -198,12 +199,12 @@ SHAPES = {
     for name, definition in _SHAPES.items()
 }
 TABLES = (ACCOUNT, LEDGER, PAYMENT, WIDE, STREAM, HOT, PAIRS, KEYLESS, KEYLESS_BUSY, *SHAPES.values())
-RESTLESS = frozenset({HOT.name, KEYLESS_BUSY.name})
+ALWAYS_CHANGING = frozenset({HOT.name, KEYLESS_BUSY.name})
 """Tables that may keep changing faster than they can be compared."""
 
 
 def prepare(*, vectors: bool = True) -> list[str]:
-    """All tables, filled."""
+    """Return the statements that create and fill all tables."""
     made = [
         f"DROP DATABASE IF EXISTS {SCHEMA}",
         f"CREATE DATABASE {SCHEMA}",

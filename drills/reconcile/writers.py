@@ -1,4 +1,4 @@
-"""The application: clients that write to the primary all the time, each in its own part of the tables."""
+"""The application: clients that write to the primary continuously, each to its own part of the tables."""
 
 from __future__ import annotations
 
@@ -20,23 +20,23 @@ from drills.reconcile.tables import LONG, RESTS, SCHEMA
 _JOIN_WITHIN = 60.0
 _UNDER_WAY_WITHIN = 60.0
 _KEPT = 200
-"""Rows that an inserting client leaves; older ones it deletes."""
+"""Rows that an inserting client keeps; it deletes older ones."""
 HOT_PAUSE = 0.01
-"""A row that is updated 100 times a second, where a commit does not take longer."""
+"""Interval for 100 updates a second, provided that a commit takes no longer."""
 _PAUSE = 0.1
 _FIRST = 10_000
 """Numbers of rows that writers insert start here."""
 
 
 class Row:
-    """What a client of its own remembers: its chance, and how many turns it had."""
+    """The state of one client: its random generator and its iteration count."""
 
     def __init__(self, seed: int) -> None:
         self.chance = random.Random(seed)
         self.turn = 0
 
     def existing(self, rows: int = 400) -> int:
-        """The number of a row that writers may change."""
+        """Return the number of a row that writers may change."""
         while True:
             number = self.chance.randint(1, rows)
             if number % RESTS not in (0, LONG):
@@ -44,7 +44,7 @@ class Row:
 
     @property
     def new(self) -> int:
-        """The number of the row that this turn inserts: not one that rests."""
+        """Return the number of the row that this iteration inserts, never that of a static row."""
         return _FIRST + self.turn * RESTS + 1
 
     @property
@@ -53,11 +53,11 @@ class Row:
 
 
 Work = Callable[[Any, Row], None]
-"""One turn: statements on a cursor, all of them committed."""
+"""One iteration: statements on a cursor, all committed."""
 
 
 def _accounts(cursor: Any, row: Row) -> None:
-    """Money goes from one account to another; always in the order of their numbers, so that nobody waits in a ring."""
+    """Update two accounts, always in id order to avoid deadlocks."""
     low, high = sorted((row.existing(), row.existing()))
     cursor.execute("BEGIN")
     for number, amount in ((low, 1), (high, 2)):
@@ -83,7 +83,7 @@ def _ledger(cursor: Any, row: Row) -> None:
 
 
 def _payments(cursor: Any, row: Row) -> None:
-    """Rows come, change their partition, and go."""
+    """Insert a row, move one to another partition, and delete one."""
     table = f"{SCHEMA}.payment"
     cursor.execute(f"INSERT INTO {table} VALUES (%s, '2026-01-15' + INTERVAL %s DAY, 5)", (row.new, row.turn % 300))
     cursor.execute(
@@ -118,7 +118,7 @@ def _keyless(cursor: Any, row: Row) -> None:
 
 
 def _hot(number: int) -> Work:
-    """One row, always the same."""
+    """Return work that always updates the same row."""
 
     def work(cursor: Any, row: Row) -> None:
         cursor.execute(
@@ -130,7 +130,7 @@ def _hot(number: int) -> Work:
 
 @dataclass(frozen=True)
 class Client:
-    """``pause``: seconds from the beginning of a turn to that of the next."""
+    """A client. ``pause``: seconds between the starts of two iterations."""
 
     work: Work
     pause: float = _PAUSE
@@ -148,7 +148,7 @@ CLIENTS: Mapping[str, Client] = {
     "hot": Client(_hot(1), HOT_PAUSE),
 }
 HAMMERS: Mapping[str, Client] = {f"hammer {number}": Client(_hot(number), 0.0) for number in (2, 3, 4)}
-"""Rows that are updated as fast as a client can: sooner or later one has to be looked at under a lock."""
+"""Rows that are updated as fast as possible, so that one must eventually be compared under a lock."""
 
 
 PACED: Mapping[str, Client] = {f"row {number}": Client(_hot(number), HOT_PAUSE) for number in (1, 2)}
@@ -158,12 +158,12 @@ STORM: Mapping[str, Client] = {
     name: Client(work, 0.02)
     for name, work in (("storm of accounts", _accounts), ("storm of wide rows", _wide), ("storm of pairs", _pairs))
 }
-"""Many more rows in flight than the usual clients make."""
+"""Heavy load: many more rows in flight than with the usual clients."""
 
 
 @dataclass
-class Told:
-    """Of one client, since the last ``mark``: turns, and the longest in seconds."""
+class ClientStats:
+    """Statistics of one client since the last ``mark``: iterations, and the longest one in seconds."""
 
     turns: int = 0
     longest: float = 0.0
@@ -171,18 +171,18 @@ class Told:
 
 @dataclass
 class Writers:
-    """What the clients say. ``errors``: of clients that ended because of one."""
+    """Statistics of all clients. ``errors``: the errors that ended clients."""
 
-    told: dict[str, Told] = field(default_factory=dict)
+    stats: dict[str, ClientStats] = field(default_factory=dict)
     errors: list[str] = field(default_factory=list)
     began: float = field(default_factory=time.monotonic)
     _news: threading.Condition = field(default_factory=threading.Condition)
 
-    def tell(self, name: str, seconds: float) -> None:
+    def record(self, name: str, seconds: float) -> None:
         with self._news:
-            told = self.told.setdefault(name, Told())
-            told.turns += 1
-            told.longest = max(told.longest, seconds)
+            stats = self.stats.setdefault(name, ClientStats())
+            stats.turns += 1
+            stats.longest = max(stats.longest, seconds)
             self._news.notify_all()
 
     def ended(self, name: str, error: Exception) -> None:
@@ -191,13 +191,13 @@ class Writers:
             self._news.notify_all()
 
     def until(self, names: Collection[str], *, turns: int = 1, within: float = _UNDER_WAY_WITHIN) -> None:
-        """Until each of these has had so many turns since the last ``mark``.
+        """Wait until each named client has done ``turns`` iterations since the last ``mark``.
 
-        :raises DrillError: a client ended, or not within so many seconds.
+        :raises DrillError: a client ended, or the wait timed out.
         """
 
         def late() -> list[str]:
-            return [name for name in names if name not in self.told or self.told[name].turns < turns]
+            return [name for name in names if name not in self.stats or self.stats[name].turns < turns]
 
         with self._news:
             self._news.wait_for(lambda: self.errors or not late(), within)
@@ -205,25 +205,25 @@ class Writers:
                 why = "; ".join(self.errors) or f"not within {within:g} s: {', '.join(late())}"
                 raise DrillError(f"the clients do not write: {why}")
 
-    def mark(self) -> dict[str, Told]:
-        """What was told until now; everything begins again."""
+    def mark(self) -> dict[str, ClientStats]:
+        """Return the statistics so far and reset them."""
         with self._news:
-            found, self.told, self.began = self.told, {}, time.monotonic()
+            found, self.stats, self.began = self.stats, {}, time.monotonic()
             return found
 
 
 @contextmanager
-def writing(socket: str, everybody: Mapping[str, Client], *, long: float = 20.0) -> Iterator[Writers]:
-    """Everybody writes as long as this lasts.
+def writing(socket: str, all_clients: Mapping[str, Client], *, long: float = 20.0) -> Iterator[Writers]:
+    """Run all clients for the duration of the block.
 
-    :param long: seconds for which a transaction stays open; its rows carry the date at which it began.
+    :param long: seconds for which the long transaction stays open. Its rows carry its start time.
     :raises DrillError: a client did not end.
     """
     stop = threading.Event()
     writers = Writers()
     work: dict[str, Callable[[], None]] = {
         name: partial(_write, writers, name, socket, each, seed, stop)
-        for seed, (name, each) in enumerate(everybody.items())
+        for seed, (name, each) in enumerate(all_clients.items())
     }
     work["long"] = partial(_long, socket, long, stop)
     threads = [threading.Thread(target=_guarded, args=(writers, *each), daemon=True) for each in work.items()]
@@ -254,9 +254,9 @@ def _write(writers: Writers, name: str, socket: str, client: Client, seed: int, 
             began = time.monotonic()
             client.work(cursor, row)
             ended = time.monotonic()
-            writers.tell(name, ended - began)
+            writers.record(name, ended - began)
             row.turn += 1
-            # Late turns are made up for, but for those that are more than a second late.
+            # Make up for late iterations, unless they are more than a second late.
             due = max(due + client.pause, ended - 1.0)
             stop.wait(max(0.0, due - ended))
 

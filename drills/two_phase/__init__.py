@@ -1,1 +1,1 @@
-"""The drill ``two_phase_commit``: kill -9 under load, and the rows equal a replay of the binary log. See run.py."""
+"""The drill ``two_phase_commit``: after kill -9 under load, the rows must equal a binlog replay. See run.py."""

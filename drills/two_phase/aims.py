@@ -1,4 +1,4 @@
-"""Instants at which the server is killed: some anywhere under load, some aimed at a stage of a commit."""
+"""When to kill the server: at a random time under load, or aimed at a stage of a commit."""
 
 from __future__ import annotations
 
@@ -16,22 +16,22 @@ import pymysql
 
 from drills.errors import DrillError
 from drills.two_phase import load
-from drills.two_phase.clients import Client, Doing
+from drills.two_phase.clients import BackgroundStatements, Client
 from harness.side_server import STATEMENT_SECONDS, Server
 
 UNDER_LOAD, NO_ACKNOWLEDGER, WRITING = "under_load", "no_acknowledger", "while_the_log_is_written"
 ALTERING, ROTATING, RECOVERING = "while_a_table_is_altered", "while_the_log_is_rotated", "again_while_it_recovers"
 
 SAID = {
-    UNDER_LOAD: "anywhere",
-    NO_ACKNOWLEDGER: "commits wait for an acknowledgement that nobody gives: in the binary log, not in the engine",
-    WRITING: "a large transaction is being copied into the binary log",
+    UNDER_LOAD: "at a random time",
+    NO_ACKNOWLEDGER: "commits wait for an acknowledgement that never comes: in the binlog, not committed in the engine",
+    WRITING: "a large transaction is being copied into the binlog",
     ALTERING: "a table that all clients write to is being altered",
-    ROTATING: "the binary log is rotated again and again",
-    RECOVERING: "anywhere, and once more while it recovers from that",
+    ROTATING: "the binlog is rotated repeatedly",
+    RECOVERING: "at a random time, and again during crash recovery",
 }
 _SHARES = {UNDER_LOAD: 18, WRITING: 9, NO_ACKNOWLEDGER: 8, ALTERING: 6, RECOVERING: 5, ROTATING: 4}
-"""Of fifty."""
+"""Shares out of fifty."""
 
 _WAITS = "Waiting for semi-sync ACK%"
 _SOON = 30.0
@@ -39,8 +39,9 @@ _SOON = 30.0
 
 @dataclass(frozen=True)
 class Instant:
-    """When, drawn from a seed. ``load``: seconds of load before; ``delay``: seconds from what is aimed at to the kill;
-    ``share``: of what is being written; ``rows``: of the large transaction."""
+    """A kill time, drawn from a seed. ``load``: seconds of load before it. ``delay``: seconds from the targeted stage
+    to the kill. ``share``: the fraction of the large transaction to wait for. ``rows``: that transaction's rows.
+    """
 
     number: int
     seed: int
@@ -55,7 +56,7 @@ class Instant:
 
 
 def seed_of(session: int, number: int, aim: str) -> int:
-    """The seed of one round. Its aim can be read from it, so that one number replays a round."""
+    """Return the seed of one round. It encodes the aim, so that one number replays the round."""
     names = list(SAID)
     return random.Random(f"{session} {number}").randrange(1 << 28) * len(names) + names.index(aim)
 
@@ -66,7 +67,7 @@ def aim_of(seed: int) -> str:
 
 
 def order(session: int, rounds: int) -> list[str]:
-    """The aims of so many rounds: each by its share, the order at random. With six rounds or more all of them occur."""
+    """Return the aims of the rounds, weighted by share, in random order. With six rounds or more, all aims occur."""
     weighted = [aim for aim, share in _SHARES.items() for _each in range(share)]
     chance = random.Random(session)
     chance.shuffle(weighted)
@@ -91,10 +92,10 @@ def draw(number: int, seed: int) -> Instant:
     )
 
 
-def strike(server: Server, pid: int, instant: Instant, clients: Sequence[Client]) -> dict[str, Any]:
-    """Kill it, at that instant. The clients are at work.
+def kill_at(server: Server, pid: int, instant: Instant, clients: Sequence[Client]) -> dict[str, Any]:
+    """Kill the server at that instant, while the clients write.
 
-    :returns: what was seen of it: ``waiting`` (numbers of clients whose commit waited), ``written`` (bytes).
+    :returns: observations: ``waiting`` (numbers of the clients whose commit waited), ``written`` (bytes).
     """
     time.sleep(instant.load)
     if instant.aim == NO_ACKNOWLEDGER:
@@ -107,8 +108,8 @@ def strike(server: Server, pid: int, instant: Instant, clients: Sequence[Client]
     return {}
 
 
-def strike_again(server: Server, instant: Instant) -> float:
-    """Let it start, and kill it while it recovers, or right after. Returns after how many seconds."""
+def kill_during_recovery(server: Server, instant: Instant) -> float:
+    """Start the server and kill it during or right after crash recovery. Return the seconds until the kill."""
     began = time.monotonic()
     server.begin_start()
     pid = server.pid()
@@ -129,7 +130,7 @@ def _no_acknowledger(server: Server, pid: int, instant: Instant, clients: Sequen
         time.sleep(instant.delay)
         waiting = _waiting(cursor)
         server.kill(pid)
-    # One whose commit has begun since it was counted waits as well; one that was counted cannot have ended.
+    # A commit that started after the count waits too; one that was counted cannot have finished.
     return {"waiting": sorted(client.number for client in clients if client.connection_id in waiting)}
 
 
@@ -141,7 +142,7 @@ def _waiting(cursor: Any) -> set[int]:
 
 
 def _writing(server: Server, pid: int, instant: Instant) -> dict[str, Any]:
-    """When a share of the large transaction is in the file: seen by its size, from outside of the server."""
+    """Kill the server once the binlog's file size shows that a fraction of the large transaction is written."""
     connection = server.connect(load.SCHEMA)
     with connection.cursor() as cursor:
         cursor.execute("TRUNCATE TABLE bulk")
@@ -165,7 +166,7 @@ def _writing(server: Server, pid: int, instant: Instant) -> dict[str, Any]:
 
 
 def _written(server: Server, first: Path) -> int:
-    """Bytes of the binary log from that file on; it may be rotated meanwhile."""
+    """Return the size of the binlog from that file on, because it may be rotated meanwhile."""
     return sum(file.stat().st_size for file in server.binlogs() if file.name >= first.name)
 
 
@@ -178,7 +179,7 @@ def _meanwhile(server: Server, pid: int, instant: Instant) -> dict[str, Any]:
     chance = random.Random(instant.seed)
     alterations = (load.Step(load.alteration(chance)) for _each in itertools.count())
     rotations = itertools.repeat(load.Step("FLUSH BINARY LOGS"))
-    with Doing(server, alterations if instant.aim == ALTERING else rotations) as doing:
+    with BackgroundStatements(server, alterations if instant.aim == ALTERING else rotations) as doing:
         time.sleep(instant.delay + (0.3 if instant.aim == ALTERING else 0.0))
         server.kill(pid)
     return {"done": doing.done}

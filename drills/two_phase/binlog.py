@@ -1,8 +1,8 @@
-"""How far a binary log file is whole: read by its framing alone, without a line of the collection. Pure.
+"""Find where the complete part of a binlog file ends, by event framing alone, without the collection's code. Pure.
 
-A transaction begins with a GTID event. It ends with its XID (or XA) event, or with a statement that is a transaction of
-its own: DDL. What follows the last whole transaction was being written when the server was killed; crash recovery has
-to cut it off.
+A transaction starts with a GTID event. It ends with its XID (or XA) event, or with a statement that is a transaction by
+itself (DDL). Anything after the last complete transaction was being written when the server was killed; crash recovery
+must truncate it.
 """
 
 from __future__ import annotations
@@ -22,9 +22,9 @@ CHECKSUM = 4
 
 @dataclass(frozen=True)
 class Scan:
-    """``whole``: where the last whole event outside of a transaction, or the last whole transaction, ends.
+    """A scan result. ``whole``: the end of the last complete transaction, or complete event outside a transaction.
 
-    ``largest``: bytes of the largest whole transaction; ``last_began``: where the last whole one begins, 0 without one.
+    ``largest``: bytes of the largest complete transaction. ``last_began``: the start of the last complete one, or 0.
     """
 
     size: int
@@ -35,14 +35,14 @@ class Scan:
 
     @property
     def torn(self) -> int:
-        """Bytes that belong to no whole transaction."""
+        """Return the number of bytes that belong to no complete transaction."""
         return self.size - self.whole
 
 
 def scan(content: bytes) -> Scan:
-    """Of a file that was just being made, nothing may be there yet.
+    """Scan a binlog file. A file that was just being created may be empty.
 
-    :raises ValueError: no binary log file.
+    :raises ValueError: it is not a binlog file.
     """
     if MAGIC.startswith(content):
         return Scan(len(content), 0, 0, 0, 0)
@@ -62,12 +62,12 @@ def scan(content: bytes) -> Scan:
 
 
 def events(content: bytes) -> Iterator[tuple[int, int, bytes]]:
-    """Where it begins, its type and its body, of each event that is there as a whole.
+    """Yield the position, type and body of each complete event.
 
-    :raises ValueError: no binary log file.
+    :raises ValueError: it is not a binlog file.
     """
     if content[: len(MAGIC)] != MAGIC:
-        raise ValueError("no binary log file")
+        raise ValueError("not a binlog file")
     position = len(MAGIC)
     while position + _HEADER.size <= len(content):
         _at, kind, _server, length, _end, _flags = _HEADER.unpack_from(content, position)
@@ -78,7 +78,7 @@ def events(content: bytes) -> Iterator[tuple[int, int, bytes]]:
 
 
 def _stands_alone(body: bytes) -> bool:
-    """Whether a statement is a transaction of its own, or ends one: it neither begins one nor goes on with it."""
+    """Return whether a statement is a transaction by itself or ends one, rather than starting or continuing one."""
     _thread, _seconds, schema, _error, variables = _QUERY.unpack_from(body)
     statement = body[_QUERY.size + variables + schema + 1 : -CHECKSUM].strip().upper()
     inside = statement == b"BEGIN" or statement.startswith((b"XA START", b"XA END", b"SAVEPOINT", b"ROLLBACK TO"))

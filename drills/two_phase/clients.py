@@ -1,4 +1,4 @@
-"""The clients: threads that write until they are told to end, or their server is gone."""
+"""The clients: threads that write until they are stopped or their server is down."""
 
 from __future__ import annotations
 
@@ -17,14 +17,15 @@ from drills.two_phase import load
 from harness.side_server import Server
 
 _GONE = frozenset({0, 2002, 2003, 2006, 2013, 1053, 1290, 1836})
-"""The server is gone, is going, or takes no writes."""
+"""Errors that mean the server is down, shutting down, or read-only."""
 _END_SECONDS = 90.0
 
 
 @dataclass(frozen=True)
-class Fate:
-    """A client's numbers when its server was gone. ``sent``: the last COMMIT that left it; ``acknowledged``: the last
-    that was answered with OK. They differ by one when the outcome of the last is unknown."""
+class CommitProgress:
+    """A client's sequence numbers when its server went down. ``sent``: the last COMMIT sent. ``acknowledged``: the last
+    one that returned OK. They differ by one if the outcome of the last is unknown.
+    """
 
     sent: int
     acknowledged: int
@@ -35,9 +36,9 @@ class Fate:
 
 
 class Client:
-    """One client of one round. It goes on from the number that it had."""
+    """One client of one round. It continues from its previous sequence number."""
 
-    def __init__(self, server: Server, number: int, seed: int, fate: Fate) -> None:
+    def __init__(self, server: Server, number: int, seed: int, fate: CommitProgress) -> None:
         self.number = number
         self.connection_id = 0
         self.trouble: Exception | None = None
@@ -48,8 +49,8 @@ class Client:
         self._thread = threading.Thread(target=self._run, name=f"client-{number}", daemon=True)
 
     @property
-    def fate(self) -> Fate:
-        return Fate(self._sent, self._acknowledged)
+    def fate(self) -> CommitProgress:
+        return CommitProgress(self._sent, self._acknowledged)
 
     def start(self) -> None:
         self._thread.start()
@@ -58,10 +59,12 @@ class Client:
         self._stop.set()
 
     def join(self) -> None:
-        """:raises DrillError: it does not end, or ended of something else than its server."""
+        """Wait for the thread. Raise DrillError if it does not end, or ended for a reason other than the server's
+        death.
+        """
         self._thread.join(_END_SECONDS)
         if self._thread.is_alive():
-            raise DrillError(f"client {self.number} does not end")
+            raise DrillError(f"client {self.number} did not end")
         if self.trouble is not None:
             raise DrillError(f"client {self.number} ended: {self.trouble}") from self.trouble
 
@@ -100,7 +103,7 @@ class Client:
         except (pymysql.err.MySQLError, OSError) as error:
             if gone(error):
                 raise
-            # A deadlock, a table that is not there: part of the game.
+            # Deadlocks and missing tables are expected.
             connection.rollback()
             return
         self._sent += 1
@@ -109,15 +112,15 @@ class Client:
 
 
 def gone(error: Exception) -> bool:
-    """Whether it says that the server is gone."""
+    """Return whether the error means that the server is down."""
     if isinstance(error, pymysql.err.InterfaceError) or not isinstance(error, pymysql.err.MySQLError):
         return True
     return bool(error.args) and error.args[0] in _GONE
 
 
 @contextmanager
-def writing(server: Server, fates: Sequence[Fate], seed: int) -> Iterator[list[Client]]:
-    """The clients at work; they end with their server, or are told to."""
+def writing(server: Server, fates: Sequence[CommitProgress], seed: int) -> Iterator[list[Client]]:
+    """Run the clients until their server dies or the block ends."""
     clients = [Client(server, number, seed * 1000 + number, fate) for number, fate in enumerate(fates)]
     for client in clients:
         client.start()
@@ -130,10 +133,10 @@ def writing(server: Server, fates: Sequence[Fate], seed: int) -> Iterator[list[C
             client.join()
 
 
-class Doing:
-    """Something that one more connection does meanwhile, again and again, until its server is gone or it is stopped.
+class BackgroundStatements:
+    """An additional connection that runs statements until its server is down or it is stopped.
 
-    :param statements: one after the other, from the beginning again; what fails is part of the game.
+    :param statements: run in order; failures are expected and ignored.
     """
 
     def __init__(self, server: Server, statements: Iterator[load.Step]) -> None:
@@ -143,7 +146,7 @@ class Doing:
         self._statements = statements
         self._thread = threading.Thread(target=self._run, daemon=True)
 
-    def __enter__(self) -> Doing:
+    def __enter__(self) -> BackgroundStatements:
         self._thread.start()
         return self
 
@@ -164,22 +167,20 @@ class Doing:
                 self.done += 1
 
 
-def beyond(fates: Mapping[int, Fate], found: Mapping[int, int]) -> tuple[list[str], int, int]:
-    """What became of the clients' transactions. Pure.
+def beyond(fates: Mapping[int, CommitProgress], found: Mapping[int, int]) -> tuple[list[str], int, int]:
+    """Compare the clients' commits with what survived the crash. Pure.
 
-    :param found: each client's number in ``progress`` after the crash.
-    :returns: sentences about what is wrong; of the unknown outcomes how many are there, and how many are not.
+    :param found: each client's sequence number in ``progress`` after the crash.
+    :returns: violation messages, and how many commits with an unknown outcome are present and absent.
     """
-    wrong, there, absent = [], 0, 0
+    wrong, present, absent = [], 0, 0
     for client, fate in sorted(fates.items()):
         number = found.get(client, 0)
         if number < fate.acknowledged:
-            wrong.append(
-                f"client {client}: {fate.acknowledged} was acknowledged and {number} is the last that is there"
-            )
+            wrong.append(f"client {client}: {fate.acknowledged} was acknowledged, but the last one present is {number}")
         elif number > fate.sent:
-            wrong.append(f"client {client}: {number} is there and {fate.sent} is the last that was sent")
+            wrong.append(f"client {client}: {number} is present, but {fate.sent} is the last that was sent")
         elif fate.unknown:
-            there += number == fate.sent
+            present += number == fate.sent
             absent += number == fate.acknowledged
-    return wrong, there, absent
+    return wrong, present, absent

@@ -1,4 +1,4 @@
-"""What a server holds, in a form that can be compared: GTIDs, definitions, a checksum of all rows."""
+"""A server's contents in comparable form: GTIDs, definitions, and a checksum of all rows."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import Any
 
 SAMPLE = 10
-"""Rows that differ, named in a finding."""
+"""The number of differing rows that a finding lists."""
 
 _BINARY = frozenset({"binary", "varbinary", "tinyblob", "blob", "mediumblob", "longblob", "bit", "geometry"})
 _COUNTER = re.compile(r" AUTO_INCREMENT=\d+")
@@ -16,8 +16,9 @@ _COUNTER = re.compile(r" AUTO_INCREMENT=\d+")
 
 @dataclass(frozen=True)
 class Table:
-    """``definition``: as SHOW CREATE says it, without the counter: an insert that was rolled back has used numbers up,
-    and no replay knows of that. ``checksum`` over all columns of all rows; empty for a view."""
+    """A table. ``definition``: SHOW CREATE without the AUTO_INCREMENT counter, because a rolled-back insert consumes
+    values that a replay does not. ``checksum``: over all columns of all rows; empty for a view.
+    """
 
     definition: str
     rows: int
@@ -31,14 +32,14 @@ class Contents:
 
 
 def differences(server: Contents, replay: Contents) -> list[str]:
-    """Every way in which they differ, as sentences. Pure."""
+    """Return a message for each difference. Pure."""
     found = []
     if server.gtids != replay.gtids:
         found.append(f"gtid_executed: {server.gtids or 'nothing'} on the server, {replay.gtids or 'nothing'} replayed")
     for name in sorted(server.tables.keys() | replay.tables.keys()):
         ours, theirs = server.tables.get(name), replay.tables.get(name)
         if ours is None or theirs is None:
-            found.append(f"{name} is there on {'the server' if theirs is None else 'the replay'} only")
+            found.append(f"{name} exists on {'the server' if theirs is None else 'the replay'} only")
             continue
         if ours.definition != theirs.definition:
             found.append(f"{name} is defined as {ours.definition!r} on the server, {theirs.definition!r} replayed")
@@ -50,7 +51,7 @@ def differences(server: Contents, replay: Contents) -> list[str]:
 
 
 def read(cursor: Any, schema: str) -> Contents:
-    """:param cursor: of a connection whose rows are dictionaries."""
+    """Read the contents of a schema through a dictionary cursor."""
     cursor.execute("SELECT REPLACE(@@GLOBAL.gtid_executed, '\\n', '') AS gtids")
     gtids = str(cursor.fetchone()["gtids"])
     cursor.execute("SET SESSION information_schema_stats_expiry = 0")
@@ -76,19 +77,16 @@ def _table(cursor: Any, schema: str, name: str, base: bool) -> Table:
     return Table(definition, int(row["number"]), str(row["checksum"]))
 
 
-def rows_apart(server: Any, replay: Any, schema: str, table: str) -> list[str]:
-    """Which rows, by the first column of the primary key: for a person who has to find out why.
-
-    :param server: a cursor, as ``replay``.
-    """
+def differing_rows(server: Any, replay: Any, schema: str, table: str) -> list[str]:
+    """Return the differing rows by first primary key column, for debugging. ``server`` and ``replay`` are cursors."""
     first, second = _hashes(server, schema, table), _hashes(replay, schema, table)
     apart = sorted(key for key in first.keys() | second.keys() if first.get(key) != second.get(key))
-    said = [
+    messages = [
         f"{table} {key}: "
         + ("not replayed" if key not in second else "not on the server" if key not in first else "different")
         for key in apart[:SAMPLE]
     ]
-    return said + ([f"{table}: {len(apart)} rows differ in all"] if len(apart) > SAMPLE else [])
+    return messages + ([f"{table}: {len(apart)} rows differ in all"] if len(apart) > SAMPLE else [])
 
 
 def _hashes(cursor: Any, schema: str, table: str) -> dict[str, str]:
@@ -104,7 +102,7 @@ def _hashes(cursor: Any, schema: str, table: str) -> dict[str, str]:
 
 
 def _framed(cursor: Any, schema: str, table: str) -> str:
-    """An expression that is the same for two rows only when all their columns are: each value with its length."""
+    """Return an SQL expression that is equal for two rows only if all columns are: each value with its length."""
     cursor.execute(
         "SELECT COLUMN_NAME AS name, DATA_TYPE AS type FROM information_schema.COLUMNS"
         " WHERE TABLE_SCHEMA = %s AND TABLE_NAME = %s ORDER BY ORDINAL_POSITION",

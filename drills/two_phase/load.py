@@ -1,7 +1,7 @@
-"""What the clients do: tables, and transactions of many kinds, drawn at random. Pure.
+"""The clients' workload: tables, and random transactions of many kinds. Pure.
 
-Each transaction that commits ends with its client's row in ``progress``: the client's number of that transaction. So
-what was acknowledged can be looked for after a crash without knowing what any transaction did.
+Each committing transaction ends by writing its sequence number to the client's row in ``progress``. So acknowledged
+commits can be verified after a crash without knowing what each transaction did.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ PROGRESS = (
 
 @dataclass(frozen=True)
 class Step:
-    """One statement. ``values``: bound to its placeholders; None: it has none."""
+    """One statement. ``values``: its bound parameters, or None."""
 
     statement: str
     values: tuple[Any, ...] | None = None
@@ -50,8 +50,9 @@ class Step:
 
 @dataclass(frozen=True)
 class Transaction:
-    """``steps`` without begin and end. ``commits``: False when it is rolled back. ``alone``: the one step commits by
-    itself, and what it may fail with is part of the game: DDL on a table that may or may not be there."""
+    """A transaction. ``steps`` exclude BEGIN and COMMIT. ``commits``: False if it is rolled back. ``alone``: the single
+    step commits by itself and may fail, as it is DDL on a table that may not exist.
+    """
 
     kind: str
     steps: tuple[Step, ...]
@@ -60,26 +61,26 @@ class Transaction:
 
 
 def draw(rng: random.Random, client: int) -> Transaction:
-    """The next transaction of a client."""
+    """Return the next transaction of a client."""
     kind = rng.choices(tuple(_WEIGHTS), tuple(_WEIGHTS.values()))[0]
     return _KINDS[kind](rng, client)
 
 
 def accounts() -> Step:
-    """The rows that everything begins with."""
+    """Return the INSERT of the initial accounts."""
     rows = ", ".join(f"('owner {number % 97}', {number * 7}, 0)" for number in range(ACCOUNTS))
     return Step(f"INSERT INTO account (owner, balance, version) VALUES {rows}")
 
 
 def bulk_row(number: int) -> Step:
-    """One row of BULK_ROW bytes."""
+    """Return the INSERT of one row of BULK_ROW bytes."""
     return Step(
         f"INSERT INTO bulk (body) VALUES (REPEAT(UNHEX(SHA2(CONCAT('bulk', %s), 256)), {BULK_ROW // 32}))", (number,)
     )
 
 
 def alteration(rng: random.Random) -> str:
-    """DDL on a table that everybody writes to."""
+    """Return DDL for a table that all clients write to."""
     return rng.choice(
         (
             "ALTER TABLE entry ADD COLUMN pad INT NOT NULL DEFAULT 7, ALGORITHM=COPY",
@@ -95,7 +96,7 @@ def alteration(rng: random.Random) -> str:
 
 
 # --- the kinds -------------------------------------------------------------------------------------------------------
-def _someone(rng: random.Random) -> int:
+def _random_account(rng: random.Random) -> int:
     return rng.randrange(1, ACCOUNTS + 1)
 
 
@@ -103,7 +104,7 @@ def _entry(rng: random.Random, client: int) -> Step:
     amount, about = rng.randrange(-99999, 99999) / 100, rng.choice((None, "", "fee", "größer"))
     return Step(
         "INSERT INTO entry (account, client, amount, about) VALUES (%s, %s, %s, %s)",
-        (_someone(rng), client, amount, about),
+        (_random_account(rng), client, amount, about),
     )
 
 
@@ -113,7 +114,7 @@ def _single(rng: random.Random, client: int) -> Transaction:
 
 def _transfer(rng: random.Random, client: int) -> Transaction:
     amount = rng.randrange(1, 9999) / 100
-    first, second = sorted((_someone(rng), _someone(rng)))
+    first, second = sorted((_random_account(rng), _random_account(rng)))
     change = "UPDATE account SET balance = balance + %s, version = version + 1 WHERE id = %s"
     steps = (Step(change, (amount, first)), Step(change, (-amount, second)), _entry(rng, client), _entry(rng, client))
     return Transaction("transfer", steps)
@@ -132,7 +133,7 @@ def _multi_row(rng: random.Random, client: int) -> Transaction:
 
 
 def _large(rng: random.Random, client: int) -> Transaction:
-    """Some hundred kilobytes: more than a session's cache, so it is copied into the binary log from a file."""
+    """Return a transaction larger than the binlog cache, so that it is copied to the binlog from a temporary file."""
     steps = [_many(rng, client, ACCOUNTS) for _number in range(rng.randrange(2, 5))]
     return Transaction("large", (*steps, _document(rng, 200_000)))
 
@@ -172,8 +173,8 @@ def _documents(rng: random.Random, client: int) -> Transaction:
 
 
 def _cascade(rng: random.Random, client: int) -> Transaction:
-    """The entries of a deleted account go with it; another one takes its number."""
-    one = _someone(rng)
+    """Delete an account, which cascades to its entries, and insert another with the same id."""
+    one = _random_account(rng)
     steps = (
         Step("DELETE FROM account WHERE id = %s", (one,)),
         Step("INSERT INTO account (id, owner, note) VALUES (%s, %s, %s)", (one, f"owner {client}", rng.randbytes(20))),

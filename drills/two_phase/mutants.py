@@ -1,4 +1,4 @@
-"""Ways to break what the drill checks, each of which it has to notice: a check that cannot fail is a defect."""
+"""Injected defects that the drill must detect. A check that cannot fail is itself a defect."""
 
 from __future__ import annotations
 
@@ -15,15 +15,15 @@ ROW_BEHIND_THE_LOG, TRANSACTION_CUT = "row_behind_the_log", "committed_transacti
 
 
 def row_behind_the_log(server: Server) -> None:
-    """One row goes, and the binary log is not told. The server runs."""
+    """Delete one row without writing to the binlog. The server must be running."""
     with server.session(load.SCHEMA) as cursor:
         cursor.execute("SET SESSION sql_log_bin = 0")
         if not cursor.execute("DELETE FROM entry ORDER BY id DESC LIMIT 1"):
-            raise DrillError("there is no row to be deleted")
+            raise DrillError("no row to delete")
 
 
 def commit_to_be_cut(server: Server) -> None:
-    """A transaction that is wholly committed, and the last one in the binary log. The server runs, nobody writes."""
+    """Fully commit a transaction as the last one in the binlog. The server must be running, with no other writes."""
     with server.session(load.SCHEMA) as cursor:
         cursor.execute(load.PROGRESS, (-1, 1, "mutant"))
         # LOCAL: otherwise this statement would be the last transaction.
@@ -33,11 +33,11 @@ def commit_to_be_cut(server: Server) -> None:
 
 
 def cut_the_last_transaction(server: Server) -> None:
-    """The last transaction goes out of the binary log, though the engine has committed it. The server is dead."""
+    """Truncate the last transaction from the binlog although the engine committed it. The server must be down."""
     file = server.binlogs()[-1]
     found = scan(file.read_bytes())
     if not found.last_began:
-        raise DrillError(f"there is no transaction in {file.name}")
+        raise DrillError(f"no transaction in {file.name}")
     os.truncate(file, found.last_began)
 
 

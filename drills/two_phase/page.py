@@ -1,4 +1,4 @@
-"""The rounds as a page: report.json in, one self-contained HTML page out. Pure; the style is the single drill's."""
+"""Render report.json of this drill as a self-contained HTML page in the drill role's style. Pure."""
 
 from __future__ import annotations
 
@@ -10,14 +10,14 @@ from drills.programs import frame
 text, number = frame.text, frame.number
 
 FOOTER = (
-    "<footer>Made from report.json alone. kill -9 takes the process and leaves what it had written to the kernel: "
-    "this drill shows that binary log and engine agree after any instant, not that a disk keeps what it was told "
-    "to. Counters of AUTO_INCREMENT are not compared: a rolled-back insert has used numbers up.</footer>"
+    "<footer>Generated from report.json. kill -9 preserves writes in the kernel's page cache: this drill "
+    "shows that binlog and engine agree after a crash at any time, not that a disk is durable. "
+    "AUTO_INCREMENT counters are not compared, because a rolled-back insert consumes values.</footer>"
 )
 
 
 def render(report: Mapping[str, Any], titles: Mapping[str, str]) -> str:
-    """The whole page. ``titles``: of the checks, by name."""
+    """Return the complete page. ``titles``: the check titles by name."""
     passed = report["verdict"] == "pass"
     body = (
         _header(report, passed)
@@ -31,17 +31,17 @@ def render(report: Mapping[str, Any], titles: Mapping[str, str]) -> str:
 
 
 def _header(report: Mapping[str, Any], passed: bool) -> str:
-    said = f"{sum(check['holds'] is True for check in report['checks'])} of {len(report['checks'])} checks hold"
-    mutant = f"<p><b>With a mutant: {text(report['mutant'])}.</b> It has to fail.</p>" if report["mutant"] else ""
+    summary = f"{sum(check['holds'] is True for check in report['checks'])} of {len(report['checks'])} checks passed"
+    mutant = f"<p><b>With a mutant: {text(report['mutant'])}.</b> The drill must fail.</p>" if report["mutant"] else ""
     return (
         f'<header><div><div class="kicker">Drill, MySQL {text(report["server_version"])}, '
         f"{frame.day(report['began_at'])}</div>"
         f"<h1>The two-phase commit, killed {number(report['rounds'])} times</h1><p>{text(report['description'])}.</p>"
         f"{mutant}"
         '<p class="soft">One server with the settings of the collection, eight clients, and a second server that gets '
-        "nothing but the first one's binary log. Both go on from round to round. Seed "
+        "only the first one's binlog. Both are reused in every round. Seed "
         f"{text(report['seed'])}; load of the machine {text(report['conditions']['load'])}.</p></div>"
-        f"{frame.verdict(passed, said)}</header>"
+        f"{frame.verdict(passed, summary)}</header>"
     )
 
 
@@ -57,19 +57,19 @@ def _numbers(report: Mapping[str, Any]) -> str:
     unknown = report["unknown_outcomes"]
     entries = (
         ("Transactions compared", number(report["transactions"]), f"in {number(report['rounds'])} rounds"),
-        ("Torn tails cut by recovery", number(report["torn_tails"]), f"{number(report['torn_bytes'])} bytes"),
-        ("Largest transaction", f"{number(report['largest_transaction'] / 1048576)} MiB", "in the binary log"),
+        ("Torn tails truncated by recovery", number(report["torn_tails"]), f"{number(report['torn_bytes'])} bytes"),
+        ("Largest transaction", f"{number(report['largest_transaction'] / 1048576)} MiB", "in the binlog"),
         (
             "Prepared when killed",
             number(report["committed_by_recovery"] + report["rolled_back_by_recovery"]),
             f"{number(report['committed_by_recovery'])} committed by recovery,"
             f" {number(report['rolled_back_by_recovery'])} rolled back",
         ),
-        ("Waited for an acknowledgement", number(report["waiting_commits"]), "in the binary log, so committed"),
+        ("Waited for an acknowledgement", number(report["waiting_commits"]), "in the binlog, so committed"),
         (
             "Outcome unknown to the client",
             number(unknown["there"] + unknown["absent"]),
-            f"{number(unknown['there'])} are there, {number(unknown['absent'])} are not",
+            f"{number(unknown['there'])} present, {number(unknown['absent'])} absent",
         ),
     )
     return frame.figures(entries)
@@ -91,7 +91,7 @@ def _instants(report: Mapping[str, Any]) -> str:
         for one in report["instants"]
     )
     return (
-        f'<h2>Instants by stage</h2><table class="rounds"><thead><tr><th>Killed</th>{head}</tr></thead>'
+        f'<h2>Kills by stage</h2><table class="rounds"><thead><tr><th>Killed</th>{head}</tr></thead>'
         f"<tbody>{rows}</tbody></table>"
     )
 

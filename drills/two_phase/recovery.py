@@ -1,4 +1,4 @@
-"""What crash recovery did, as the server's own error log says it, and what it left of the binary log. Pure."""
+"""What crash recovery did according to the server's error log, and how it changed the binlog. Pure."""
 
 from __future__ import annotations
 
@@ -18,8 +18,8 @@ _TRIMMED = re.compile(r"size is (\d+), but recovered up to (\d+)")
 
 @dataclass(frozen=True)
 class Recovered:
-    """``committed``: transactions that were prepared in the engine and stood in the binary log; ``rolled_back``: that
-    were prepared and did not. ``trimmed``: bytes cut off the binary log. ``failed``: what it could not do, as it says.
+    """A crash recovery. ``committed``: transactions prepared in the engine and present in the binlog. ``rolled_back``:
+    prepared but not in the binlog. ``trimmed``: bytes truncated from the binlog. ``failed``: logged failures.
     """
 
     committed: int = 0
@@ -29,7 +29,7 @@ class Recovered:
 
 
 def read_log(text: str) -> Recovered:
-    """:param text: what was written into the error log since the server was killed."""
+    """Parse ``text``, the error log since the server was killed."""
     trims = [(int(size), int(whole)) for size, whole in _TRIMMED.findall(text)]
     lines = [line.strip() for line in _ENGINE.findall(text)]
     done = " ".join(line.partition(_FAILED)[0] for line in lines)
@@ -42,19 +42,20 @@ def read_log(text: str) -> Recovered:
 
 
 def left_wrong(before: Mapping[str, Scan], after: Mapping[str, Scan]) -> list[str]:
-    """What recovery did to the binary log files that it may not do, as sentences: it cuts off what belongs to no whole
-    transaction, all of it, and nothing else.
+    """Return a message for each invalid change to the binlog. Recovery must truncate exactly the incomplete tail.
 
-    :param before: the files as they were when the server was dead, by name; ``after``: when it was back.
+    :param before: the files by name after the kill; ``after``: after the restart.
     """
     found = []
     for name, dead in sorted(before.items()):
         alive = after.get(name)
         if alive is None:
-            # One that was just being made may be taken back.
+            # Recovery may remove a file that was just being created.
             found += [f"{name} is gone"] if dead.transactions else []
         elif alive.torn:
-            found.append(f"{name} ends with {alive.torn} bytes of no whole transaction after recovery")
+            found.append(f"{name} ends with {alive.torn} bytes of an incomplete transaction after recovery")
         elif (alive.transactions, alive.last_began) != (dead.transactions, dead.last_began):
-            found.append(f"{name} had {dead.transactions} whole transactions, and {alive.transactions} after recovery")
+            found.append(
+                f"{name} had {dead.transactions} complete transactions, and {alive.transactions} after recovery"
+            )
     return found

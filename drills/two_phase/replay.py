@@ -1,4 +1,4 @@
-"""The second server: empty at first, it gets every binary log file of the first one, each once, as it is on disk."""
+"""The replay server: it starts empty and applies each binlog file of the first server once, as it is on disk."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ _PACKET = "--max-allowed-packet=1G"
 
 
 class Replay:
-    """Follows file by file: what was replayed in one round is not replayed again in the next."""
+    """Incremental replay: a file replayed in one round is not replayed in the next."""
 
     def __init__(self, source: Server, target: Server) -> None:
         self._source = source
@@ -20,9 +20,9 @@ class Replay:
         self._done: set[str] = set()
 
     def take(self) -> list[str]:
-        """Replay the files that are new and closed: all but the last, which the running server has just begun.
+        """Replay the new closed files: all but the last, which the running server has just opened.
 
-        :returns: what could not be replayed, as sentences.
+        :returns: error messages.
         """
         new = [path for path in self._source.indexed()[:-1] if path.name not in self._done]
         if not new:
@@ -39,7 +39,7 @@ class Replay:
         try:
             self._target.shell(command)
         except LabError as error:
-            return [f"the binary log cannot be replayed: {error}"]
+            return [f"cannot replay the binlog: {error}"]
         return []
 
     @property

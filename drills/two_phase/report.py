@@ -1,17 +1,17 @@
-"""What the rounds came to, as one document: build/drill/report.json, and from it report.html. Pure but for ``write``.
+"""The report of this drill: build/drill/report.json, and report.html from it. Pure but for ``write``.
 
 verdict             pass or fail
 scenario            two_phase_commit
-rounds, asked       done, and asked for
-transactions        in the binary log, over all rounds; largest_transaction in bytes
-torn_tails          files that ended in the middle of a transaction, and torn_bytes of them
+rounds, asked       completed and requested
+transactions        in the binlog, over all rounds; largest_transaction in bytes
+torn_tails          files that ended in the middle of a transaction, and their torn_bytes
 committed_by_recovery, rolled_back_by_recovery
-waiting_commits     that no acknowledger had answered when the server was killed
-unknown_outcomes    {there, absent}
-checks              [{name, holds, said}]: holds is None when it could not be seen
-reasons             of what does not hold
+waiting_commits     commits that no semi-sync replica had acknowledged when the server was killed
+unknown_outcomes    {there, absent}: present and absent after recovery
+checks              [{name, holds, said}]: said is the message; holds is None if nothing was observed
+reasons             messages of the checks that did not pass
 instants            [{aim, said, rounds, torn, committed, rolled_back, waiting}]
-history             [{number, seed, aim, ..., differences [sentence], seconds {...}}] of each round
+history             [{number, seed, aim, ..., differences [message], seconds {...}}] for each round
 seed, mutant, server_version, conditions, began_at, ended_at
 """
 
@@ -28,20 +28,20 @@ from harness.machine import Condition, summary
 
 SCENARIO = "two_phase_commit"
 DESCRIPTION = (
-    "kill -9 under load; after crash recovery the rows of the server equal a replay of its binary log into an empty one"
+    "kill -9 under load; after crash recovery the server's rows equal a replay of its binlog into an empty server"
 )
 AT_ALL = 6
-"""Rounds from which on every aim has to have met what it aims at, or the drill has shown less than it says."""
+"""From this many rounds on, every targeted stage must have been hit, or the drill proved less than it claims."""
 
 TITLES = {
     "rows": "Rows, definitions and GTIDs equal the replay",
-    "restored": "They equal a copy that is restored from a full backup and the stream",
-    "log": "Recovery cuts what is torn off the binary log, all of it, and nothing else",
-    "acknowledged": "Nothing that was acknowledged is missing, and nothing is there that was not sent",
-    "waiting": "Commits that waited for an acknowledgement are in the binary log and are committed",
+    "restored": "They equal a copy restored from a full backup and the archived binlog",
+    "log": "Recovery truncates exactly the torn tail of the binlog",
+    "acknowledged": "No acknowledged transaction is missing, and no unsent one is present",
+    "waiting": "Commits that waited for an acknowledgement are in the binlog and are committed",
     "indexes": "Every index agrees with its table",
-    "stages": "The instants met what they were aimed at",
-    "rounds": "Every round that was asked for was done, under load",
+    "stages": "The kills hit the targeted stages",
+    "rounds": "Every requested round ran, under load",
 }
 
 
@@ -57,8 +57,9 @@ def document(
     began_at: float,
     ended_at: float,
 ) -> dict[str, Any]:
-    """The whole report. ``index_trouble``: what CHECK TABLE found; ``restored``: in what a restored copy differs.
-    None: it was not asked."""
+    """Return the complete report. ``index_trouble``: the findings of CHECK TABLE. ``restored``: the differences of a
+    restored copy. None: not checked.
+    """
     checks = _checks(history, asked, index_trouble, restored)
     return {
         "scenario": SCENARIO,
@@ -116,9 +117,9 @@ def _checks(
     waited = sum(len(one["waiting"]) for one in history)
     return [
         _check("rows", _of(history, "differences"), f"{compared} transactions of {len(history)} rounds", bool(history)),
-        _check("restored", restored or [], f"streamed through {len(history)} rounds", restored is not None),
+        _check("restored", restored or [], f"archived through {len(history)} rounds", restored is not None),
         _check("log", _of(history, "left_wrong"), f"{len(history)} recoveries", bool(history)),
-        _check("acknowledged", _of(history, "beyond"), f"{len(history)} times all clients", bool(history)),
+        _check("acknowledged", _of(history, "beyond"), f"all clients in {len(history)} rounds", bool(history)),
         _check("waiting", _of(history, "released"), f"{waited} commits waited", _saw_waiting(history)),
         _check("indexes", index_trouble or [], "CHECK TABLE of every table", index_trouble is not None),
         _check("stages", _missed(history), "each of them, at least once", bool(history)),
@@ -126,19 +127,19 @@ def _checks(
     ]
 
 
-def _check(name: str, wrong: Sequence[str], said: str, seen: bool) -> dict[str, Any]:
-    """``seen``: whether there was anything to be looked at."""
+def _check(name: str, wrong: Sequence[str], message: str, seen: bool) -> dict[str, Any]:
+    """Build a check. ``seen``: whether there was anything to observe."""
     if wrong:
         return {"name": name, "holds": False, "said": "; ".join(wrong)}
-    return {"name": name, "holds": True if seen else None, "said": said if seen else "there was nothing to look at"}
+    return {"name": name, "holds": True if seen else None, "said": message if seen else "nothing was observed"}
 
 
 def _of(history: Sequence[Mapping[str, Any]], key: str) -> list[str]:
-    return [f"round {one['number']} (seed {one['seed']}): {said}" for one in history for said in one[key]]
+    return [f"round {one['number']} (seed {one['seed']}): {message}" for one in history for message in one[key]]
 
 
 def _saw_waiting(history: Sequence[Mapping[str, Any]]) -> bool:
-    """Of few rounds none need be aimed at that."""
+    """Return whether a waiting commit was seen, or no round aimed at one, which is possible with few rounds."""
     return any(one["waiting"] for one in history) or all(one["aim"] != aims.NO_ACKNOWLEDGER for one in history)
 
 
@@ -148,7 +149,7 @@ def _missed(history: Sequence[Mapping[str, Any]]) -> list[str]:
     found = {one["aim"]: one for one in (_instants(history, aim) for aim in aims.SAID)}
     wrong = [f"no round was aimed at {aim}" for aim, one in found.items() if not one["rounds"]]
     if found[aims.WRITING]["rounds"] and not found[aims.WRITING]["torn"]:
-        wrong.append("no binary log was torn while it was written")
+        wrong.append("no binlog was torn while it was written")
     if found[aims.NO_ACKNOWLEDGER]["rounds"] and not found[aims.NO_ACKNOWLEDGER]["waiting"]:
         wrong.append("no commit waited for an acknowledgement")
     return wrong

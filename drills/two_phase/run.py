@@ -1,12 +1,12 @@
-"""The two-phase commit: kill -9 at random instants under load, and after crash recovery the rows equal the binary log.
+"""Two-phase commit drill: kill -9 at random times under load; after crash recovery the rows must match the binlog.
 
-A server with the collection's settings gets load from eight clients and is killed; it recovers; a second server, empty
-at first, gets what is new in the first one's binary log; then both hold the same rows, definitions and GTIDs, or the
-drill has failed and stops. Server, data and replay go on from round to round, so the last comparison is of all that was
-ever done. Rewinding an old primary rests on just this: what is cut off the binary log is not in the engine either.
+A server with the collection's settings gets load from eight clients, is killed, and recovers. A second server, empty at
+first, replays the new part of the first one's binlog. Both must then have the same rows, definitions and GTIDs, or the
+drill fails and stops. Servers and data are reused in every round, so the last comparison covers all of them. Rewinding
+an old primary relies on exactly this: a transaction truncated from the binlog is not in the engine either.
 
-The third witness is a restored copy: of a full backup taken before the first round, and of the stream, which received
-through every crash. It is made at the end, and so holds what each of them left.
+A third comparison uses a copy restored from a full backup taken before the first round and from the binlog archived
+through every crash. It is made at the end, so it reflects every crash.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from drills.errors import DrillError
 from drills.two_phase import aims, clients, contents, load, mutants, recovery, report
 from drills.two_phase.aims import Instant
 from drills.two_phase.binlog import scan
-from drills.two_phase.clients import Fate
+from drills.two_phase.clients import CommitProgress
 from drills.two_phase.replay import Replay
 from drills.two_phase.settings import REPLAY, SUBJECT
 from harness.backup_host import Backups, backed_up
@@ -40,29 +40,30 @@ from lab.errors import LabError
 ROUNDS = 50
 RESULTS = CHECKOUT / "build" / "drill"
 KEPT = RESULTS / report.SCENARIO
-"""Of a round that failed: the binary log files that it replayed, and the server's error log."""
+"""Evidence of a failed round: the binlog files that it replayed, and the server's error log."""
 BROKEN = ("differences", "left_wrong", "beyond", "released")
 
 _SWITCH = 0.0002
-"""Seconds after which Python lets another thread run: the one that watches a file shall not wait for eight clients."""
+"""Python's thread switch interval in seconds: the thread that watches a file must not wait for eight clients."""
 
 
 def run(hosts: Hosts, rounds: int, seed: int, *, round_seed: int | None = None, mutant: str = "") -> int:
-    """:param round_seed: one round only, with the moments and transactions that it had; on a new server, so that what
-        the clients did before is not there.
-    :returns: an exit status: 0 when everything holds.
+    """Run the drill and return the exit status: 0 if all checks pass.
+
+    :param round_seed: replay one round with its times and transactions. It uses a new server, so the data of earlier
+        rounds is absent.
     """
     say(f"{report.SCENARIO}: {rounds} rounds, seed {seed}" + (f", with the mutant {mutant}" if mutant else ""))
     found = drill(hosts, instants(rounds, seed, round_seed), seed, mutant=mutant)
     report.write(found, RESULTS)
     for one in found["checks"]:
-        say(f"{'holds ' if one['holds'] else 'BROKEN'} {one['name']}: {one['said'][:400]}")
+        say(f"{'ok  ' if one['holds'] else 'FAIL'} {one['name']}: {one['said'][:400]}")
     say(f"{found['verdict']}; written: {RESULTS / 'report.json'} and report.html")
     return 0 if found["verdict"] == "pass" else 1
 
 
 def instants(rounds: int, seed: int, round_seed: int | None = None) -> list[Instant]:
-    """When to kill."""
+    """Return the kill time of each round."""
     if round_seed is not None:
         return [aims.draw(1, round_seed)]
     chosen = enumerate(aims.order(seed, rounds), 1)
@@ -70,13 +71,13 @@ def instants(rounds: int, seed: int, round_seed: int | None = None) -> list[Inst
 
 
 def drill(hosts: Hosts, planned: Sequence[Instant], seed: int, *, mutant: str = "") -> dict[str, Any]:
-    """All rounds; the report's document. Nothing of it is left on the host.
+    """Run all rounds and return the report. Nothing is left on the host.
 
-    :raises DrillError: a round could not be done: mysqld did not come back, say. What there is of it is kept.
+    :raises DrillError: a round could not be completed, for example if mysqld did not restart. Its evidence is kept.
     """
     shutil.rmtree(KEPT, ignore_errors=True)
     for name in ("report.json", "report.html"):
-        # Of whatever drill was before; nobody is to take it for this one's.
+        # Remove the previous drill's report, so that it is not mistaken for this one's.
         (RESULTS / name).unlink(missing_ok=True)
     began_at = time.time()
     switch = sys.getswitchinterval()
@@ -87,8 +88,8 @@ def drill(hosts: Hosts, planned: Sequence[Instant], seed: int, *, mutant: str = 
             backups.take()
             one = Rounds(subject, target, mutant)
             for instant in planned:
-                found = _gone(one, instant)
-                _tell(found, len(planned))
+                found = _run_round(one, instant)
+                _log_round(found, len(planned))
                 if any(found[key] for key in BROKEN):
                     one.keep(KEPT)
                     break
@@ -111,8 +112,8 @@ def drill(hosts: Hosts, planned: Sequence[Instant], seed: int, *, mutant: str = 
 
 
 def _restored(subject: Server, backups: Backups) -> list[str]:
-    """In what a restored copy is not the server."""
-    say("restoring the backup, and all that the stream has")
+    """Return the differences between a restored copy and the server."""
+    say("restoring the backup and the archived binlog")
     try:
         backups.catch_up(subject)
         with subject.session() as ours, backups.restored() as (_about, theirs):
@@ -121,19 +122,19 @@ def _restored(subject: Server, backups: Backups) -> list[str]:
         return [str(error)]
 
 
-def _gone(rounds: Rounds, instant: Instant) -> dict[str, Any]:
+def _run_round(rounds: Rounds, instant: Instant) -> dict[str, Any]:
     try:
         return rounds.go(instant)
     except (DrillError, HarnessError, LabError, OSError, ValueError, pymysql.err.MySQLError) as error:
         rounds.keep(KEPT)
         raise DrillError(
-            f"round {instant.number} ({instant.aim}, seed {instant.seed}) could not be done: {error}; kept: {KEPT}"
+            f"round {instant.number} ({instant.aim}, seed {instant.seed}) did not complete: {error}; evidence: {KEPT}"
         ) from error
 
 
 @contextmanager
 def _servers(hosts: Hosts) -> Iterator[tuple[Server, Server]]:
-    """The one that is killed and the one that is replayed into, both new, started and open."""
+    """Yield the server to kill and the replay server, both new, running and writable."""
     host = hosts.lab.config.db_names[0]
     with running(hosts, host, "subject", SUBJECT) as subject, running(hosts, host, "replay", REPLAY) as target:
         with subject.session() as cursor:
@@ -146,7 +147,7 @@ def _servers(hosts: Hosts) -> Iterator[tuple[Server, Server]]:
 
 
 class Rounds:
-    """One after the other, on the same servers. ``history``: as ``report.document`` reads it."""
+    """Runs rounds in turn on the same servers. ``history`` has the format that ``report.document`` reads."""
 
     def __init__(self, subject: Server, target: Server, mutant: str = "") -> None:
         self.history: list[dict[str, Any]] = []
@@ -154,7 +155,7 @@ class Rounds:
         self._target = target
         self._replay = Replay(subject, target)
         self._mutant = mutant
-        self._fates = [Fate(0, 0) for _number in range(load.CLIENTS)]
+        self._fates = [CommitProgress(0, 0) for _number in range(load.CLIENTS)]
         self._files: list[Path] = []
 
     def go(self, instant: Instant) -> dict[str, Any]:
@@ -167,13 +168,13 @@ class Rounds:
     def _round(self, instant: Instant) -> dict[str, Any]:
         subject = self._subject
         with clients.writing(subject, self._fates, instant.seed) as writers:
-            seen = self._struck(instant, writers)
+            seen = self._kill(instant, writers)
         fates = {client.number: client.fate for client in writers}
         self._files = [path for path in subject.binlogs() if path.name not in self._replay.files]
         dead = {path.name: scan(path.read_bytes()) for path in self._files}
         offset = subject.log_size()
         if instant.aim == aims.RECOVERING:
-            seen["again_after"] = round(aims.strike_again(subject, instant), 3)
+            seen["again_after"] = round(aims.kill_during_recovery(subject, instant), 3)
         recovered_in = subject.start()
         alive = {path.name: scan(path.read_bytes()) for path in subject.binlogs() if path.name in dead}
         log = recovery.read_log(subject.log_since(offset))
@@ -187,12 +188,12 @@ class Rounds:
         differences = troubles + self._compared()
         compared_in = time.monotonic() - began
         numbers = self._numbers()
-        wrong, there, absent = clients.beyond(fates, numbers)
+        wrong, present, absent = clients.beyond(fates, numbers)
         waiting = set(seen.pop("waiting", []))
         if instant.aim == aims.NO_ACKNOWLEDGER:
-            # Behind the one that waits others stand in the queue, in the binary log as well.
+            # Commits queued behind the waiting one are in the binlog too.
             waiting |= {number for number, fate in fates.items() if fate.unknown and numbers.get(number) == fate.sent}
-        self._fates = [Fate(numbers.get(number, 0), numbers.get(number, 0)) for number in sorted(fates)]
+        self._fates = [CommitProgress(numbers.get(number, 0), numbers.get(number, 0)) for number in sorted(fates)]
         subject.open_writes()
         return {
             **instant.as_dict(),
@@ -204,7 +205,7 @@ class Rounds:
             "rolled_back": log.rolled_back,
             "trimmed": log.trimmed,
             "waiting": sorted(waiting),
-            "there": there,
+            "there": present,
             "absent": absent,
             "differences": differences,
             "left_wrong": [*log.failed, *recovery.left_wrong(dead, alive)],
@@ -217,11 +218,11 @@ class Rounds:
             },
         }
 
-    def _struck(self, instant: Instant, writers: Sequence[clients.Client]) -> dict[str, Any]:
+    def _kill(self, instant: Instant, writers: Sequence[clients.Client]) -> dict[str, Any]:
         subject = self._subject
         pid = subject.pid()
         if self._mutant != mutants.TRANSACTION_CUT:
-            return aims.strike(subject, pid, instant, writers)
+            return aims.kill_at(subject, pid, instant, writers)
         time.sleep(instant.load)
         for client in writers:
             client.stop()
@@ -239,7 +240,7 @@ class Rounds:
             both = server.tables.keys() & replay.tables.keys()
             for name in sorted(both):
                 if server.tables[name] != replay.tables[name]:
-                    found += contents.rows_apart(ours, theirs, load.SCHEMA, name)
+                    found += contents.differing_rows(ours, theirs, load.SCHEMA, name)
         return found
 
     def _numbers(self) -> dict[int, int]:
@@ -248,7 +249,7 @@ class Rounds:
             return {int(row["client"]): int(row["number"]) for row in cursor.fetchall()}
 
     def index_trouble(self) -> list[str]:
-        """What CHECK TABLE says that is not OK, of every table."""
+        """Return the problems that CHECK TABLE reports for any table."""
         with self._subject.session(load.SCHEMA) as cursor:
             cursor.execute("SHOW FULL TABLES WHERE Table_type = 'BASE TABLE'")
             names = ", ".join(f"`{next(iter(row.values()))}`" for row in cursor.fetchall())
@@ -261,30 +262,30 @@ class Rounds:
             return str(cursor.fetchone()["version"])
 
     def keep(self, directory: Path) -> None:
-        """What a person needs who has to find out why."""
+        """Copy the binlogs and the error log for debugging."""
         directory.mkdir(parents=True, exist_ok=True)
         new = [path for path in self._subject.binlogs() if path.name not in self._replay.files]
         for path in (*{*self._files, *new}, self._subject.root / "error.log"):
             shutil.copyfile(path, directory / path.name)
 
 
-def released(waiting: Sequence[int], fates: Mapping[int, Fate], numbers: Mapping[int, int]) -> list[str]:
-    """Of the clients whose commits waited, whose is not there, or was told OK. Pure."""
+def released(waiting: Sequence[int], fates: Mapping[int, CommitProgress], numbers: Mapping[int, int]) -> list[str]:
+    """Return a message for each waiting commit that is missing or returned OK. Pure."""
     found = []
     for client in waiting:
         if not fates[client].unknown:
-            found.append(f"client {client} was told OK for a commit that nobody acknowledged")
+            found.append(f"client {client} received OK for a commit that no replica acknowledged")
         elif numbers.get(client, 0) < fates[client].sent:
-            found.append(f"client {client}: its commit waited, so it stood in the binary log, and it is not there")
+            found.append(f"client {client}: its commit waited, so it was in the binlog, but it is missing")
     return found
 
 
-def _tell(found: Mapping[str, Any], rounds: int) -> None:
+def _log_round(found: Mapping[str, Any], rounds: int) -> None:
     seconds = found["seconds"]
-    broken = [said for key in BROKEN for said in found[key]]
+    broken = [message for key in BROKEN for message in found[key]]
     say(
         f"{found['number']}/{rounds} {found['aim']}: {found['transactions']} transactions,"
         f" {found['torn']} bytes torn, recovery committed {found['committed']} and rolled back {found['rolled_back']}"
         f" ({seconds['recovery']:.1f} s); replayed in {seconds['replay']:.1f} s: "
-        + ("equal" if not broken else f"BROKEN, seed {found['seed']}: {'; '.join(broken)}")
+        + ("equal" if not broken else f"FAIL, seed {found['seed']}: {'; '.join(broken)}")
     )

@@ -1,4 +1,4 @@
-"""What the drill's two servers are like."""
+"""Settings of the drill's two servers."""
 
 from __future__ import annotations
 
@@ -6,27 +6,27 @@ from collections.abc import Mapping
 
 SUBJECT: Mapping[str, str] = {
     "server_id": "1",
-    # Rotates by itself now and then, under load.
+    # Small enough to rotate now and then under load.
     "max_binlog_size": "24M",
-    # Backups reach it there.
+    # The port that backups connect to.
     "port": "33310",
     "plugin_load_add": "semisync_source.so;mysql_clone.so",
     "loose_rpl_semi_sync_source_enabled": "OFF",
     "loose_rpl_semi_sync_source_timeout": "4294967295",
     "loose_rpl_semi_sync_source_wait_point": "AFTER_SYNC",
     "loose_rpl_semi_sync_source_wait_no_replica": "ON",
-    # A server that starts, starts harmless.
+    # A server always starts read-only.
     "super_read_only": "ON",
 }
-"""The server that is killed, beside what every server carries."""
+"""Settings of the server that is killed, in addition to the common ones."""
 
 REPLAY: Mapping[str, str] = {
     "server_id": "2",
     "skip_log_bin": "ON",
     "log_replica_updates": "OFF",
     "sync_binlog": "0",
-    # Nobody kills this one.
+    # This server is never killed.
     "innodb_flush_log_at_trx_commit": "0",
     "innodb_doublewrite": "OFF",
 }
-"""The server that the binary logs are replayed into."""
+"""Settings of the replay server."""

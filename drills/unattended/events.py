@@ -1,4 +1,4 @@
-"""What happens in an ordinary month, as data: each is done, and then nobody comes."""
+"""Routine operational events, as data. The cluster must recover from each without an operator."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ ALTERED = "lossless_drill.altered"
 
 @dataclass(frozen=True)
 class Event:
-    """``do`` ends when the cluster could serve again; ``writes_within``: seconds from then on.
+    """An event. ``do`` returns when the cluster could serve again; ``writes_within``: the seconds allowed from then.
 
-    ``longest_pause``: seconds without an acknowledgement during the event; none for one that stops all writes.
+    ``longest_pause``: seconds allowed without an acknowledged commit during the event; None if it stops all writes.
     """
 
-    said: str
+    description: str
     do: Callable[[Stage], None]
     writes_within: float = 20.0
     longest_pause: float | None = None
@@ -37,17 +37,17 @@ def power_cut(stage: Stage) -> None:
 def second_crash(stage: Stage) -> None:
     first = stage.cluster.primary()
     stage.inject(KILLED, first.name)
-    stage.writes_elsewhere(first.server_uuid)
+    stage.wait_for_failover(first.server_uuid)
     time.sleep(30)
     _observation, diagnosis = stage.cluster.look()
     stage.inject(RESTARTS, str(diagnosis.primary))
     stage.over()
-    stage.writes_go_on(60)
+    stage.wait_for_writes(60)
     stage.heal(KILLED, first.name)
 
 
 def shut_down_by_hand(stage: Stage) -> None:
-    """Past the unit's own stop path, and started again when it has ended."""
+    """Shut mysqld down, bypassing the unit's stop command, and start it again once it has exited."""
     primary = stage.primary
     stage.run(primary, "mysqladmin", "shutdown")
     while stage.cluster.hosts.mysqld_runs(primary):
@@ -61,7 +61,7 @@ def replica_down(stage: Stage) -> None:
     stage.inject(KILLED, replica)
     stage.inject(RESTARTS, primary)
     stage.over()
-    stage.writes_go_on(60)
+    stage.wait_for_writes(60)
     stage.heal(KILLED, replica)
 
 
@@ -71,13 +71,13 @@ def manager_down(stage: Stage) -> None:
     try:
         stage.inject(RESTARTS, primary)
         stage.over()
-        stage.writes_go_on(60)
+        stage.wait_for_writes(60)
     finally:
         stage.run(CONTROL_HOST, "systemctl", "start", UNIT)
 
 
 def long_alter(stage: Stage) -> None:
-    """The replicas have begun to apply it when the primary goes."""
+    """Crash the primary after the replicas have started to apply a long ALTER TABLE."""
     primary = stage.primary
     stage.sql(
         primary,
@@ -100,7 +100,7 @@ def disk_full(stage: Stage) -> None:
 
 
 EVENTS: Mapping[str, Event] = {
-    "power_cut": Event("the power of all hosts is cut, the manager's too, and comes back", power_cut),
+    "power_cut": Event("all hosts, including the manager's, lose power and restart", power_cut),
     "second_crash": Event("half a minute after a failover the new primary crashes", second_crash),
     "shut_down_by_hand": Event("mysqladmin shutdown on the primary, and a start", shut_down_by_hand, 30.0),
     "replica_down": Event("the primary crashes while a replica is down, which comes back later", replica_down),

@@ -1,4 +1,4 @@
-"""What an event showed, judged. Pure. A check: {name, holds, said}, as in ``comeback/judge.py``."""
+"""Checks of the unattended drills. Pure. A check is {name, holds, said}, as in ``comeback/judge.py``."""
 
 from __future__ import annotations
 
@@ -9,10 +9,10 @@ from drills.comeback.judge import Check, check
 
 ROWS = "rows"
 TITLES = {
-    "writes": "Applications write again, and nobody has come",
-    "pause": "Applications wrote meanwhile",
-    "whole": "Every server is back, registered and acknowledging, and nobody has come",
-    "rows": "Every transaction that a client was told OK for is on every server",
+    "writes": "Writes resume without an operator",
+    "pause": "Writes continued during the event",
+    "whole": "Every server is back, registered and acknowledging, without an operator",
+    "rows": "Every acknowledged transaction is on every server",
 }
 
 
@@ -29,12 +29,12 @@ def whole(after: float) -> Check:
     return check("whole", [], f"{after:.0f} s later")
 
 
-def trouble(name: str, said: str) -> Check:
-    return check(name, [said], "")
+def trouble(name: str, message: str) -> Check:
+    return check(name, [message], "")
 
 
 def rows(found: Mapping[str, Any]) -> Check:
-    """:param found: the checker's document."""
+    """Check that no transaction was lost. ``found``: the checker's result."""
     acknowledged = int(found["counts"]["acknowledged"])
     wrong = []
     for server in found["servers"]:
@@ -51,7 +51,7 @@ def passed(one: Mapping[str, Any]) -> bool:
     return bool(one["checks"]) and all(found["holds"] is True for found in one["checks"])
 
 
-def tell(one: Mapping[str, Any], say: Callable[[str], None]) -> None:
-    """A line for each check, while somebody waits."""
+def log_checks(one: Mapping[str, Any], log: Callable[[str], None]) -> None:
+    """Log one line per check."""
     for found in one["checks"]:
-        say(f"{one['case']}: {'holds ' if found['holds'] else 'BROKEN'} {found['name']}: {found['said'][:400]}")
+        log(f"{one['case']}: {'ok  ' if found['holds'] else 'FAIL'} {found['name']}: {found['said'][:400]}")

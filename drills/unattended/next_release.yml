@@ -1,7 +1,7 @@
 ---
 # An example of mysql_ha_upgrade_tasks, for MySQL that was unpacked from an archive: a link says which release is used.
 # Variable: next_release, its directory.
-- name: The next release from now on
+- name: Point the link to the next release
   ansible.builtin.file:
     src: "{{ next_release }}"
     dest: /usr/local/mysql

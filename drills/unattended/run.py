@@ -1,4 +1,4 @@
-"""An ordinary month: one event after the other under load, and nobody comes. A report at the end, and after each."""
+"""Run routine events in turn under load, without an operator, and write the report."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from drills.comeback import page, report
-from drills.comeback.stage import TROUBLE
+from drills.comeback.stage import RUN_ERRORS
 from drills.programs import checker
 from drills.two_phase.run import RESULTS
 from drills.unattended import judge, upgrades
@@ -24,23 +24,23 @@ from harness.writer import Writer
 
 NAME = "ordinary_month"
 ALONE = ("power_cut", "second_crash")
-"""Events that are drills of their own, too."""
-MONTH = "What a cluster meets in a month, in turn; each time it serves again by itself, and is whole again"
+"""Events that are also drills by themselves."""
+MONTH = "A month of routine events, in turn; after each the cluster resumes writes and becomes healthy automatically"
 DRILLS: Mapping[str, tuple[str, Mapping[str, Event]]] = {
     NAME: (MONTH, EVENTS),
     **dict.fromkeys(ALONE, (MONTH, EVENTS)),
     upgrades.NAME: ("A new release on every server, under load, and the cluster serves throughout", upgrades.UPGRADES),
 }
-"""What each is about, and the events that it has."""
+"""The description and the events of each drill."""
 LOAD = {"connections": 6, "fresh_connections": 2, "pause_ms": 15, "read_timeout": 3.0}
 LEAST_BEFORE = 100
-WHOLE_WITHIN = 150.0
+HEALTHY_WITHIN = 150.0
 
 
 def run(cluster: Cluster, names: Sequence[str], scenario: str = NAME) -> int:
-    """
-    :returns: an exit status: 0 when everything holds.
-    :raises HarnessError: there is no manager.
+    """Run a drill and return the exit status: 0 if all checks pass.
+
+    :raises HarnessError: no manager is deployed.
     """
     manager.expect_deployed(cluster)
     description, events = DRILLS[scenario]
@@ -60,9 +60,9 @@ def run(cluster: Cluster, names: Sequence[str], scenario: str = NAME) -> int:
             writer.wait(cluster.primary().server_uuid, LEAST_BEFORE, 60)
             for name in asked:
                 rounds.append(_one(stage, name, events[name]))
-                judge.tell(rounds[-1], say)
+                judge.log_checks(rounds[-1], say)
                 if not judge.passed(rounds[-1]):
-                    break  # what comes next would not begin from a whole cluster
+                    break  # the next event would not start from a healthy cluster
         rounds.append(check_rows(cluster, writer, directory))
     finally:
         stage.close()
@@ -95,18 +95,18 @@ def _one(stage: Stage, name: str, event: Event) -> dict[str, Any]:
     with Watch() as watch:
         try:
             event.do(stage)
-            facts["writes_after_s"] = round(stage.writes_go_on(event.writes_within), 2)
+            facts["writes_after_s"] = round(stage.wait_for_writes(event.writes_within), 2)
             checks.append(judge.writes(facts["writes_after_s"]))
             if event.longest_pause:
                 facts["longest_pause_s"] = round(stage.longest_pause(began_at), 2)
                 checks.append(judge.pause(facts["longest_pause_s"], event.longest_pause))
-            facts["whole_after_s"] = round(stage.whole_again(WHOLE_WITHIN), 1)
+            facts["whole_after_s"] = round(stage.wait_until_healthy(HEALTHY_WITHIN), 1)
             checks.append(judge.whole(facts["whole_after_s"]))
-        except TROUBLE as error:
+        except RUN_ERRORS as error:
             checks.append(judge.trouble("whole" if checks else "writes", f"{type(error).__name__}: {error}"))
     return {
         "case": name,
-        "said": event.said,
+        "said": event.description,
         "seconds": round(time.monotonic() - began, 1),
         "condition": watch.condition.as_dict(),
         "checks": checks,
@@ -115,7 +115,7 @@ def _one(stage: Stage, name: str, event: Event) -> dict[str, Any]:
 
 
 def check_rows(cluster: Cluster, writer: Writer, directory: Path) -> dict[str, Any]:
-    """Whatever any client was told OK for, in all of it, is on every server."""
+    """Check that every transaction acknowledged during the drill is on every server."""
     began = time.monotonic()
     reach = cluster.access
     with Watch() as watch:
@@ -140,11 +140,11 @@ def check_rows(cluster: Cluster, writer: Writer, directory: Path) -> dict[str, A
             found = checker.check(document)
             (directory / "checked.json").write_text(json.dumps(found, indent=1))
             checks = [judge.rows(found)]
-        except (*TROUBLE, checker.CheckError, OSError) as error:
+        except (*RUN_ERRORS, checker.CheckError, OSError) as error:
             checks = [judge.trouble("rows", f"{type(error).__name__}: {error}")]
     return {
         "case": judge.ROWS,
-        "said": "every row that a client was told OK for, on every server",
+        "said": "every acknowledged row is on every server",
         "seconds": round(time.monotonic() - began, 1),
         "condition": watch.condition.as_dict(),
         "checks": checks,

@@ -1,4 +1,4 @@
-"""What an event can do to the cluster, and how it is seen that nobody had to come. Nothing is ever converged here."""
+"""Faults that an event can inject, and waits that show recovery without an operator. Nothing is converged here."""
 
 from __future__ import annotations
 
@@ -21,11 +21,11 @@ from lab.errors import LabError
 
 RESTARTS = "mysqld_kill"
 GONE = "host_gone"
-_LOOK_AGAIN = 0.2
+_POLL_INTERVAL = 0.2
 
 
 class Stage:
-    """:ivar since: when the event was over: from this moment on the cluster could serve."""
+    """:ivar since: when the event ended. From then on the cluster could serve."""
 
     def __init__(self, cluster: Cluster, writer: Writer) -> None:
         self.cluster = cluster
@@ -43,14 +43,14 @@ class Stage:
 
     # --- faults ------------------------------------------------------------------------------------------------------
     def inject(self, fault: str, *names: str) -> None:
-        """On all of them at the same moment."""
+        """Inject the fault on all named hosts at once."""
         self.each(lambda name: self.cluster.hosts.inject(name, fault), names)
 
     def heal(self, fault: str, *names: str) -> None:
         self.each(lambda name: self.cluster.hosts.heal(name, fault), names)
 
     def each(self, work: Callable[[str], None], names: Sequence[str]) -> None:
-        """Do it with all of them at the same time."""
+        """Run the function for all names in parallel."""
         with ThreadPoolExecutor(len(names)) as pool:
             list(pool.map(work, names))
 
@@ -64,14 +64,14 @@ class Stage:
         return self.run(name, "mysql", "-N", "-B", "-e", statement)
 
     # --- waiting -----------------------------------------------------------------------------------------------------
-    def writes_elsewhere(self, server_uuid: str, within: float = 60.0) -> None:
-        """:raises HarnessError: nobody was promoted instead."""
+    def wait_for_failover(self, server_uuid: str, within: float = 60.0) -> None:
+        """Wait for writes on another server. Raise HarnessError if none was promoted."""
         self.writer.wait_elsewhere(server_uuid, len(self.writer.elsewhere(server_uuid)) + 20, within)
 
-    def writes_go_on(self, within: float) -> float:
-        """Seconds from the end of the event to the first acknowledgement after it.
+    def wait_for_writes(self, within: float) -> float:
+        """Return the seconds from the end of the event to the first acknowledged commit.
 
-        :raises DrillError: nobody can write.
+        :raises DrillError: writes did not resume.
         """
         ends = time.monotonic() + within
         while True:
@@ -80,18 +80,18 @@ class Stage:
                 return max(float(found[0]["ended_wall"]) - self.since, 0.0)
             if time.monotonic() > ends:
                 raise DrillError(f"{len(found)} writes were acknowledged within {within:g} s")
-            time.sleep(_LOOK_AGAIN)
+            time.sleep(_POLL_INTERVAL)
 
     def longest_pause(self, since: float) -> float:
-        """Seconds between two acknowledgements from that moment on, at most."""
+        """Return the longest interval in seconds between two acknowledged commits since that time."""
         ended = [since, *(float(line["ended_wall"]) for line in self.writer.elsewhere("")), time.time()]
         seen = sorted(moment for moment in ended if moment >= since)
         return max(later - earlier for earlier, later in itertools.pairwise(seen))
 
-    def whole_again(self, within: float) -> float:
-        """Seconds until everybody is back, registered and acknowledging. Nobody helps.
+    def wait_until_healthy(self, within: float) -> float:
+        """Return the seconds until every server is back, registered and acknowledging, without intervention.
 
-        :raises DrillError: somebody would have to.
+        :raises DrillError: an operator would be needed.
         """
         began = time.monotonic()
         while True:
@@ -104,11 +104,11 @@ class Stage:
             except HaError as error:
                 why = str(error)
             if time.monotonic() - began > within:
-                raise DrillError(f"not whole within {within:g} s: {why}")
-            time.sleep(_LOOK_AGAIN)
+                raise DrillError(f"the cluster is not healthy within {within:g} s: {why}")
+            time.sleep(_POLL_INTERVAL)
 
     def close(self) -> None:
-        """Nothing stays broken, whatever happened."""
+        """Heal all faults, whatever happened."""
         for name in [*self.cluster.hosts.lab.config.db_names, CONTROL_HOST]:
             for fault in (GONE, KILLED, "disk_full", "mysqld_stop"):
                 with contextlib.suppress(HarnessError, LabError):

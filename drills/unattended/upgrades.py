@@ -1,4 +1,4 @@
-"""Minor releases, under load: by the playbook, and by apt alone, which knows nothing of primaries and replicas."""
+"""Minor upgrades under load: with the playbook, and with apt alone, which is unaware of primaries and replicas."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ _APT = ("env", "DEBIAN_FRONTEND=noninteractive", "apt-get", "install", "-y", "--
 
 
 def _offer(stage: Stage) -> None:
-    """There is a new release, on every host."""
+    """Publish a new package release on every host."""
     number = next(_numbers)
 
     def one(name: str) -> None:
@@ -35,7 +35,7 @@ def _offer(stage: Stage) -> None:
 
 
 def by_playbook(stage: Stage) -> None:
-    """The packages' release, or the installation that the lab was told to have next."""
+    """Upgrade to the new package release, or to the next installation configured for the lab."""
     command = [str(Path(sys.executable).with_name("ansible-playbook")), "lossless.mysql_ha.upgrade"]
     if stage.cluster.hosts.lab.config.next_mysqld:
         command += ["-e", f"mysql_ha_upgrade_tasks={OWN_TASKS} next_release={installation.NEXT}"]
@@ -51,7 +51,7 @@ def by_playbook(stage: Stage) -> None:
 
 
 def by_apt(stage: Stage) -> None:
-    """The primary first, and nobody waits for anything."""
+    """Upgrade the primary first, without waiting between hosts."""
     _offer(stage)
     for name in (stage.primary, *stage.replicas):
         stage.run(name, "apt-get", "update")

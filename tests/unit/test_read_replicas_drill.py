@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Each check of the drill read_replicas holds for a good observation, and fails for a bad one."""
+"""Each check of the drill read_replicas passes for a good observation and fails for a bad one."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from ansible_collections.lossless.mysql_ha.tests.unit.topology.situations import
 from drills.read_replicas import judge
 
 ROW = term(3, 1)
-SURPLUS = gtids("1:9")
+ERRANT = gtids("1:9")
 
 
 def delayed(**changes: Any) -> Any:
@@ -53,13 +53,13 @@ def test_kept() -> None:
 
 def test_stopped() -> None:
     stopped = delayed(receiver=receiver(state=OFF))
-    assert judge.stopped(stopped, SURPLUS)["holds"]
-    assert judge.stopped(delayed(), SURPLUS)["holds"] is False
+    assert judge.stopped(stopped, ERRANT)["holds"]
+    assert judge.stopped(delayed(), ERRANT)["holds"] is False
     assert judge.stopped(stopped, EMPTY)["holds"] is None
 
 
 def test_archived() -> None:
     clean = delayed(receiver=receiver(retrieved=gtids("1:6-8")))
-    assert judge.archived(clean, SURPLUS, SURPLUS)["holds"]
-    assert judge.archived(clean, SURPLUS, EMPTY)["holds"] is False
-    assert judge.archived(delayed(), SURPLUS, SURPLUS)["holds"] is False
+    assert judge.archived(clean, ERRANT, ERRANT)["holds"]
+    assert judge.archived(clean, ERRANT, EMPTY)["holds"] is False
+    assert judge.archived(delayed(), ERRANT, ERRANT)["holds"] is False

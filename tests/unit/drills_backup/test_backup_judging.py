@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Each check of the backups' drills holds when all is well, and fails when something is not."""
+"""Each check of the backup drills passes for a good observation and fails for a bad one."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ GOOD = [
     judge.broke(500, 500, "cuts"),
     judge.identical({"binlog.1": "a"}, {"binlog.1": "a", "binlog.2": "b"}),
     judge.complete(""),
-    judge.kept_word([], 3),
+    judge.durable_survived([], 3),
     judge.verified([]),
     judge.noticed(["start", "gap"], "gap"),
     judge.listed("clone", 1, 0, 1),
@@ -26,7 +26,7 @@ BROKEN = [
     judge.identical({"binlog.1": "a"}, {"binlog.1": "b"}),
     judge.identical({"binlog.1": "a"}, {}),
     judge.complete("uuid:7"),
-    judge.kept_word(["uuid:7"], 3),
+    judge.durable_survived(["uuid:7"], 3),
     judge.verified([SimpleNamespace(file="binlog.1", why="a bit")]),
     judge.noticed(["start"], "gap"),
     judge.listed("clone", 0, 0, 1),
@@ -40,14 +40,14 @@ BROKEN = [
 
 
 @pytest.mark.parametrize("found", GOOD, ids=lambda found: found["name"])
-def test_it_holds(found: judge.Check) -> None:
+def test_check_passes(found: judge.Check) -> None:
     assert found["holds"] is True and found["name"] in judge.TITLES
 
 
 @pytest.mark.parametrize("found", BROKEN, ids=lambda found: found["name"])
-def test_it_can_fail(found: judge.Check) -> None:
+def test_check_can_fail(found: judge.Check) -> None:
     assert found["holds"] is False and found["said"]
 
 
-def test_what_saw_nothing_is_no_pass() -> None:
-    assert judge.identical({}, {})["holds"] is None and judge.kept_word([], 0)["holds"] is None
+def test_check_without_observation_does_not_pass() -> None:
+    assert judge.identical({}, {})["holds"] is None and judge.durable_survived([], 0)["holds"] is None

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The drills of the way back: every check holds where it should, and fails where it should."""
+"""Each check of the rejoin drills passes for a good observation and fails for a bad one."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def tables(**changes: Any) -> Contents:
 
 GOOD: list[Check] = [
     judge.waited(20, 21, 0, ()),
-    judge.told_all(20, 20),
+    judge.all_succeeded(20, 20),
     judge.promoted("proven", "proven", "db2"),
     judge.died("cut:after", "exit status 137", True),
     judge.way(ROW, "verified"),
@@ -46,9 +46,9 @@ GOOD: list[Check] = [
     judge.refused(("may_be_acknowledged",), ("may_be_acknowledged",), f"{A}:5-6", f"{A}:5-6"),
     judge.harmless(True, ""),
     judge.not_counted(False),
-    judge.ended_well(0, ""),
+    judge.playbook_succeeded(0, ""),
     judge.broke("the donor was killed", 0.5),
-    judge.not_done(2, "clone_failed", "the donor is gone", ("clone_failed",)),
+    judge.failure_reported(2, "clone_failed", "the donor is gone", ("clone_failed",)),
     judge.registered(""),
     judge.undone(BEFORE, tables()),
     judge.equal("db2", {"db1": tables(), "db2": tables()}),
@@ -57,12 +57,12 @@ GOOD: list[Check] = [
 
 BROKEN: list[tuple[str, Check]] = [
     ("too few waited", judge.waited(20, 19, 0, ())),
-    ("told OK", judge.waited(20, 20, 1, ())),
+    ("received OK", judge.waited(20, 20, 1, ())),
     ("an error", judge.waited(20, 20, 0, ("read only",))),
-    ("not all were told", judge.told_all(20, 19)),
+    ("not all received OK", judge.all_succeeded(20, 19)),
     ("unproven", judge.promoted("unproven", "proven", "db2")),
     ("nobody", judge.promoted("proven", "proven", "")),
-    ("lived on", judge.died("cut:after", "exit status 0", False)),
+    ("not killed", judge.died("cut:after", "exit status 0", False)),
     ("nothing written", judge.way({}, "verified")),
     ("pending", judge.way({**ROW, "state": "pending"}, "verified")),
     ("cloned, not rewound", judge.way(CLONED, "verified")),
@@ -79,10 +79,10 @@ BROKEN: list[tuple[str, Check]] = [
     ("writable", judge.harmless(False, "")),
     ("follows", judge.harmless(True, "db2")),
     ("counted", judge.not_counted(True)),
-    ("playbook failed", judge.ended_well(2, "fatal")),
+    ("playbook failed", judge.playbook_succeeded(2, "fatal")),
     ("nothing broke", judge.broke("", 0.5)),
-    ("reported as done", judge.not_done(0, "clone_failed", "", ("clone_failed",))),
-    ("no code", judge.not_done(2, "", "MODULE FAILURE", ("clone_failed",))),
+    ("reported as done", judge.failure_reported(0, "clone_failed", "", ("clone_failed",))),
+    ("no code", judge.failure_reported(2, "", "MODULE FAILURE", ("clone_failed",))),
     ("not lossless", judge.registered("degraded: db1 does not acknowledge")),
     ("a table is new", judge.undone(BEFORE, Contents("", {**tables().tables, "s.created": Table("C", 0, "0")}))),
     ("a table is gone", judge.undone(BEFORE, Contents("", {}))),
@@ -90,13 +90,13 @@ BROKEN: list[tuple[str, Check]] = [
     ("a row more", judge.undone(BEFORE, tables(rows=501))),
     ("a value", judge.equal("db2", {"db1": tables(checksum="ab"), "db2": tables()})),
     ("lacks one", judge.gtids({"db1": (f"{A}:1-4", f"{A}:1-3", f"{A}:1-4")})),
-    ("has one besides", judge.gtids({"db1": (f"{A}:1-4", f"{A}:1-4,{B}:1", f"{A}:1-4")})),
+    ("errant transaction", judge.gtids({"db1": (f"{A}:1-4", f"{A}:1-4,{B}:1", f"{A}:1-4")})),
     ("trouble", judge.trouble("it could not be done")),
 ]
 
 UNSEEN: list[Check] = [
     judge.waited(0, 0, 0, ()),
-    judge.told_all(0, 0),
+    judge.all_succeeded(0, 0),
     judge.archived("", {"found": "", "transactions": 0}, 0),
     judge.refused((), ()),
     judge.undone(Contents("", {}), Contents("", {})),
@@ -107,21 +107,21 @@ UNSEEN: list[Check] = [
 
 
 @pytest.mark.parametrize("check", GOOD, ids=lambda check: check["name"])
-def test_holds(check: Check) -> None:
+def test_check_passes(check: Check) -> None:
     assert check["holds"] is True, check
 
 
 @pytest.mark.parametrize(("why", "check"), BROKEN, ids=[why for why, _check in BROKEN])
-def test_is_broken(why: str, check: Check) -> None:
+def test_check_fails(why: str, check: Check) -> None:
     assert check["holds"] is False and check["said"]
 
 
 @pytest.mark.parametrize("check", UNSEEN, ids=lambda check: check["name"])
-def test_of_nothing_nothing_is_said(check: Check) -> None:
+def test_check_without_observation_is_undecided(check: Check) -> None:
     assert check["holds"] is None
 
 
-def test_every_check_is_shown_holding_and_failing() -> None:
+def test_every_check_has_a_passing_and_a_failing_example() -> None:
     assert {check["name"] for check in GOOD} | {"round"} == set(judge.TITLES)
     assert {check["name"] for _why, check in BROKEN} == set(judge.TITLES)
 
@@ -139,7 +139,7 @@ def one(case: str = "one", *checks: Check) -> dict[str, Any]:
     return {"case": case, "said": "x", "seconds": 3.0, "checks": list(checks), "facts": facts, "condition": condition}
 
 
-def made(*rounds: dict[str, Any], asked: tuple[str, ...] = ("one",)) -> dict[str, Any]:
+def make_report(*rounds: dict[str, Any], asked: tuple[str, ...] = ("one",)) -> dict[str, Any]:
     return report.document(
         rounds,
         scenario="rewind",
@@ -154,44 +154,44 @@ def made(*rounds: dict[str, Any], asked: tuple[str, ...] = ("one",)) -> dict[str
     )
 
 
-def test_a_report_passes_only_when_everything_was_seen_and_holds() -> None:
-    assert made(one("one", *GOOD))["verdict"] == "pass"
-    assert made(one("one", *GOOD, BROKEN[0][1]))["verdict"] == "fail"
-    assert made(one("one", *GOOD, UNSEEN[0]))["verdict"] == "fail"
-    assert made()["verdict"] == "fail"
-    assert made(one("one", *GOOD), asked=("one", "hundred"))["verdict"] == "fail"
-    assert made(one("one", *GOOD))["not_run"] == ["hundred"]
+def test_report_passes_only_if_every_check_was_observed_and_passed() -> None:
+    assert make_report(one("one", *GOOD))["verdict"] == "pass"
+    assert make_report(one("one", *GOOD, BROKEN[0][1]))["verdict"] == "fail"
+    assert make_report(one("one", *GOOD, UNSEEN[0]))["verdict"] == "fail"
+    assert make_report()["verdict"] == "fail"
+    assert make_report(one("one", *GOOD), asked=("one", "hundred"))["verdict"] == "fail"
+    assert make_report(one("one", *GOOD))["not_run"] == ["hundred"]
 
 
 @pytest.mark.parametrize("checks", [GOOD, [check for _why, check in BROKEN], UNSEEN], ids=["good", "broken", "unseen"])
-def test_the_page_says_it(checks: list[Check]) -> None:
-    found = made(one("one", *checks))
+def test_page_shows_the_verdict(checks: list[Check]) -> None:
+    found = make_report(one("one", *checks))
     html = report.render(found)
     assert ("PASS" if found["verdict"] == "pass" else "FAIL") in html and "&lt;3 rows&gt;" in html
     assert json.loads(json.dumps(found)) == found
 
 
-def test_a_round_that_could_not_be_done_has_a_page() -> None:
+def test_page_shows_the_error_of_an_incomplete_round() -> None:
     found = {**one("one", judge.trouble("DrillError: no")), "facts": {}}
-    assert "DrillError: no" in report.render(made(found))
+    assert "DrillError: no" in report.render(make_report(found))
 
 
-def test_what_waits() -> None:
+def test_waiting_statements_are_distinct() -> None:
     assert len(work.inserts(5000)) == 5000
     last = [statements[-1] for statements in (*work.inserts(3), *work.changes(), *work.definitions(), *work.large())]
     assert len(set(last)) == len(last) - 1  # two end with COMMIT
     assert work.distributed()[0][-1].startswith("XA PREPARE")
 
 
-def test_what_the_gate_said() -> None:
+def test_reason_codes_are_parsed_from_the_pre_start_check_log() -> None:
     mark = "lossless-mysql-ha restart gate: "
     lines = [f"{mark}not rewound, promotion_not_proven: term 4, ...", f"{mark}start, harmless. x", "other"]
-    assert refused.said_by_the_gate(lines) == ("promotion_not_proven",)
+    assert refused.parse_refusal_codes(lines) == ("promotion_not_proven",)
 
 
-def test_what_failed_is_read_from_a_playbook() -> None:
-    said = 'TASK [x] ***\nfatal: [db1]: FAILED! => {"code": "may_be_acknowledged", "evidence": {"gtids": "x"}}\nPLAY'
-    assert failed_result(said)["code"] == "may_be_acknowledged"
+def test_failed_task_result_is_parsed_from_playbook_output() -> None:
+    output = 'TASK [x] ***\nfatal: [db1]: FAILED! => {"code": "may_be_acknowledged", "evidence": {"gtids": "x"}}\nPLAY'
+    assert failed_result(output)["code"] == "may_be_acknowledged"
     assert failed_result("fatal: [db1]: FAILED! => {broken") == {}
     assert failed_result("ok: [db1]") == {}
 
@@ -203,7 +203,7 @@ def test_each_drill_has_cases_and_mutants(scenario: str) -> None:
     assert callable(go) and drill.cases and drill.mutants
 
 
-def test_make_knows_them() -> None:
+def test_makefile_knows_the_drills() -> None:
     makefile = (Path(__file__).resolve().parents[3] / "Makefile").read_text()
     own = re.search(r"^OWN_DRILLS := (.+)$", makefile, re.MULTILINE)
     of_groups = re.findall(r"^GROUP_DRILLS := (.+)$", makefile, re.MULTILINE)[0]
@@ -223,7 +223,7 @@ def test_make_knows_them() -> None:
     assert managed and set(managed[1].split()) == {*unattended.DRILLS, "$(ROUTED_DRILLS)"}
 
 
-def test_every_point_of_the_rewind_is_a_case() -> None:
+def test_every_rewind_fault_point_has_a_case() -> None:
     dies = {case.dies for case in rewind.CASES.values()}
     assert {*rewind.POINTS, "verify:before"} <= dies
     assert clone.CASES["donor_dies"].breaks and clone.CASES["disk_fills"].breaks

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What is said of an event that nobody helps with."""
+"""Checks of the unattended drills."""
 
 from __future__ import annotations
 
@@ -9,13 +9,13 @@ from typing import Any
 from drills.unattended import judge, stage
 
 
-def test_a_pause_that_is_too_long_is_broken() -> None:
+def test_write_pause_over_the_bound_fails() -> None:
     assert judge.pause(3.2, 30.0)["holds"] is True
     assert judge.pause(31.0, 30.0)["holds"] is False
 
 
-def test_the_longest_pause_counts_its_beginning_and_its_end(monkeypatch: Any) -> None:
-    """Applications that never wrote again had the longest pause of all."""
+def test_longest_pause_includes_the_start_and_end_of_the_period(monkeypatch: Any) -> None:
+    """If writes never resume, the pause lasts until the end."""
     monkeypatch.setattr(stage.time, "time", lambda: 160.0)
     seen = [{"ended_wall": moment} for moment in (90.0, 101.0, 109.0, 110.0)]
     of = stage.Stage(cluster=None, writer=SimpleNamespace(elsewhere=lambda _uuid: seen))  # type: ignore[arg-type]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Runs of the matrix as the runner keeps them, made up."""
+"""Fake results of fault matrix runs."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Any
 
 
 def found(scenario: str = "primary_crash", **changes: Any) -> dict[str, Any]:
-    """One run that went well."""
+    """Return the result of a successful run."""
     good: dict[str, Any] = {
         "scenario": scenario,
         "seed": 7,

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Each finding of the matrix holds, fails, and says when it saw nothing."""
+"""Each finding of the fault matrix can pass, fail, or report that it observed nothing."""
 
 from __future__ import annotations
 
@@ -26,14 +26,14 @@ OLD, NEW = "9122f0ec-ea7d-11f1-94ec-02420ad5010b", "912a4ad4-ea7d-11f1-8658-0242
         (KILLED, {KILLED}),
     ],
 )
-def test_outcomes_are_held_against_what_was_expected(expected: str, right: set[str]) -> None:
+def test_outcomes_are_compared_with_expectations(expected: str, right: set[str]) -> None:
     for outcome in (FAIL_OVER, REFUSE, NOTHING, KILLED):
         finding = judge.outcomes_as_expected([Seen(expected, outcome)], [expected])
         assert finding.holds is (outcome in right), f"expected {expected}, saw {outcome}"
 
 
-def test_one_wrong_outcome_of_several_is_enough() -> None:
-    seen = [Seen(REFUSE, REFUSE), Seen(FAIL_OVER, REFUSE, said=("locked: by whom",))]
+def test_one_wrong_outcome_fails_the_finding() -> None:
+    seen = [Seen(REFUSE, REFUSE), Seen(FAIL_OVER, REFUSE, messages=("locked: by whom",))]
     finding = judge.outcomes_as_expected(seen, [REFUSE, FAIL_OVER])
     assert finding.holds is False and "locked: by whom" in finding.evidence
 
@@ -46,7 +46,7 @@ def test_an_expectation_that_was_never_awaited_is_not_met() -> None:
 @pytest.mark.parametrize(
     ("promotions", "holds"), [((), True), ((1,), True), ((1, 0), True), ((2,), False), ((1, 1), False)]
 )
-def test_two_promotions_are_one_too_many(promotions: tuple[int, ...], holds: bool) -> None:
+def test_more_than_one_promotion_fails(promotions: tuple[int, ...], holds: bool) -> None:
     seen = [Seen(FAIL_OVER, FAIL_OVER, count) for count in promotions]
     assert judge.promoted_once(seen).holds is holds
 
@@ -56,7 +56,7 @@ def sample(wall: float, writable: bool, reachable: bool = True) -> Any:
     return findings.Sample(wall, wall, {"db1": {"reachable": reachable, "writable": writable}}, {})
 
 
-def test_an_observer_that_does_not_see_a_healthy_primary_has_seen_nothing() -> None:
+def test_observer_that_misses_the_healthy_primary_proves_nothing() -> None:
     good = [sample(at, True) for at in range(10)]
     assert judge.primary_was_seen(good, "db1", 8.0).holds is True
     holes = [sample(at, True, reachable=at % 2 == 0) for at in range(10)]
@@ -65,13 +65,13 @@ def test_an_observer_that_does_not_see_a_healthy_primary_has_seen_nothing() -> N
     assert judge.primary_was_seen(good, "db1", 0.0).holds is None, "no sample from before the fault"
 
 
-def test_what_it_missed_after_the_fault_is_judged_elsewhere() -> None:
+def test_samples_after_the_fault_are_ignored_by_the_observer_check() -> None:
     late = [sample(at, at < 8) for at in range(20)]
     assert judge.primary_was_seen(late, "db1", 8.0).holds is True
 
 
-# --- what only one server had ----------------------------------------------------------------------------------------
-def test_a_surplus_without_an_archive_that_names_it_is_found() -> None:
+# --- errant and unacknowledged transactions --------------------------------------------------------------------------
+def test_unarchived_errant_transactions_fail() -> None:
     errant = {"db1": f"{OLD}:11-13", "db3": f"{NEW}:2"}
     whole = {"db1": {"manifest": {"found": f"{OLD}:11:12-13"}}, "db3": {"manifest": {"found": f"{NEW}:2"}}}
     assert judge.errant_archived(errant, whole).holds is True
@@ -92,13 +92,13 @@ def test_a_surplus_without_an_archive_that_names_it_is_found() -> None:
         (False, True, {}, True),
     ],
 )
-def test_a_run_that_was_to_leave_a_surplus_and_left_none_showed_nothing(
+def test_run_without_the_expected_unacknowledged_transactions_fails(
     wanted: bool, promoted: bool, errant: dict[str, str], holds: bool
 ) -> None:
-    assert judge.surplus_came_back(wanted, promoted, errant, "db1").holds is holds
+    assert judge.unacknowledged_returned(wanted, promoted, errant, "db1").holds is holds
 
 
-def test_what_clients_on_the_host_were_told_has_to_be_there() -> None:
+def test_commits_acknowledged_to_local_clients_must_be_present() -> None:
     assert judge.local_clients_lose_nothing(None, []).holds is True
     assert judge.local_clients_lose_nothing([1, 2], [1, 2, 3]).holds is True
     finding = judge.local_clients_lose_nothing([1, 2], [2])
@@ -107,7 +107,7 @@ def test_what_clients_on_the_host_were_told_has_to_be_there() -> None:
 
 # --- the verdict -----------------------------------------------------------------------------------------------------
 def drill() -> Any:
-    """Of a refusal in which all is well, but for what the tests take away."""
+    """Return a drill with a correct refusal, for the tests to modify."""
     samples = tuple(
         findings.Sample(at, at, {"db1": {"reachable": True, "writable": True}}, {"192.0.2.1": ("02:42:00:00:00:01",)})
         for at in [number / 10 for number in range(100)]
@@ -137,7 +137,7 @@ def drill() -> Any:
     return findings.Drill(document, checker, samples, judge.LIMITS)
 
 
-def test_a_refusal_that_was_right_passes() -> None:
+def test_expected_refusal_passes() -> None:
     report = judge.verdict(drill(), [judge.outcomes_as_expected([Seen(REFUSE, REFUSE)], [REFUSE])])
     assert report["reasons"] == [] and report["verdict"] == "pass"
 
@@ -153,7 +153,7 @@ def test_any_finding_of_the_matrix_fails_the_run() -> None:
         assert extra.document() in report["conditions"]
 
 
-def test_an_invariant_of_the_single_drill_fails_it_as_well() -> None:
+def test_violated_invariant_of_the_drill_role_fails_the_run() -> None:
     broken = drill()
     broken.checker["servers"][0]["lost"] = {"count": 1, "ids": [5]}
     report = judge.verdict(broken, [])
@@ -161,7 +161,7 @@ def test_an_invariant_of_the_single_drill_fails_it_as_well() -> None:
     assert any("no_acknowledged_transaction_lost" in reason for reason in report["reasons"])
 
 
-def test_only_a_woken_primary_may_seem_writable_for_a_while() -> None:
+def test_only_a_resumed_primary_may_briefly_appear_writable() -> None:
     assert judge.overlap_allowed(PROCEDURE, True, False) == 0
     assert judge.overlap_allowed(MANAGER, False, False) == 0
     assert judge.overlap_allowed(MANAGER, True, False) == judge.WAKE_MS
@@ -177,7 +177,7 @@ def test_a_large_transaction_is_whole_or_absent() -> None:
     assert judged({"b": ("unknown", 64)}, {"b": 12}).holds is False
 
 
-def test_a_small_client_that_was_told_anything_but_ok_meanwhile() -> None:
+def test_small_client_error_during_a_large_transaction_fails() -> None:
     lines = [
         {"type": "outcome", "outcome": "acknowledged", "ended_wall": 5.0, "error": None},
         {"type": "outcome", "outcome": "unknown", "ended_wall": 9.0, "error": {"errno": 2013}},

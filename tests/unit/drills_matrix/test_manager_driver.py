@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What the runner takes from a manager's answers (shapes of ``module_utils/manager/api.py``), without one."""
+"""The manager driver, against fake responses in the format of ``module_utils/manager/api.py``."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from drills.steps import FAIL_OVER, KILLED, NOTHING, PLANNED, REFUSE, Act
 
 
 class Hosts:
-    """The control host: a manager whose history grows by one answer at each look."""
+    """A fake control host whose manager history grows by one entry at each poll."""
 
     def __init__(self) -> None:
         self.histories: list[list[dict[str, Any]]] = [[]]
@@ -54,10 +54,10 @@ def recovery(number: int, outcome: str, **more: Any) -> dict[str, Any]:
     }
 
 
-class Beside:
+class SecondActor:
     """The other actor."""
 
-    done = Done(REFUSE, said=("locked: by the manager",))
+    done = Done(REFUSE, messages=("locked: by the manager",))
 
     def ready(self, act: Act) -> None: ...
     def begin(self, act: Act) -> None: ...
@@ -69,18 +69,18 @@ class Beside:
 
 @pytest.fixture
 def hosts(monkeypatch: pytest.MonkeyPatch) -> Hosts:
-    monkeypatch.setattr(drivers, "_LOOK_EVERY", 0.0)
-    monkeypatch.setattr(drivers, "_SECOND_LOOK", 0.05)
+    monkeypatch.setattr(drivers, "_POLL_INTERVAL", 0.0)
+    monkeypatch.setattr(drivers, "_MANAGER_REPORT_WITHIN", 0.05)
     return Hosts()
 
 
-def driver(hosts: Hosts, beside: Any = None) -> Manager:
+def driver(hosts: Hosts, second_actor: Any = None) -> Manager:
     cluster: Any = SimpleNamespace(hosts=hosts, access=SimpleNamespace(cluster="lab"))
-    return Manager(cluster, beside or Beside())
+    return Manager(cluster, second_actor or SecondActor())
 
 
-def acted(hosts: Hosts, awaited: str, act: Act | None = None, within: float = 0.1, beside: Any = None) -> Done:
-    one = driver(hosts, beside)
+def acted(hosts: Hosts, awaited: str, act: Act | None = None, within: float = 0.1, second_actor: Any = None) -> Done:
+    one = driver(hosts, second_actor)
     one.ready(act or Act())
     one.begin(act or Act())
     return one.end(within, awaited)
@@ -93,13 +93,13 @@ def test_a_new_recovery_is_awaited_and_its_report_read_from_the_journal(hosts: H
     assert (done.outcome, done.promotions, done.report["new_primary"]) == (FAIL_OVER, 1, "db2")
 
 
-def test_an_old_one_is_nobodys_answer(hosts: Hosts) -> None:
+def test_earlier_recovery_is_ignored(hosts: Hosts) -> None:
     hosts.histories = [[recovery(1, "promoted")]]
     done = acted(hosts, NOTHING)
     assert done.outcome == NOTHING and "verdict is healthy" in done.reasons[0]["message"]
 
 
-def test_a_manager_that_was_done_before_anybody_asked_is_not_missed(hosts: Hosts) -> None:
+def test_recovery_finished_before_begin_is_not_missed(hosts: Hosts) -> None:
     one = driver(hosts)
     one.ready(Act())
     hosts.histories = [[recovery(1, "promoted")]]
@@ -107,7 +107,7 @@ def test_a_manager_that_was_done_before_anybody_asked_is_not_missed(hosts: Hosts
     assert one.end(5.0, FAIL_OVER).outcome == FAIL_OVER
 
 
-def test_each_recovery_answers_once(hosts: Hosts) -> None:
+def test_each_recovery_is_reported_once(hosts: Hosts) -> None:
     one = driver(hosts)
     one.ready(Act())
     one.begin(Act())
@@ -116,22 +116,22 @@ def test_each_recovery_answers_once(hosts: Hosts) -> None:
     one.begin(Act())
     hosts.histories = [hosts.histories[0], [recovery(2, "promoted"), *hosts.histories[0]]]
     done = one.end(5.0, FAIL_OVER)
-    assert done.outcome == FAIL_OVER and len(done.said) == 1
+    assert done.outcome == FAIL_OVER and len(done.messages) == 1
 
 
-def test_one_refusal_is_waited_out_where_a_promotion_is_due(hosts: Hosts) -> None:
+def test_refusal_is_waited_out_if_a_promotion_is_expected(hosts: Hosts) -> None:
     refused = recovery(1, "refused", refusal=["1 of 2 frozen"])
     hosts.histories = [[], [refused], [recovery(2, "promoted"), refused]]
     assert acted(hosts, FAIL_OVER, within=5.0).outcome == FAIL_OVER
 
 
-def test_where_a_refusal_is_due_the_first_one_ends_it(hosts: Hosts) -> None:
+def test_first_refusal_ends_the_wait_if_expected(hosts: Hosts) -> None:
     hosts.histories = [[], [recovery(1, "refused", refusal=["1 of 2 frozen"])]]
     done = acted(hosts, REFUSE, within=60.0)
     assert done.outcome == REFUSE and done.reasons == ({"message": "1 of 2 frozen"},)
 
 
-def test_a_promotion_where_nothing_was_due_is_not_missed(hosts: Hosts) -> None:
+def test_unexpected_promotion_is_not_missed(hosts: Hosts) -> None:
     hosts.histories = [[], [recovery(1, "promoted")]]
     assert acted(hosts, NOTHING).outcome == FAIL_OVER
 
@@ -149,10 +149,10 @@ def test_two_promotions_are_counted(hosts: Hosts) -> None:
 def test_a_refused_switchover_is_a_refusal(hosts: Hosts, answer: Any) -> None:
     hosts.switchover = answer
     done = acted(hosts, REFUSE, Act(PLANNED), within=5.0)
-    assert done.outcome == REFUSE and "target_behind" in done.said[0]
+    assert done.outcome == REFUSE and "target_behind" in done.messages[0]
 
 
-def test_a_manager_that_is_starting_is_asked_again(hosts: Hosts) -> None:
+def test_starting_manager_is_polled_again(hosts: Hosts) -> None:
     one = driver(hosts)
     one.ready(Act())
     one.begin(Act())
@@ -168,7 +168,7 @@ def test_a_manager_that_is_starting_is_asked_again(hosts: Hosts) -> None:
     assert one.end(5.0, FAIL_OVER).outcome == FAIL_OVER
 
 
-def test_it_is_armed_before_the_fault_killed_and_left_down(hosts: Hosts) -> None:
+def test_manager_gets_its_fault_point_before_the_fault_and_stays_down(hosts: Hosts) -> None:
     one = driver(hosts)
     act = Act(points=("open:before",), finish=False)
     one.ready(act)
@@ -184,25 +184,25 @@ def test_it_is_armed_before_the_fault_killed_and_left_down(hosts: Hosts) -> None
 def test_of_two_actors_one_promotes(hosts: Hosts) -> None:
     hosts.histories = [[], [recovery(1, "promoted")]]
     assert acted(hosts, FAIL_OVER, Act(actors=2), within=5.0).promotions == 1
-    first = Beside()
+    first = SecondActor()
     first.done = Done(FAIL_OVER, {"new_primary": "db3"}, (), 1, ("promoted db3",))
     hosts.histories = [[], [recovery(1, "refused", refusal=["locked"])]]
-    done = acted(hosts, FAIL_OVER, Act(actors=2), beside=first)
+    done = acted(hosts, FAIL_OVER, Act(actors=2), second_actor=first)
     assert (done.outcome, done.promotions, done.report["new_primary"]) == (FAIL_OVER, 1, "db3")
     hosts.histories = [[], [recovery(1, "promoted")]]
-    assert acted(hosts, FAIL_OVER, Act(actors=2), beside=first).promotions == 2, "which is one too many"
+    assert acted(hosts, FAIL_OVER, Act(actors=2), second_actor=first).promotions == 2, "which is one too many"
 
 
 def test_of_two_actors_the_report_is_of_the_one_that_promoted(hosts: Hosts) -> None:
-    late = Beside()
+    late = SecondActor()
     late.done = Done(FAIL_OVER, {"new_primary": "db3", "changed": False}, (), 0, ("nothing left to do",))
     hosts.histories = [[], [recovery(1, "promoted")]]
-    done = acted(hosts, FAIL_OVER, Act(actors=2), beside=late)
+    done = acted(hosts, FAIL_OVER, Act(actors=2), second_actor=late)
     assert done.promotions == 1
     assert done.report.get("new_primary") != "db3"
 
 
-def test_what_an_earlier_run_left_is_acknowledged(hosts: Hosts) -> None:
+def test_earlier_recoveries_are_acknowledged(hosts: Hosts) -> None:
     hosts.histories = [[recovery(2, "running"), recovery(1, "promoted")]]
     driver(hosts).ready(Act())
     acknowledged = [command for command in hosts.commands if command[2:3] == ("ack",)]

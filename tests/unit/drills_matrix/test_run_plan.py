@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A run is its seed: drawn twice it is the same, and everything random in it is drawn."""
+"""The plan of a run is fully determined by its seed."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def test_the_same_seed_is_the_same_plan(seed: int, scenario: object) -> None:
             assert isinstance(meant, Pause)
 
 
-def test_moments_lie_in_their_range_and_differ() -> None:
+def test_pauses_are_in_range_and_vary() -> None:
     scenario = BY_NAME["most_received_is_late"]
     ranges = [step for step in scenario.steps if isinstance(step, Pause)]
     drawn = [[step.low for step in plan.draw(scenario, seed).steps if isinstance(step, Pause)] for seed in range(50)]
@@ -54,7 +54,7 @@ def test_either_replica_can_be_the_first() -> None:
     assert parts[PRIMARY] == "db2" and {parts[REPLICA_1], parts[REPLICA_2]} == {"db1", "db3"}
 
 
-def test_a_lab_that_is_too_small_is_said() -> None:
+def test_too_few_replicas_raise_an_error() -> None:
     with pytest.raises(ValueError, match="needs 2 replicas"):
         plan.draw(SCENARIOS[0], 1).parts("db1", ["db2"])
 
@@ -73,20 +73,20 @@ def test_the_one_point_of_a_scenario_is_in_every_run() -> None:
     assert next(step.points for step in drawn.steps if isinstance(step, Act)) == ("open:before",)
 
 
-@pytest.mark.parametrize(("driver", "there"), [(MANAGER, True), (PROCEDURE, False)])
-def test_a_woken_primary_is_fenced_by_those_who_live_long(driver: str, there: bool) -> None:
+@pytest.mark.parametrize(("driver", "expected"), [(MANAGER, True), (PROCEDURE, False)])
+def test_resumed_primary_is_fenced_only_with_the_manager_driver(driver: str, expected: bool) -> None:
     drawn = plan.draw(BY_NAME["primary_hangs"], 1, driver=driver)
-    assert any(isinstance(step, Fenced) for step in drawn.steps) is there
-    assert ("Heal" in str(drawn)) is there, "nor is it woken where nobody would fence it"
+    assert any(isinstance(step, Fenced) for step in drawn.steps) is expected
+    assert ("Heal" in str(drawn)) is expected, "it is not resumed if nothing would fence it"
 
 
-def test_what_is_printed_says_everything() -> None:
-    said = json.loads(str(plan.draw(BY_NAME["only_acknowledger_hangs"], 99)))
-    assert said["seed"] == 99 and said["scenario"] == "only_acknowledger_hangs"
-    assert {"Inject", "Pause", "Act", "Expect", "Heal"} <= {next(iter(step)) for step in said["steps"]}
+def test_printed_plan_is_complete() -> None:
+    messages = json.loads(str(plan.draw(BY_NAME["only_acknowledger_hangs"], 99)))
+    assert messages["seed"] == 99 and messages["scenario"] == "only_acknowledger_hangs"
+    assert {"Inject", "Pause", "Act", "Expect", "Heal"} <= {next(iter(step)) for step in messages["steps"]}
 
 
-def test_seeds_of_runs_hang_on_their_names_alone() -> None:
+def test_run_seed_depends_only_on_session_scenario_and_number() -> None:
     assert plan.seed_of(1, "primary_crash", 0) == plan.seed_of(1, "primary_crash", 0)
     seeds = {plan.seed_of(session, name, number) for session in (1, 2) for name in BY_NAME for number in (0, 1)}
     assert len(seeds) == 4 * len(BY_NAME)
@@ -106,6 +106,6 @@ FROM_CONTROL = Inject("cut", options={"peer": CONTROL})
         ((FROM_CONTROL, Heal("hang")), True),
     ],
 )
-def test_whether_who_acts_can_reach_the_primary(steps: tuple[Step, ...], out_of_reach: bool) -> None:
+def test_plan_knows_whether_the_actor_reaches_the_primary(steps: tuple[Step, ...], out_of_reach: bool) -> None:
     scenario = Scenario("x", 0, "x", (*steps, Act(), Heal("cut"), FROM_CONTROL))
     assert plan.draw(scenario, 1, driver=MANAGER).out_of_reach is out_of_reach

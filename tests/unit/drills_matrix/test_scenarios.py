@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The matrix is whole and can be carried out: nothing is named that the lab does not have."""
+"""The fault matrix is complete and runnable: it names only faults that the lab has."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ OUTCOMES = {FAIL_OVER, REFUSE, NOTHING, EITHER, KILLED}
 
 
 def problems(scenario: Scenario) -> list[str]:
-    """What cannot be carried out as it is written."""
+    """Return the reasons why the scenario cannot run as written."""
     wrong: list[str] = []
     injected: set[str] = set()
     acted = promoted = False
@@ -48,7 +48,7 @@ def problems(scenario: Scenario) -> list[str]:
             elif set(step.options) - set(fault.takes):
                 wrong.append(f"{step.fault} does not take {set(step.options)}")
         elif isinstance(step, Heal) and step.fault not in injected:
-            wrong.append(f"{step.fault} is healed and never made")
+            wrong.append(f"{step.fault} is healed but never injected")
         elif isinstance(step, Pause) and not 0 <= step.low <= step.high:
             wrong.append(f"a pause from {step.low} to {step.high}")
         elif isinstance(step, Act):
@@ -56,7 +56,7 @@ def problems(scenario: Scenario) -> list[str]:
             wrong += [f"there is no fault point {point}" for point in step.points if point not in POINTS]
         elif isinstance(step, Expect):
             if not acted:
-                wrong.append("something is expected before anybody acts")
+                wrong.append("something is expected before any Act step")
             if {step.outcome, step.by_procedure or step.outcome} - OUTCOMES:
                 wrong.append(f"no such outcome: {step}")
             promoted = promoted or step.outcome in (FAIL_OVER, EITHER)
@@ -68,40 +68,40 @@ def problems(scenario: Scenario) -> list[str]:
 
 
 @pytest.mark.parametrize("scenario", SCENARIOS, ids=lambda one: one.name)
-def test_it_can_be_carried_out(scenario: Scenario) -> None:
+def test_scenario_is_runnable(scenario: Scenario) -> None:
     assert problems(scenario) == []
 
 
 @pytest.mark.parametrize(
-    ("steps", "told"),
+    ("steps", "message"),
     [
         ((Inject("no_such"), Act(), Expect(REFUSE)), "no fault no_such"),
         ((Inject("hang", options={"peer": "x"}), Act(), Expect(REFUSE)), "does not take"),
-        ((Heal("hang"), Act(), Expect(REFUSE)), "never made"),
+        ((Heal("hang"), Act(), Expect(REFUSE)), "never injected"),
         ((Pause(2, 1), Act(), Expect(REFUSE)), "a pause"),
         ((Act(points=("freeze:during",)), Expect(REFUSE)), "no fault point"),
-        ((Expect(REFUSE),), "before anybody acts"),
+        ((Expect(REFUSE),), "before any Act step"),
         ((Act(), Expect("perhaps")), "no such outcome"),
         ((Act(), Expect(REFUSE), Acknowledged(NEW)), "before there is one"),
         ((Act(),), "nothing is expected"),
     ],
 )
-def test_each_of_these_rules_can_fail(steps: tuple[object, ...], told: str) -> None:
+def test_each_of_these_rules_can_fail(steps: tuple[object, ...], message: str) -> None:
     broken = dataclasses.replace(SCENARIOS[0], steps=steps)  # type: ignore[arg-type]
-    assert any(told in problem for problem in problems(broken))
+    assert any(message in problem for problem in problems(broken))
 
 
-def test_all_twenty_eight_and_our_own_are_there_once() -> None:
+def test_scenario_numbers_and_names_are_complete_and_unique() -> None:
     assert len(SCENARIOS) > 28
     assert sorted(one.number for one in SCENARIOS) == list(range(1, len(SCENARIOS) + 1))
     assert len(BY_NAME) == len(SCENARIOS)
 
 
-def test_the_gate_is_the_one_that_was_asked_for() -> None:
+def test_release_gate_has_the_required_scenarios() -> None:
     assert {one.number for one in GATE} == {1, 2, 3, 4, 5, 8, 9, 10, 11, 14, 15, 19, 20, 22, 32, 33, 34, 35}
 
 
-def test_what_a_procedure_can_not_do_is_said_and_the_manager_has_to() -> None:
+def test_expectations_differ_where_only_the_manager_can_fail_over() -> None:
     cut = BY_NAME["replication_cut"]
     assert cut.expected(MANAGER) == (FAIL_OVER,)
     assert cut.expected(PROCEDURE) == (REFUSE,)
@@ -131,7 +131,7 @@ def test_every_boundary_of_a_failover_after_a_crash_is_a_point() -> None:
     ("name", "runs"),
     [
         ("primary_hangs", "drills matrix primary_hangs"),
-        # These names are older than the matrix, and mean what they meant.
+        # These names predate the matrix and keep their meaning.
         ("primary_crash", "failover_drill -e drill_scenario=primary_crash"),
         ("rewind", "drills rewind"),
         ("routed_crash", "drills routed_crash"),
@@ -139,7 +139,7 @@ def test_every_boundary_of_a_failover_after_a_crash_is_a_point() -> None:
 )
 def test_make_drill_runs_a_scenario_by_its_name(name: str, runs: str) -> None:
     checkout = Path(__file__).resolve().parents[3]
-    said = subprocess.run(
+    messages = subprocess.run(
         ["make", "-n", "drill", f"SCENARIO={name}"], cwd=checkout, capture_output=True, text=True, check=True
     )
-    assert runs in said.stdout
+    assert runs in messages.stdout

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Rounds at random: each can be carried out and replayed, and expects what arithmetic says."""
+"""Random soak rounds are runnable and replayable, and expect the outcome that the quorum arithmetic gives."""
 
 from __future__ import annotations
 
@@ -17,12 +17,12 @@ from tests.unit.drills_matrix.test_scenarios import problems
 
 @settings(max_examples=300)
 @given(some.integers(0, 2**32))
-def test_every_round_can_be_carried_out_and_replayed(seed: int) -> None:
+def test_every_round_is_runnable_and_replayable(seed: int) -> None:
     scenario = soak.draw(seed, "soak-1")
     assert scenario == soak.draw(seed, "soak-1")
     assert problems(scenario) == []
     replicas = [step.on for step in scenario.steps if isinstance(step, Inject) and step.on != PRIMARY]
-    assert len(replicas) == len(set(replicas)), "a second fault on a host that is gone could not be made"
+    assert len(replicas) == len(set(replicas)), "a second fault cannot be injected on a host that is down"
     for index, step in enumerate(scenario.steps):
         if isinstance(step, Heal):
             assert any(
@@ -65,11 +65,11 @@ KILL, LOST, UNSURE, HARMLESS = (
         ((soak.Choice("replication_cut", unsure=True),), None, EITHER),
     ],
 )
-def test_what_has_to_come_of_it(troubles: tuple[soak.Choice, ...], death: soak.Choice | None, wanted: str) -> None:
+def test_expected_outcome(troubles: tuple[soak.Choice, ...], death: soak.Choice | None, wanted: str) -> None:
     assert soak.expected(troubles, death) == wanted
 
 
-def test_of_a_silent_death_that_can_not_be_proven_a_manager_says_nothing_and_a_procedure_no() -> None:
+def test_unprovable_failover_of_an_unreachable_primary_is_skipped_by_manager_and_refused_by_procedure() -> None:
     seen = set()
     for seed in range(400):
         scenario = soak.draw(seed, "x")
@@ -84,6 +84,6 @@ def test_of_a_silent_death_that_can_not_be_proven_a_manager_says_nothing_and_a_p
 
 def test_the_document_names_the_violation() -> None:
     good, bad = found(description="hang"), found(description="cut", violations=["lost"], lost=1)
-    said = soak.document([good, bad], 5, "procedure")
-    assert (said["rounds"], said["lost"], said["seed"]) == (2, 1, 5)
-    assert said["violations"] == [bad]
+    messages = soak.document([good, bad], 5, "procedure")
+    assert (messages["rounds"], messages["lost"], messages["seed"]) == (2, 1, 5)
+    assert messages["violations"] == [bad]

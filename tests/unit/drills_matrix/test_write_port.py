@@ -26,7 +26,7 @@ def samples(*open_at: float) -> list[Any]:
     return [findings.Sample(at, at, {}, {findings.WRITE_PORT: ("db1", "db2")[at not in open_at :]}) for at in moments]
 
 
-def test_what_happens_before_and_after_the_period_does_not_count() -> None:
+def test_observations_outside_the_period_are_ignored() -> None:
     # The second OK arrived before the period, and a busy client read it later.
     acknowledged = [{"ended_wall": 9.9}, {"ended_wall": 10.2, "unread": 0.3}, {"ended_wall": 12.1, "unread": None}]
     assert judged(CLOSED, samples(9.5, 12.5), acknowledged).holds is True

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The drill of reconciliation: every check holds where it should, and fails where it should; the mutants bite."""
+"""The drill reconcile: each check can pass and fail, and each mutant takes effect."""
 
 from __future__ import annotations
 
@@ -32,15 +32,15 @@ from drills.reconcile import cases, judge, mutants, page, plants, tables, writer
 from drills.reconcile.run import AFTERWARDS
 
 A, B = "db2", "db3"
-HERE = ("account", "ledger")
+TABLE_NAMES = ("account", "ledger")
 PLANTS = (plants.PLANTED[0], plants.PLANTED[2], plants.PLANTED[3])  # an UPDATE, a DELETE, an INSERT
 
 
 def difference(plant: plants.Plant) -> dict[str, Any]:
     image = dict.fromkeys(plant.columns or ("id",), "1")
     if plant.kind == COUNT:
-        there, here = ({**plant.key, "rows": str(number)} for number in plant.times)
-        return {"key": {"digest": "ab"}, "kind": COUNT, "columns": [], "primary": there, "replica": here}
+        on_primary, on_replica = ({**plant.key, "rows": str(number)} for number in plant.times)
+        return {"key": {"digest": "ab"}, "kind": COUNT, "columns": [], "primary": on_primary, "replica": on_replica}
     return {
         "key": dict(plant.key),
         "kind": plant.kind,
@@ -56,7 +56,7 @@ def table(name: str, replica: str, verdict: str = "pass", **more: Any) -> dict[s
 
 
 def report(*planted: plants.Plant) -> dict[str, Any]:
-    """Of two tables on two replicas; what is planted stands in the first table of the first."""
+    """Return a report of two tables on two replicas, with the differences in the first table of the first replica."""
     found = [difference(plant) for plant in planted]
     first = table("account", A, "different" if found else "pass", differences=found, difference_count=len(found))
     return {
@@ -73,7 +73,7 @@ def report(*planted: plants.Plant) -> dict[str, Any]:
 
 
 def changed(base: dict[str, Any], where: int | None = None, **more: Any) -> dict[str, Any]:
-    """The same with something else in it: in the entry of a table, or in the whole."""
+    """Return a copy with changes to one table entry or to the report itself."""
     found = copy.deepcopy(base)
     (found if where is None else found["tables"][where]).update(more)
     return found
@@ -101,7 +101,7 @@ GOOD: list[Check] = [
     judge.found(FULL, WHOLE, A, PLANTS),
     judge.nothing_else(FULL, WHOLE, A, PLANTS),
     judge.nothing_else(SHAPED, WHOLE, A, (), schemas={SHAPE.table}),
-    judge.verdicts(FULL, WHOLE, HERE, ALLOWED),
+    judge.verdicts(FULL, WHOLE, TABLE_NAMES, ALLOWED),
     judge.verdict(FULL, "different"),
     judge.assertions(changed(NONE, assertions=ANSWERS), A, ASKED),
     judge.servers(NONE, ()),
@@ -125,22 +125,22 @@ BROKEN: list[tuple[str, Check]] = [
     ("another key", judge.found(WRONG_KEY, WHOLE, A, PLANTS[:1])),
     ("another kind", judge.found(WRONG_KIND, WHOLE, A, PLANTS[1:2])),
     ("no image", judge.found(NO_IMAGE, WHOLE, A, PLANTS)),
-    ("told twice", judge.nothing_else(report(PLANTS[0], *PLANTS), WHOLE, A, PLANTS)),
+    ("reported twice", judge.nothing_else(report(PLANTS[0], *PLANTS), WHOLE, A, PLANTS)),
     ("not planted", judge.nothing_else(FULL, WHOLE, A, PLANTS[:2])),
     ("elsewhere", judge.nothing_else(EXTRA_ELSEWHERE, WHOLE, A, PLANTS)),
-    ("counted and not told", judge.nothing_else(changed(NONE, 1, difference_count=1), WHOLE, A, ())),
+    ("counted and not listed", judge.nothing_else(changed(NONE, 1, difference_count=1), WHOLE, A, ())),
     ("a schema on the other one", judge.nothing_else(SHAPED, WHOLE, B, (), schemas={SHAPE.table})),
     ("a schema that was not changed", judge.nothing_else(SHAPED, WHOLE, A, ())),
-    ("unstable", judge.verdicts(changed(NONE, 3, verdict="unstable"), WHOLE, HERE, {})),
-    ("a pass that should differ", judge.verdicts(NONE, WHOLE, HERE, ALLOWED)),
-    ("half a pass", judge.verdicts(changed(NONE, 0, covered=0.5), WHOLE, HERE, {})),
-    ("left out", judge.verdicts(NONE, WHOLE, (*HERE, "payment"), {})),
+    ("unstable", judge.verdicts(changed(NONE, 3, verdict="unstable"), WHOLE, TABLE_NAMES, {})),
+    ("a pass that should differ", judge.verdicts(NONE, WHOLE, TABLE_NAMES, ALLOWED)),
+    ("half a pass", judge.verdicts(changed(NONE, 0, covered=0.5), WHOLE, TABLE_NAMES, {})),
+    ("left out", judge.verdicts(NONE, WHOLE, (*TABLE_NAMES, "payment"), {})),
     ("a pass", judge.verdict(NONE, "different")),
     ("not finished", judge.verdict(changed(FULL, finished=False), "different")),
     ("an assertion that fails nowhere", judge.assertions(changed(NONE, assertions=ANSWERS[1:]), A, ASKED)),
     ("one that fails elsewhere", judge.assertions(changed(NONE, assertions=ANSWERS), B, ASKED)),
     ("one that passes", judge.assertions(changed(NONE, assertions=ANSWERS), A, {})),
-    ("not said", judge.servers(NONE, [ERRANT])),
+    ("not reported", judge.servers(NONE, [ERRANT])),
     ("said", judge.servers(changed(NONE, servers=SERVER), ())),
     ("another code", judge.schema(changed(SHAPED, 0, code="keys"), WHOLE, A, [SHAPE])),
     ("no column", judge.schema(changed(SHAPED, 0, why="columns"), WHOLE, A, [SHAPE])),
@@ -175,17 +175,17 @@ NOTHING_SEEN = [
 
 
 @pytest.mark.parametrize("found", GOOD, ids=lambda found: found["name"])
-def test_holds(found: Check) -> None:
+def test_check_passes(found: Check) -> None:
     assert found["holds"] is True, found["said"]
 
 
 @pytest.mark.parametrize("found", [found for _why, found in BROKEN], ids=[why for why, _found in BROKEN])
-def test_fails(found: Check) -> None:
+def test_check_fails(found: Check) -> None:
     assert found["holds"] is False and found["said"]
 
 
 @pytest.mark.parametrize("found", NOTHING_SEEN, ids=lambda found: found["name"])
-def test_nothing_seen_is_no_pass(found: Check) -> None:
+def test_check_without_observation_does_not_pass(found: Check) -> None:
     assert found["holds"] is None
 
 
@@ -202,18 +202,20 @@ EVERYTHING = (
 )
 
 
-@pytest.mark.parametrize("case", [case for case in cases.CASES.values() if case.planted], ids=lambda case: case.said)
+@pytest.mark.parametrize(
+    "case", [case for case in cases.CASES.values() if case.planted], ids=lambda case: case.description
+)
 def test_no_two_plants_are_the_same(case: cases.Case) -> None:
     assert max(Counter(plant.identity for plant in case.planted).values()) == 1
 
 
 @pytest.mark.parametrize("plant", EVERYTHING, ids=lambda plant: f"{plant.table} {plant.name}")
-def test_a_plant_is_told_back_from_a_report(plant: plants.Plant) -> None:
-    assert judge.told(f"{tables.SCHEMA}.{plant.table}", difference(plant)) == plant.identity
+def test_planted_difference_is_recognized_in_a_report(plant: plants.Plant) -> None:
+    assert judge.identity_of(f"{tables.SCHEMA}.{plant.table}", difference(plant)) == plant.identity
 
 
 @pytest.mark.parametrize("plant", EVERYTHING, ids=lambda plant: f"{plant.table} {plant.name}")
-def test_a_plant_is_of_a_row_that_nobody_else_writes(plant: plants.Plant) -> None:
+def test_planted_rows_are_not_touched_by_writers(plant: plants.Plant) -> None:
     number = plant.key.get("id") or plant.key.get("a") or str(plant.key.get("number", "")).partition("#")[2]
     assert number and int(number) % tables.RESTS == 0
     assert plant.table in {each.name for each in tables.TABLES}
@@ -227,10 +229,10 @@ def test_every_type_is_changed_once_and_every_kind_is_planted() -> None:
     assert {plant.times for plant in plants.PLANTED if plant.kind == COUNT} == {(1, 2), (1, 0)}
 
 
-def test_every_pair_of_the_research_is_there() -> None:
-    said = " ".join(pair.name for pair in plants.PAIRS_OF_VALUES)
-    for words in ("'a#b'", "NULL, ''", "0.0, NULL", "lowest bit of a FLOAT", "trailing space", "case only", "BLOB"):
-        assert words in said
+def test_known_checksum_collisions_are_planted() -> None:
+    names = " ".join(pair.name for pair in plants.PAIRS_OF_VALUES)
+    for fragment in ("'a#b'", "NULL, ''", "0.0, NULL", "lowest bit of a FLOAT", "trailing space", "case only", "BLOB"):
+        assert fragment in names
 
 
 def test_modes_exist() -> None:
@@ -244,53 +246,53 @@ CLIENTS = {**writers.CLIENTS, **writers.HAMMERS, **writers.STORM}
 
 
 class Cursor:
-    """Notes what is written, and with which values."""
+    """Records the statements and their values."""
 
     def __init__(self) -> None:
-        self.said: list[tuple[str, tuple[Any, ...]]] = []
+        self.executed: list[tuple[str, tuple[Any, ...]]] = []
 
     def execute(self, sql: str, values: tuple[Any, ...] = ()) -> None:
-        self.said.append((sql % tuple(repr(value) for value in values) if values else sql, values))
+        self.executed.append((sql % tuple(repr(value) for value in values) if values else sql, values))
 
 
 @pytest.mark.parametrize("name", list(CLIENTS))
-def test_writers_leave_alone_what_rests(name: str) -> None:
+def test_writers_do_not_touch_static_rows(name: str) -> None:
     cursor, row = Cursor(), writers.Row(7)
     for _turn in range(300):
         CLIENTS[name].work(cursor, row)
         row.turn += 1
     numbers = [row.existing() for _number in range(500)] + [row.new, row.old]
     assert not [number for number in numbers if number % tables.RESTS in (0, tables.LONG)]
-    assert all(sql.count("%s") == 0 for sql, _values in cursor.said)
+    assert all(sql.count("%s") == 0 for sql, _values in cursor.executed)
     busy = {table.name for table in tables.TABLES if table.busy}
-    written = {found for sql, _values in cursor.said for found in re.findall(rf"{tables.SCHEMA}\.(\w+)", sql)}
+    written = {found for sql, _values in cursor.executed for found in re.findall(rf"{tables.SCHEMA}\.(\w+)", sql)}
     assert written and written <= busy
 
 
 @pytest.mark.parametrize(
-    ("turns", "ended", "says"),
+    ("turns", "ended", "message"),
     [
         ({"a": 2, "b": 1}, "", "b"),
         ({"a": 2}, "", "b"),
         ({"a": 2, "b": 2}, "its connection broke", "its connection broke"),
     ],
 )
-def test_a_client_that_does_not_write_is_not_waited_for_in_vain(turns: dict[str, int], ended: str, says: str) -> None:
-    told = writers.Writers()
+def test_wait_fails_for_a_client_that_does_not_write(turns: dict[str, int], ended: str, message: str) -> None:
+    clients = writers.Writers()
     for name, number in turns.items():
         for _turn in range(number):
-            told.tell(name, 0.1)
+            clients.record(name, 0.1)
     if ended:
-        told.ended("a", RuntimeError(ended))
-    with pytest.raises(DrillError, match=says):
-        told.until(("a", "b"), turns=2, within=0.01)
+        clients.ended("a", RuntimeError(ended))
+    with pytest.raises(DrillError, match=message):
+        clients.until(("a", "b"), turns=2, within=0.01)
 
 
-def test_once_every_client_has_written_there_is_nothing_to_wait_for() -> None:
-    told = writers.Writers()
+def test_wait_returns_once_every_client_has_written() -> None:
+    clients = writers.Writers()
     for name in ("a", "b"):
-        told.tell(name, 0.1)
-    told.until(("a", "b"), within=0.0)
+        clients.record(name, 0.1)
+    clients.until(("a", "b"), within=0.0)
 
 
 # --- mutants ---------------------------------------------------------------------------------------------------------
@@ -328,14 +330,14 @@ BITES: dict[str, Callable[[], Any]] = {
 
 
 @pytest.mark.parametrize("name", list(mutants.MUTANTS))
-def test_a_mutant_changes_something_and_puts_it_back(name: str) -> None:
+def test_mutant_takes_effect_and_is_reverted(name: str) -> None:
     sound = BITES[name]()
     with mutants.applied(name):
         assert BITES[name]() != sound
     assert BITES[name]() == sound
 
 
-def test_mutants_of_the_digest_take_away_what_they_say() -> None:
+def test_digest_mutants_remove_the_intended_part() -> None:
     assert "IFNULL(LENGTH(`b`), -1), ISNULL(`a`))" in digest()
     with mutants.applied("no_lengths"):
         assert "`b`, `a`, ISNULL(`a`))" in digest()
@@ -378,4 +380,4 @@ def test_the_report_and_its_page(tmp_path: Path) -> None:
     reporting.write(found, tmp_path, page.render)
     assert json.loads((tmp_path / "report.json").read_text())["verdict"] == "fail"
     shown = (tmp_path / "report.html").read_text()
-    assert "&lt;UPDATE&gt;" in shown and "<UPDATE>" not in shown and "Is the replica really the same?" in shown
+    assert "&lt;UPDATE&gt;" in shown and "<UPDATE>" not in shown and "Consistency check: planted differences" in shown

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""How far a binary log file is whole, cut at every byte."""
+"""Finding the complete part of a binlog file, truncated at every byte."""
 
 from __future__ import annotations
 
@@ -35,19 +35,19 @@ HEAD = MAGIC + event(FORMAT) + event(PREVIOUS)
         ("one", transaction(), 1),
         ("three, one of them with a tag", transaction() + transaction(3, GTID_TAGGED) + transaction(), 3),
         ("DDL stands alone", event(GTID) + query("CREATE TABLE t (id INT)"), 1),
-        ("a table made of a query", event(GTID) + query("CREATE TABLE t START TRANSACTION") + event(XID), 1),
+        ("CREATE TABLE ... SELECT", event(GTID) + query("CREATE TABLE t START TRANSACTION") + event(XID), 1),
         ("a savepoint", event(GTID) + query("BEGIN") + query("SAVEPOINT `here`") + event(ROWS) + event(XID), 1),
         ("other engines end with a statement", event(GTID) + query("BEGIN") + event(ROWS) + query("COMMIT"), 1),
         ("prepared XA", event(GTID) + query("XA START X'61',X'',1") + event(ROWS) + event(XA_PREPARE), 1),
-        ("the file goes on elsewhere", transaction() + event(ROTATE), 1),
+        ("a rotate event", transaction() + event(ROTATE), 1),
     ],
 )
-def test_a_whole_file_has_no_tail(what: str, content: bytes, transactions: int) -> None:
+def test_complete_file_has_no_torn_tail(what: str, content: bytes, transactions: int) -> None:
     found = scan(HEAD + content)
     assert (found.transactions, found.torn, found.whole) == (transactions, 0, len(HEAD + content)), what
 
 
-def test_wherever_the_last_transaction_is_cut_off_all_of_it_is_the_tail() -> None:
+def test_truncated_last_transaction_is_torn_at_every_offset() -> None:
     first, second = transaction(2), transaction(4)
     whole = HEAD + first
     for length in range(1, len(second)):
@@ -58,16 +58,16 @@ def test_wherever_the_last_transaction_is_cut_off_all_of_it_is_the_tail() -> Non
     assert (found.torn, found.largest, found.last_began) == (0, len(second), len(whole))
 
 
-def test_a_header_that_promises_more_than_there_is_or_less_than_itself_is_torn() -> None:
+def test_event_with_an_invalid_length_is_torn() -> None:
     for length in (0, 18, 500):
         broken = struct.pack("<IBIIIH", 0, GTID, 1, length, 0, 0) + b"1234"
         assert scan(HEAD + broken).torn == len(broken)
 
 
-def test_a_file_that_was_just_being_made_holds_nothing() -> None:
+def test_newly_created_file_is_empty() -> None:
     assert [scan(MAGIC[:length]).torn for length in range(len(MAGIC) + 1)] == [0, 1, 2, 3, 4]
 
 
-def test_what_is_no_binary_log_is_refused() -> None:
-    with pytest.raises(ValueError, match="no binary log"):
+def test_non_binlog_file_is_rejected() -> None:
+    with pytest.raises(ValueError, match="not a binlog"):
         scan(b"\xfeboo" + transaction())

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What the drill calls wrong: differences, fates of clients, what recovery left, and the report of it all."""
+"""Violations in the two-phase commit drill: differences, client outcomes, crash recovery, and the report."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from drills.errors import DrillError
 from drills.two_phase import aims, clients, load, recovery, report
 from drills.two_phase import run as two_phase
 from drills.two_phase.binlog import Scan
-from drills.two_phase.clients import Fate, beyond
+from drills.two_phase.clients import CommitProgress, beyond
 from drills.two_phase.contents import Contents, Table, differences
 from drills.two_phase.run import BROKEN, instants, released
 from drills.two_phase.settings import REPLAY, SUBJECT
@@ -31,63 +31,63 @@ SERVER = Contents("u:1-5", {"t": TABLE})
 
 
 @pytest.mark.parametrize(
-    ("replayed", "said"),
+    ("replayed", "message"),
     [
         (SERVER, ""),
         (replace(SERVER, gtids="u:1-4"), "gtid_executed: u:1-5 on the server, u:1-4 replayed"),
-        (Contents("u:1-5", {}), "t is there on the server only"),
-        (Contents("u:1-5", {"t": TABLE, "x": TABLE}), "x is there on the replay only"),
+        (Contents("u:1-5", {}), "t exists on the server only"),
+        (Contents("u:1-5", {"t": TABLE, "x": TABLE}), "x exists on the replay only"),
         (Contents("u:1-5", {"t": replace(TABLE, rows=2, checksum="x")}), "3 rows on the server, 2 replayed"),
         (Contents("u:1-5", {"t": replace(TABLE, checksum="x")}), "their contents differ"),
         (Contents("u:1-5", {"t": replace(TABLE, definition="CREATE VIEW t")}), "is defined as"),
     ],
 )
-def test_every_way_to_differ_is_said(replayed: Contents, said: str) -> None:
+def test_every_kind_of_difference_is_reported(replayed: Contents, message: str) -> None:
     found = differences(SERVER, replayed)
-    assert (len(found) == 1 and said in found[0]) if said else found == []
+    assert (len(found) == 1 and message in found[0]) if message else found == []
 
 
 @pytest.mark.parametrize(
-    ("number", "wrong", "there", "absent"),
+    ("number", "wrong", "present", "absent"),
     [(7, "", 1, 0), (6, "", 0, 1), (5, "6 was acknowledged", 0, 0), (8, "7 is the last that was sent", 0, 0)],
 )
-def test_what_was_acknowledged_is_there_and_what_was_not_sent_is_not(
-    number: int, wrong: str, there: int, absent: int
+def test_acknowledged_commits_are_present_and_unsent_ones_are_not(
+    number: int, wrong: str, present: int, absent: int
 ) -> None:
-    found = beyond({1: Fate(sent=7, acknowledged=6)}, {1: number})
-    assert found[1:] == (there, absent)
+    found = beyond({1: CommitProgress(sent=7, acknowledged=6)}, {1: number})
+    assert found[1:] == (present, absent)
     assert (len(found[0]) == 1 and wrong in found[0][0]) if wrong else found[0] == []
 
 
 def test_a_client_without_an_open_commit_has_no_unknown_outcome() -> None:
-    assert beyond({1: Fate(7, 7)}, {1: 7}) == ([], 0, 0)
-    assert beyond({1: Fate(0, 0)}, {}) == ([], 0, 0)
+    assert beyond({1: CommitProgress(7, 7)}, {1: 7}) == ([], 0, 0)
+    assert beyond({1: CommitProgress(0, 0)}, {}) == ([], 0, 0)
 
 
-def test_a_waiting_commit_has_to_be_there_and_to_have_been_answered_by_nobody() -> None:
-    fates = {0: Fate(7, 6), 1: Fate(7, 6), 2: Fate(7, 7)}
+def test_waiting_commit_must_be_present_and_must_not_return_ok() -> None:
+    fates = {0: CommitProgress(7, 6), 1: CommitProgress(7, 6), 2: CommitProgress(7, 7)}
     assert released([0], fates, {0: 7}) == []
-    assert "it is not there" in released([1], fates, {1: 6})[0]
-    assert "was told OK" in released([2], fates, {2: 7})[0]
+    assert "it is missing" in released([1], fates, {1: 6})[0]
+    assert "received OK" in released([2], fates, {2: 7})[0]
 
 
-def test_recovery_may_cut_the_tail_and_nothing_else() -> None:
+def test_recovery_may_truncate_only_the_torn_tail() -> None:
     torn = Scan(size=150, whole=100, transactions=4, largest=30, last_began=70)
     cut = replace(torn, size=100)
     assert recovery.left_wrong({"b.1": torn}, {"b.1": cut}) == []
     just_made = Scan(0, 0, 0, 0, 0)
     assert recovery.left_wrong({"b.2": just_made}, {}) == []
     assert "is gone" in recovery.left_wrong({"b.1": torn}, {})[0]
-    assert "50 bytes of no whole transaction" in recovery.left_wrong({"b.1": torn}, {"b.1": torn})[0]
+    assert "50 bytes of an incomplete transaction" in recovery.left_wrong({"b.1": torn}, {"b.1": torn})[0]
     less = Scan(70, 70, 3, 30, 40)
-    assert "4 whole transactions, and 3" in recovery.left_wrong({"b.1": torn}, {"b.1": less})[0]
+    assert "4 complete transactions, and 3" in recovery.left_wrong({"b.1": torn}, {"b.1": less})[0]
 
 
 ENGINE = "2026-11-27T22:57:51Z 0 [Note] [MY-013911] [Server] Crash recovery finished in InnoDB engine. "
 
 
 @pytest.mark.parametrize(
-    ("said", "committed", "rolled_back"),
+    ("message", "committed", "rolled_back"),
     [
         ("No attempts to commit, rollback or prepare any transactions.", 0, 0),
         ("Successfully committed 6 internal transaction(s). ", 6, 0),
@@ -95,22 +95,22 @@ ENGINE = "2026-11-27T22:57:51Z 0 [Note] [MY-013911] [Server] Crash recovery fini
         ("Successfully committed 2, rolled back 4 internal transaction(s). ", 2, 4),
     ],
 )
-def test_what_recovery_did_is_read_from_its_log(said: str, committed: int, rolled_back: int) -> None:
-    """As MySQL 9.7.4 says it."""
+def test_recovery_result_is_parsed_from_the_error_log(message: str, committed: int, rolled_back: int) -> None:
+    """The messages are those of MySQL 9.7.4."""
     trimmed = (
         "2026-11-27T22:57:51Z 0 [Note] [MY-010858] [Server] Crashed binlog file ./binlog.000051 size is 26714112,"
         " but recovered up to 3222118. Binlog trimmed to 3222118 bytes.\n"
     )
     other = "Crash recovery finished in binlog engine. Successfully committed 9 internal transaction(s).\n"
-    assert recovery.read_log(other + ENGINE + said + "\n") == recovery.Recovered(committed, rolled_back)
-    assert recovery.read_log(trimmed + ENGINE + said + "\n").trimmed == 23491994
+    assert recovery.read_log(other + ENGINE + message + "\n") == recovery.Recovered(committed, rolled_back)
+    assert recovery.read_log(trimmed + ENGINE + message + "\n").trimmed == 23491994
     assert recovery.read_log("ready for connections") == recovery.Recovered()
 
 
-def test_what_recovery_could_not_do_is_no_success() -> None:
-    said = "Successfully committed 2 internal transaction(s). Failed to rolled back 1 internal transaction(s)."
-    found = recovery.read_log(ENGINE + said + "\n")
-    assert (found.committed, found.rolled_back, found.failed) == (2, 0, (said,))
+def test_recovery_failure_is_reported() -> None:
+    message = "Successfully committed 2 internal transaction(s). Failed to rolled back 1 internal transaction(s)."
+    found = recovery.read_log(ENGINE + message + "\n")
+    assert (found.committed, found.rolled_back, found.failed) == (2, 0, (message,))
 
 
 # --- what is drawn ---------------------------------------------------------------------------------------------------
@@ -149,7 +149,7 @@ def test_every_kind_of_transaction_is_drawn_and_binds_its_values() -> None:
         (pymysql.err.ProgrammingError(1146, "no such table"), False),
     ],
 )
-def test_a_server_that_is_gone_is_told_from_a_statement_that_failed(error: Exception, is_gone: bool) -> None:
+def test_server_loss_is_distinguished_from_a_failed_statement(error: Exception, is_gone: bool) -> None:
     assert clients.gone(error) is is_gone
 
 
@@ -160,7 +160,7 @@ def options(own: Any) -> configparser.SectionProxy:
     return parser["mysqld"]
 
 
-def test_the_server_that_is_killed_carries_what_every_server_carries() -> None:
+def test_killed_server_has_the_common_settings() -> None:
     found = options(SUBJECT)
     for setting in SETTINGS:
         name = f"loose_{setting.name}" if setting.optional else setting.name
@@ -219,7 +219,7 @@ def every() -> list[dict[str, Any]]:
 
 
 @pytest.mark.parametrize("restored", [["t has 3 rows on the server, 2 replayed"], None])
-def test_the_third_witness_has_to_agree(restored: Any) -> None:
+def test_restored_copy_must_match(restored: Any) -> None:
     (reason,) = judged(every(), restored=restored)["reasons"]
     assert reason.startswith("restored: ")
 
@@ -238,11 +238,11 @@ def test_a_good_session_passes_and_counts() -> None:
         ("rows", {"differences": ["t has 3 rows on the server, 2 replayed"]}),
         ("log", {"left_wrong": ["binlog.000002 is gone"]}),
         ("acknowledged", {"beyond": ["client 1: 6 was acknowledged"]}),
-        ("waiting", {"released": ["client 1 was told OK"]}),
+        ("waiting", {"released": ["client 1 received OK"]}),
         ("rounds", {"transactions": 0}),
     ],
 )
-def test_each_check_can_fail_and_says_which_round(check: str, change: dict[str, Any]) -> None:
+def test_each_check_can_fail_and_names_the_round(check: str, change: dict[str, Any]) -> None:
     history = every()
     history[3].update(change)
     found = judged(history)
@@ -251,13 +251,13 @@ def test_each_check_can_fail_and_says_which_round(check: str, change: dict[str, 
     assert reason.startswith(f"{check}: ") and "round 4" in reason
 
 
-def test_what_was_not_done_or_not_met_is_no_pass() -> None:
+def test_missing_rounds_or_missed_stages_fail() -> None:
     assert judged([], 0)["verdict"] == "fail"
     assert judged(every(), 7)["reasons"] == ["rounds: 6 of 7 rounds were done"]
     assert judged(every(), indexes=["entry: Corrupt"])["reasons"] == ["indexes: entry: Corrupt"]
     whole = every()
     whole[list(aims.SAID).index(aims.WRITING)]["torn"] = 0
-    assert judged(whole)["reasons"] == ["stages: no binary log was torn while it was written"]
+    assert judged(whole)["reasons"] == ["stages: no binlog was torn while it was written"]
     calm = every()
     calm[list(aims.SAID).index(aims.NO_ACKNOWLEDGER)]["waiting"] = []
     assert {reason.partition(":")[0] for reason in judged(calm)["reasons"]} == {"waiting", "stages"}
@@ -265,7 +265,7 @@ def test_what_was_not_done_or_not_met_is_no_pass() -> None:
     assert "no round was aimed at" in judged(same)["reasons"][0]
 
 
-def test_the_report_and_its_page_are_written_and_nothing_in_them_is_markup(tmp_path: Path) -> None:
+def test_report_and_page_are_written_with_html_escaped(tmp_path: Path) -> None:
     history = every()
     history[0]["differences"] = ["<b>t</b> differs"]
     report.write(judged(history), tmp_path)
@@ -276,7 +276,7 @@ def test_the_report_and_its_page_are_written_and_nothing_in_them_is_markup(tmp_p
 
 
 @pytest.mark.parametrize("trouble", [LabError("mysqld did not start"), pymysql.err.OperationalError(2013, "lost")])
-def test_a_round_that_can_not_be_done_leaves_no_earlier_report_and_keeps_what_there_is(
+def test_incomplete_round_removes_the_earlier_report_and_keeps_evidence(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, trouble: Exception
 ) -> None:
     kept: list[Path] = []
@@ -297,6 +297,6 @@ def test_a_round_that_can_not_be_done_leaves_no_earlier_report_and_keeps_what_th
     monkeypatch.setattr(two_phase, "backed_up", lambda _hosts, _server: contextlib.nullcontext(mock.Mock()))
     (tmp_path / "report.json").write_text('{"verdict": "pass"}')
     hosts: Any = None
-    with pytest.raises(DrillError, match=r"round 1 \(.*, seed \d+\) could not be done: .*(start|lost)"):
+    with pytest.raises(DrillError, match=r"round 1 \(.*, seed \d+\) did not complete: .*(start|lost)"):
         two_phase.drill(hosts, instants(3, 1), 1)
     assert kept == [tmp_path / "kept"] and not (tmp_path / "report.json").exists()
